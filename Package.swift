@@ -14,8 +14,11 @@ let swiftSettings: [SwiftSetting] = [
 let selected = Context.environment["HOLDFAST_TARGETS"]?.split(separator: ",").map(String.init)
 
 /// `ops/test` turns indexing off, but SwiftPM's test discovery needs an index of the test targets.
-let testSettings: [SwiftSetting] =
+let testIndex: [SwiftSetting] =
     selected == nil ? [] : [.unsafeFlags(["-index-store-path", ".build/debug/index/store"])]
+
+/// Tests wait for the code under test, so optimising them would only cost build time.
+let testSettings = swiftSettings + [.unsafeFlags(["-Onone"])]
 
 func name(_ path: String) -> String { String(path.split(separator: "/").last ?? "") }
 
@@ -26,7 +29,8 @@ func targets(_ names: String) -> [Target.Dependency] {
 
 func module(_ path: String, _ imports: String = "") -> Target {
     .target(
-        name: name(path), dependencies: targets(imports), path: path, swiftSettings: swiftSettings)
+        name: name(path), dependencies: targets(imports), path: path,
+        swiftSettings: path.hasPrefix("Tests/") ? testSettings : swiftSettings)
 }
 
 func program(_ path: String, _ imports: String) -> Target {
@@ -36,8 +40,8 @@ func program(_ path: String, _ imports: String) -> Target {
 
 func tests(_ path: String, _ imports: String, data: [String] = []) -> Target {
     .testTarget(
-        name: path == "Tests/Tidy" ? "TidyTests" : name(path), dependencies: targets(imports), path: path,
-        resources: data.map { .copy($0) }, swiftSettings: swiftSettings + testSettings)
+        name: path == "Tests/Tidy" ? "TidyTests" : name(path), dependencies: targets(imports),
+        path: path, resources: data.map { .copy($0) }, swiftSettings: testSettings + testIndex)
 }
 
 func system(_ name: String, apt: String) -> Target {
@@ -47,7 +51,7 @@ func system(_ name: String, apt: String) -> Target {
 func shim(_ name: String, _ imports: String = "", links: [String] = []) -> Target {
     .target(
         name: name, dependencies: targets(imports), path: "Sources/C/\(name)",
-        cxxSettings: [.unsafeFlags(["-std=c++17", "-fno-rtti"])],
+        cxxSettings: [.unsafeFlags(["-fno-rtti"])],
         linkerSettings: links.map { .linkedLibrary($0) })
 }
 
@@ -56,6 +60,7 @@ let all: [Target] = [
     system("COpenSSL", apt: "libssl-dev"),
     system("CZstd", apt: "libzstd-dev"),
     system("CZlib", apt: "zlib1g-dev"),
+    system("CUTF8Proc", apt: "libutf8proc-dev"),
     shim("CLinux"),
     shim("CChecksum"),
     shim("CSimulation"),
@@ -64,11 +69,17 @@ let all: [Target] = [
     shim("COpenSSLShim", "COpenSSL", links: ["ssl", "crypto"]),
     shim("CZstdShim", "CZstd", links: ["zstd"]),
 
-    .target(name: "CPage", path: "Sources/Web/CPage"),
-//BEGIN
+    // The target's path includes `app`, so that SwiftPM notices when files are added or removed.
+    .target(
+        name: "WebApp", path: "Sources/Web", exclude: ["app", "Plugin", "README.md"],
+        swiftSettings: swiftSettings, plugins: ["BundleWebApp"]),
+    .plugin(
+        name: "BundleWebApp", capability: .buildTool(), path: "Sources/Web/Plugin",
+        exclude: ["bundle"]),
+    //BEGIN
 
     module("Sources/Base/OrderedStorage", "Primitives"),
-    module("Sources/Base/Primitives", "CChecksum"),
+    module("Sources/Base/Primitives", "CChecksum CUTF8Proc"),
     module("Sources/Base/Telemetry", "Primitives"),
     module("Sources/Base/Wire", "Primitives"),
 
@@ -116,7 +127,8 @@ let all: [Target] = [
         "Sources/Edge/EdgeNode",
         """
         Catalog ClusterClient Cryptography DriveAccess FilesAPI Gateway HTTPSyntax HTTPTransport
-        IORuntime ObjectAccess PeerTransport Primitives S3API SignedURLs Telemetry WebDAV WebUI Wire
+        IORuntime NextcloudAPI ObjectAccess PeerTransport Primitives S3API SignedURLs Telemetry
+        WebDAV WebUI Wire
         """),
     module(
         "Sources/Edge/FilesAPI",
@@ -129,6 +141,12 @@ let all: [Target] = [
         """
         CZlib Catalog ClusterClient Cryptography DriveAccess Formats HTTPSyntax HTTPTransport
         IORuntime ObjectAccess Primitives Signing
+        """),
+    module(
+        "Sources/Edge/NextcloudAPI",
+        """
+        CachePolicy Catalog Cryptography DriveAccess Formats Gateway HTTPSyntax HTTPTransport
+        IORuntime ObjectAccess Primitives Telemetry WebDAV Wire
         """),
     module(
         "Sources/Edge/ObjectAccess",
@@ -151,14 +169,14 @@ let all: [Target] = [
     module(
         "Sources/Edge/WebDAV",
         """
-        CachePolicy Catalog Cryptography DriveAccess Formats Gateway HTTPSyntax HTTPTransport
-        IORuntime ObjectAccess Primitives Telemetry Wire
+        Catalog Cryptography DriveAccess Formats Gateway HTTPSyntax HTTPTransport IORuntime
+        ObjectAccess Primitives Wire
         """),
     module(
         "Sources/Edge/WebUI",
         """
-        CPage Catalog Cryptography DriveAccess Formats Gateway HTTPSyntax HTTPTransport IORuntime
-        ObjectAccess Primitives
+        Catalog Cryptography DriveAccess Formats Gateway HTTPSyntax HTTPTransport IORuntime
+        ObjectAccess Primitives WebApp
         """),
 
     module(
@@ -248,7 +266,11 @@ let all: [Target] = [
         PeerTransport Placement Primitives SimulatedRuntime Telemetry Wire
         """),
     tests("Tests/Edge/DriveAccessTests", "Catalog DriveAccess Primitives"),
-    tests("Tests/Edge/EdgeNodeTests", "EdgeNode HTTPSyntax Primitives Wire"),
+    tests(
+        "Tests/Edge/EdgeNodeTests",
+        """
+        EdgeNode FilesAPI Gateway HTTPSyntax NextcloudAPI Primitives SignedURLs WebDAV WebUI Wire
+        """),
     tests(
         "Tests/Edge/FilesAPITests",
         """
@@ -260,6 +282,12 @@ let all: [Target] = [
         "Tests/Edge/GatewayTests",
         "Catalog Cryptography Gateway HTTPSyntax IORuntime ObjectAccess Primitives Signing"),
     tests(
+        "Tests/Edge/NextcloudAPITests",
+        """
+        Catalog Cryptography Formats HTTPSyntax IORuntime NextcloudAPI Primitives SimulatedAPI
+        SimulatedRuntime WebDAV
+        """),
+    tests(
         "Tests/Edge/ObjectAccessTests",
         """
         CachePolicy Catalog CatalogNames ChunkProtocol ClusterClient Cryptography IORuntime
@@ -269,8 +297,8 @@ let all: [Target] = [
     tests(
         "Tests/Edge/S3APITests",
         """
-        Catalog Checkout ClusterClient Cryptography Formats Gateway HTTPSyntax ObjectAccess
-        Primitives S3API Signing Wire
+        Catalog Checkout ClusterClient Cryptography Formats Gateway HTTPSyntax IORuntime
+        ObjectAccess Primitives S3API Signing SimulatedAPI SimulatedRuntime Simulation Wire
         """),
     tests(
         "Tests/Edge/SignedURLsTests",
@@ -280,8 +308,10 @@ let all: [Target] = [
         """),
     tests(
         "Tests/Edge/WebDAVTests",
-        "Catalog DriveAccess Formats HTTPSyntax IORuntime Primitives SimulatedRuntime WebDAV Wire"),
-    tests("Tests/Edge/WebUITests", "WebUI"),
+        """
+        Catalog DriveAccess Formats HTTPSyntax IORuntime Primitives SimulatedAPI SimulatedRuntime
+        WebDAV Wire
+        """),
     tests(
         "Tests/Client/FileClientTests",
         """
@@ -297,8 +327,9 @@ let all: [Target] = [
     tests(
         "Tests/Programs/NodeTests",
         """
-        Catalog CatalogNames ChunkProtocol ClusterClient Consensus Cryptography IORuntime MetaNode
-        Node ObjectAccess Placement Primitives Settings SimulatedRuntime StoreNode
+        Catalog CatalogNames Checkout ChunkProtocol ClusterClient Consensus Cryptography EdgeNode
+        FileClient HTTPTransport IORuntime MetaNode Node ObjectAccess Placement Primitives Settings
+        SimulatedRuntime StoreNode Telemetry
         """),
     tests(
         "Tests/Testing/SimulatedRuntimeTests",
@@ -311,19 +342,22 @@ let all: [Target] = [
         OrderedStorage PeerTransport Placement Primitives SimulatedAPI SimulatedRuntime Simulation
         StoreNode Telemetry Wire
         """),
-    tests("Tests/Tidy", ""),
-//END
+    tests("Tests/Tidy", "Checkout"),
+    //END
 ]
 
 /// The named targets and everything that they depend on, in their original order.
-func closure(of names: [String]) -> [Target] {
+func closure(of names: [String], in all: [Target]) -> [Target] {
     var needed = Set(names)
     for _ in all {
         for target in all where needed.contains(target.name) {
             for case .byNameItem(let name, _) in target.dependencies { needed.insert(name) }
+            for case .plugin(let name, _) in target.plugins ?? [] { needed.insert(name) }
         }
     }
     return all.filter { needed.contains($0.name) }
 }
 
-let package = Package(name: "holdfast", targets: selected.map(closure) ?? all)
+let package = Package(
+    name: "holdfast", targets: selected.map { closure(of: $0, in: all) } ?? all,
+    cxxLanguageStandard: .cxx17)

@@ -1,8 +1,8 @@
-# What the scripts of this folder share; sourced by each.
+# Functions shared by the scripts in this folder.
 # shellcheck shell=bash
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
-# Another build of the program than ours, for tests.
+# Tests set HOLDFAST_PROGRAM to use another build.
 holdfast=${HOLDFAST_PROGRAM:-$root/.build/release/holdfast}
 dir=$root/cluster/run
 
@@ -16,19 +16,19 @@ usage_error() {
     exit 2
 }
 
-# The comment at the head of the script is its help.
+# Prints the comment at the top of the script.
 print_help() {
     sed -n '2,/^[^#]/s/^# \{0,1\}//p' "$0"
     exit 0
 }
 
 need_cluster() {
-    [ -e "$dir" ] || fail "there is no cluster in $dir: make one with cluster/up --dir $dir"
+    [ -e "$dir" ] || fail "no cluster in $dir: create one with cluster/up --dir $dir"
     [ -e "$dir/env" ] ||
-        fail "$dir holds no whole cluster (making it may have been interrupted): remove it and run cluster/up again"
+        fail "the cluster in $dir is incomplete (its creation may have been interrupted): remove it and run cluster/up again"
 }
 
-# The numbers of all nodes, in order.
+# Prints the IDs of all nodes, in order.
 all_nodes() {
     local identity
     for identity in "$dir"/node-*/identity; do
@@ -38,16 +38,15 @@ all_nodes() {
 }
 
 need_node() {
-    [[ "$1" =~ ^[0-9]+$ ]] || usage_error "$1 is not the number of a node"
-    [ -d "$dir/node-$1/identity" ] || fail "there is no node $1 in $dir"
+    [[ "$1" =~ ^[0-9]+$ ]] || usage_error "invalid node ID '$1'"
+    [ -d "$dir/node-$1/identity" ] || fail "no node $1 in $dir"
 }
 
-# setting NODE NAME: a line of the node's configuration.
+# setting NODE NAME: prints a value from the node's configuration.
 setting() { sed -n "s/^$2 = //p" "$dir/node-$1/identity/node.conf"; }
 
-# When the process began, in clock ticks since the machine did: with the number it names a process
-# for good, while a number alone is given to another process later. The name of a program, which
-# comes before it, may hold blanks and brackets.
+# Prints a process's start time in clock ticks since boot. PIDs are reused, but a PID and a start
+# time are unique. The program's name, which precedes it, may contain spaces and parentheses.
 start_time() {
     local stat
     { stat=$(<"/proc/$1/stat"); } 2>/dev/null || return 1
@@ -56,19 +55,19 @@ start_time() {
     echo "${20}"
 }
 
-# The process of a node when it is the one that we have started; nothing otherwise.
+# Prints a node's PID, or fails if the process that these scripts started is no longer running.
 process_of() {
     local pid started
     read -r pid started 2>/dev/null <"$dir/node-$1/pid" || return 1
     [ "$(start_time "$pid")" = "$started" ] || return 1
     grep -zqxF -- "$dir/node-$1/data" "/proc/$pid/cmdline" 2>/dev/null || return 1
-    # A process that has ended and was not waited for yet.
+    # Ignore zombies.
     grep -q '^State:[[:space:]]*Z' "/proc/$pid/status" 2>/dev/null && return 1
     echo "$pid"
 }
 
-# True while a node is ending. It has lost its command line then, but its last thread still has the ports.
-is_ending() {
+# Succeeds while a node is exiting: its command line is gone, but a thread still holds the ports.
+is_exiting() {
     local pid started
     read -r pid started 2>/dev/null <"$dir/node-$1/pid" || return 1
     [ "$(start_time "$pid")" = "$started" ] || return 1
@@ -76,32 +75,31 @@ is_ending() {
     grep -qs '^State:[[:space:]]*[^ZX[:space:]]' "/proc/$pid/task/"*/status
 }
 
-# True when somebody listens on the address.
-is_taken() { (exec 3<>"/dev/tcp/${1%:*}/${1##*:}") 2>/dev/null; }
+# Succeeds if a program is listening on the address.
+is_in_use() { (exec 3<>"/dev/tcp/${1%:*}/${1##*:}") 2>/dev/null; }
 
 is_ready() { curl -fsS -m 2 -o /dev/null "http://$(setting "$1" admin)/healthz" 2>/dev/null; }
 
-# Ends the script when a node that is to be started cannot have its ports.
+# Exits if any of a node's ports is in use.
 check_ports() {
     local node=$1 name address
     for name in edge https admin peer; do
         address=$(setting "$node" "$name")
-        if is_taken "$address"; then
-            fail "node $node cannot have $address, on which another program listens: end that program, or make this cluster elsewhere (cluster/up --dir OTHER --base-port PORT)"
+        if is_in_use "$address"; then
+            fail "node $node cannot listen on $address, which is in use: stop the other program, or create a cluster on other ports (cluster/up --dir OTHER --base-port PORT)"
         fi
     done
 }
 
-# Starts a node that does not run.
+# Starts a node in the background.
 start_node() {
     local node=$1
-    # Nothing that whoever called us has open goes on into a process that stays.
+    # Don't leak the caller's file descriptors into a long-running process.
     setsid nohup "$holdfast" node --identity "$dir/node-$node/identity" \
         --data "$dir/node-$node/data" >>"$dir/node-$node/log" 2>&1 </dev/null \
         3>&- 4>&- 5>&- 6>&- 7>&- 8>&- 9>&- &
     echo "$! $(start_time $! || true)" >"$dir/node-$node/pid"
-    # Until the child has become another program, its command line is still this script's, by which
-    # nobody would know it for the node.
+    # Wait for the exec: until then the child has this script's command line, and process_of fails.
     local tries=500
     while [ $((tries--)) -gt 0 ] && kill -0 $! 2>/dev/null && ! process_of "$node" >/dev/null; do
         sleep 0.01
@@ -109,11 +107,11 @@ start_node() {
 }
 
 show_log() {
-    echo "--- the end of $dir/node-$1/log" >&2
+    echo "--- last lines of $dir/node-$1/log" >&2
     tail -n 5 "$dir/node-$1/log" >&2 || true
 }
 
-# Waits until the nodes take part in their cluster.
+# Waits until the nodes are ready.
 await_nodes() {
     local node waiting=("$@") left deadline=$((SECONDS + 60))
     while true; do
@@ -121,7 +119,7 @@ await_nodes() {
         for node in "${waiting[@]}"; do
             if ! process_of "$node" >/dev/null; then
                 show_log "$node"
-                fail "node $node has ended while it was starting; its last words are above"
+                fail "node $node exited during startup; see its log above"
             fi
             is_ready "$node" || left+=("$node")
         done
@@ -135,22 +133,22 @@ await_nodes() {
     done
 }
 
-# Waits until a process has ended; false when it has not within so many seconds.
-await_end() {
+# await_exit NODE SECONDS: waits for a node to exit, and fails on a timeout.
+await_exit() {
     local deadline=$((SECONDS + $2))
-    while process_of "$1" >/dev/null || is_ending "$1"; do
+    while process_of "$1" >/dev/null || is_exiting "$1"; do
         [ "$SECONDS" -lt "$deadline" ] || return 1
         sleep 0.05
     done
 }
 
-# Takes --dir and --help from the words in `words`, which the script has set; leaves the others.
+# Handles --dir and --help, and removes them from the script's array `words`.
 take_common_options() {
     local rest=()
     while [ ${#words[@]} -gt 0 ]; do
         case "${words[0]}" in
             --dir)
-                [ -n "${words[1]:-}" ] || usage_error "--dir needs a value"
+                [ -n "${words[1]:-}" ] || usage_error "option '--dir' needs a value"
                 dir=$(realpath -m -- "${words[1]}")
                 words=("${words[@]:2}")
                 ;;

@@ -1,6 +1,9 @@
 """Fixtures for tests of real processes with real clients. Run them with `ops/test EndToEnd`."""
 
+import os
+
 import pytest
+from playwright.sync_api import sync_playwright
 
 from support.cluster import Cluster
 
@@ -23,6 +26,17 @@ def own_cluster(tmp_path_factory):
 def user(cluster):
     """A new user with an empty drive."""
     return cluster.add_user()
+
+
+@pytest.fixture(scope="session")
+def browser(tmp_path_factory):
+    """Headless Chromium."""
+    with sync_playwright() as playwright:
+        chromium = playwright.chromium.launch(
+            executable_path="/usr/bin/chromium", args=["--no-sandbox", "--no-proxy-server"],
+            env={**os.environ, "HOME": str(tmp_path_factory.mktemp("home"))})
+        yield chromium
+        chromium.close()
 
 
 @pytest.hookimpl(wrapper=True)

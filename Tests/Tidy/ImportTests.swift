@@ -1,78 +1,98 @@
 import Foundation
+import TestSupport
 import Testing
 
-@Suite struct ImportTests {
-    let tree = SourceTree()
+/// Compares the folders, `Package.swift`, `ARCHITECTURE.md` and the imports with each other.
+struct ImportTests {
+    /// The folders of `Sources`, from the bottom up.
+    private static let layers = [
+        "C", "Base", "Core", "Runtime", "Cluster", "Web", "Edge", "Client", "Programs", "Testing",
+    ]
 
-    private func table() throws -> ModuleTable {
-        ModuleTable(markdown: try self.tree.text("Sources/ARCHITECTURE.md"))
+    /// A Swift target of `Package.swift`.
+    private struct Target {
+        let path: String
+        let dependencies: Set<String>
+
+        var name: String { URL(filePath: self.path).lastPathComponent }
     }
 
-    @Test func `a module imports what its row in the table names and nothing else`() throws {
-        let table = try self.table()
-        #expect(table.rows.count > 30, "the table could not be read")
-        var broken: [String] = []
-        for file in try self.tree.files(under: "Sources") {
-            guard let allowed = table.imports(of: file.target) else {
-                broken.append("\(file.path): module \(file.target) has no row in the table")
-                continue
-            }
-            for (number, line) in file.lines.enumerated() {
-                guard let imported = Self.importedModule(line) else { continue }
-                if !allowed.contains(imported) {
-                    broken.append("\(file.path):\(number + 1): imports \(imported)")
-                }
-            }
+    private let targets: [Target]
+    private var modules: [Target] { self.targets.filter { $0.path.hasPrefix("Sources/") } }
+    /// The layer of each folder `Sources/<layer>/<module>`.
+    private var layer: [String: String] = [:]
+
+    init() throws {
+        let row = try Regex(#"(?:module|program|tests)\(\s*"([\w/-]+)",\s*"+([^"]*)"#)
+        self.targets = try Checkout.text("Package.swift").matches(of: row).map { match in
+            let names = (match[2].substring ?? "").split(whereSeparator: \.isWhitespace)
+            return Target(
+                path: String(match[1].substring ?? ""), dependencies: Set(names.map(String.init)))
         }
-        #expect(broken == [])
-    }
-
-    @Test func `every module in the table that stands has a folder, and every folder a row`() throws
-    {
-        let table = try self.table()
-        let folders = try FileManager.default.contentsOfDirectory(
-            atPath: self.tree.root.appendingPathComponent("Sources").path
-        ).filter { !$0.contains(".") }
-        #expect(Set(folders).subtracting(table.rows.map(\.module)) == [])
-        #expect(Set(table.rows.map(\.module)).subtracting(folders) == [])
-    }
-
-    @Test func `arrows point down only`() throws {
-        let table = try self.table()
-        let rank = Dictionary(
-            uniqueKeysWithValues: ModuleTable.layers.enumerated().map { ($1, $0) })
-        let layer = Dictionary(uniqueKeysWithValues: table.rows.map { ($0.module, $0.layer) })
-        for row in table.rows {
-            for imported in row.mayImport {
-                guard let other = layer[imported], let from = rank[row.layer], let to = rank[other]
-                else { continue }
-                #expect(
-                    to <= from, "\(row.module) in \(row.layer) may import \(imported) in \(other)")
-                let isForbiddenPair = row.layer == other && ["door", "role"].contains(other)
-                #expect(!isForbiddenPair, "\(row.module) may import its sibling \(imported)")
+        try #require(self.targets.count > 60, "Package.swift could not be parsed")
+        for layer in Self.layers {
+            let folder = "\(Checkout.root)/Sources/\(layer)"
+            for name in try FileManager.default.contentsOfDirectory(atPath: folder) {
+                self.layer[name] = layer
             }
         }
     }
 
-    /// The module of an import line: `package import struct X.Y` gives `X`.
-    static func importedModule(_ line: String) -> String? {
-        var words = line.trimmingCharacters(in: .whitespaces).components(separatedBy: " ")
-        while let first = words.first,
-            ["public", "package", "internal", "private", "@preconcurrency", "@_exported"]
-                .contains(first)
-        { words.removeFirst() }
-        guard words.first == "import", words.count > 1 else { return nil }
-        let kinds = ["struct", "class", "enum", "protocol", "func", "var", "let", "typealias"]
-        let name = kinds.contains(words[1]) && words.count > 2 ? words[2] : words[1]
-        return name.components(separatedBy: ".")[0]
+    private func imports(of target: Target) throws -> Set<String> {
+        let lines = try SourceTree.search(
+            #"^(\S+ )*?import \w+$"#, in: [target.path], named: "*.swift")
+        return Set(lines.compactMap { $0.text.split(separator: " ").last.map(String.init) })
     }
 
-    @Test(arguments: [
-        ("import Wire", "Wire"), ("package import Primitives", "Primitives"),
-        ("private import struct Foundation.URL", "Foundation"), ("  important = 1", nil),
-        ("// import Wire", nil),
-    ])
-    func `the imported module is read off a line`(line: String, module: String?) {
-        #expect(Self.importedModule(line) == module)
+    @Test func `a target depends on exactly the modules that it imports`() throws {
+        let ours = Set(self.layer.keys).union(self.targets.map(\.name))
+        for target in self.targets {
+            // ClusterTests runs the program.
+            let declared = target.dependencies.subtracting(["holdfast"])
+            #expect(try self.imports(of: target).intersection(ours) == declared, "\(target.name)")
+        }
+    }
+
+    @Test func `imports point down`() throws {
+        func height(_ module: String) throws -> Int {
+            try #require(Self.layers.firstIndex(of: self.layer[module] ?? ""), "\(module)")
+        }
+        for module in self.modules {
+            for imported in module.dependencies {
+                #expect(try height(imported) <= height(module.name), "\(module.name): \(imported)")
+            }
+        }
+    }
+
+    @Test func `roles and APIs don't import their siblings`() {
+        let roles: Set = ["EdgeNode", "MetaNode", "StoreNode"]
+        let apis: Set = ["S3API", "SignedURLs", "FilesAPI", "WebDAV", "WebUI"]
+        for module in self.modules {
+            for siblings in [roles, apis] where siblings.contains(module.name) {
+                #expect(module.dependencies.isDisjoint(with: siblings), "\(module.name)")
+            }
+        }
+    }
+
+    @Test func `only IORuntime imports the C library, and cores take no locks`() throws {
+        let ours = Set(self.layer.keys)
+        for module in self.modules {
+            var allowed: Set = self.layer[module.name] == "Core" ? [] : ["Synchronization"]
+            if module.name == "IORuntime" { allowed.insert("Glibc") }
+            let others = try self.imports(of: module).subtracting(ours).subtracting(allowed)
+            #expect(others == [], "\(module.name)")
+        }
+    }
+
+    @Test func `every module is introduced in the architecture and in its main file`() throws {
+        let architecture = try Checkout.text("Sources/ARCHITECTURE.md")
+        let shims = self.layer.filter { $0.value == "C" }.keys
+        for name in self.modules.map(\.name) + shims {
+            #expect(architecture.range(of: "`\(name)`") != nil, "\(name)")
+        }
+        for module in self.modules {
+            let starts = try SourceTree.search("^// \(module.name) ", in: [module.path])
+            #expect(starts.count(where: { $0.line == 1 }) == 1, "\(module.name)")
+        }
     }
 }

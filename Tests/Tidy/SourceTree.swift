@@ -1,79 +1,58 @@
 import Foundation
+import TestSupport
 
-/// The checkout that the tests were built from, read as text.
-struct SourceTree {
-    let root: URL
-
-    init() {
-        // Tests/TidyTests/SourceTree.swift lies three levels below the root.
-        self.root = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-            .deletingLastPathComponent().deletingLastPathComponent()
-    }
-
-    struct SourceFile {
-        /// From the root, with `/`.
+/// The repository's files, read as text.
+enum SourceTree {
+    struct File {
+        /// The path relative to the repository.
         let path: String
         let lines: [String]
-        /// The target that the file belongs to: the folder under `Sources` or `Tests`.
-        var target: String { String(self.path.split(separator: "/")[1]) }
+
+        /// The module of a file at `Sources/<layer>/<module>/…`.
+        var module: String { String(self.path.split(separator: "/")[2]) }
     }
 
-    /// All files below `folder` with one of the extensions, in order of their paths.
-    func files(under folder: String, extensions: Set<String> = ["swift"]) throws -> [SourceFile] {
-        let base = self.root.appendingPathComponent(folder)
-        guard let walker = FileManager.default.enumerator(at: base, includingPropertiesForKeys: nil)
-        else { return [] }
-        var files: [SourceFile] = []
-        for case let url as URL in walker where extensions.contains(url.pathExtension) {
-            let text = try String(contentsOf: url, encoding: .utf8)
-            let path = String(url.standardizedFileURL.path.dropFirst(self.root.path.count + 1))
-            files.append(SourceFile(path: path, lines: text.components(separatedBy: "\n")))
-        }
-        return files.sorted { $0.path < $1.path }
+    /// A line that `search` found.
+    struct Match: Equatable, CustomStringConvertible {
+        let path: String
+        let line: Int
+        let text: String
+
+        var description: String { "\(self.path):\(self.line): \(self.text)" }
     }
 
-    func text(_ path: String) throws -> String {
-        try String(contentsOf: self.root.appendingPathComponent(path), encoding: .utf8)
-    }
-}
-
-/// The table of modules in `Sources/ARCHITECTURE.md`.
-struct ModuleTable {
-    struct Row {
-        let layer: String
-        let module: String
-        let mayImport: [String]
-    }
-
-    static let layers = [
-        "C", "base", "core", "shell", "inside", "door", "role", "assembly", "executable",
-    ]
-
-    let rows: [Row]
-
-    init(markdown: String) {
-        self.rows = markdown.components(separatedBy: "\n").compactMap { line in
-            let cells = line.components(separatedBy: "|").map {
-                $0.trimmingCharacters(in: .whitespaces)
+    /// Returns the files below `folder` that have one of the extensions, sorted by path.
+    static func files(under folder: String, extensions: Set<String> = ["swift"]) throws -> [File] {
+        try FileManager.default.subpathsOfDirectory(atPath: "\(Checkout.root)/\(folder)")
+            .filter { extensions.contains(URL(filePath: $0).pathExtension) }.sorted()
+            .map { name in
+                let path = "\(folder)/\(name)"
+                let lines = try Checkout.text(path).utf8
+                    .split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+                return File(path: path, lines: lines.map { String(Substring($0)) })
             }
-            guard cells.count == 6, Self.layers.contains(cells[1]) else { return nil }
-            return Row(
-                layer: cells[1], module: cells[2].replacingOccurrences(of: "`", with: ""),
-                mayImport: cells[4].components(separatedBy: ", ").filter { $0 != "-" })
-        }
     }
 
-    /// Everything that the module may import.
-    func imports(of module: String) -> Set<String>? {
-        guard let row = self.rows.first(where: { $0.module == module }) else { return nil }
-        var names = Set(row.mayImport)
-        if names.remove("cores") != nil {
-            names.formUnion(self.rows.filter { $0.layer == "core" }.map(\.module))
+    /// Returns the lines of text files below `paths` that match a Perl-compatible pattern.
+    static func search(
+        _ pattern: String, in paths: [String], named glob: String = "*"
+    ) throws -> [Match] {
+        let grep = Process()
+        let output = Pipe()
+        grep.executableURL = URL(filePath: "/bin/grep")
+        grep.currentDirectoryURL = URL(filePath: Checkout.root)
+        grep.environment = ["LC_ALL": "C"]
+        grep.arguments =
+            ["-rnHIP", "--include=\(glob)", "--exclude-dir=run", "-e", pattern] + paths
+        grep.standardOutput = output
+        try grep.run()
+        let text = String(
+            decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
+        grep.waitUntilExit()
+        guard grep.terminationStatus <= 1 else { throw CocoaError(.fileReadUnknown) }
+        return text.split(separator: "\n").map { line in
+            let parts = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
+            return Match(path: String(parts[0]), line: Int(parts[1]) ?? 0, text: String(parts[2]))
         }
-        if !["C", "base"].contains(row.layer) {
-            names.formUnion(self.rows.filter { $0.layer == "base" }.map(\.module))
-            if row.layer != "core" { names.formUnion(["IORuntime", "Synchronization"]) }
-        }
-        return names
     }
 }

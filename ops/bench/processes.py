@@ -1,4 +1,4 @@
-"""The processes of a cluster on this machine, for the programs beside this file."""
+"""Inspects the processes of a local cluster, for the benchmarks in this folder."""
 
 import os
 import re
@@ -13,7 +13,7 @@ class Failure(Exception):
 
 
 def nodes_of(directory):
-    """The processes of the cluster's nodes, by the directory of their data."""
+    """Returns the PID of each node by its ID. Nodes are recognized by their data directory."""
     found = {}
     wanted = re.compile(re.escape(os.path.realpath(directory)) + r"/node-(\d+)/data$")
     for name in filter(str.isdigit, os.listdir("/proc")):
@@ -26,12 +26,12 @@ def nodes_of(directory):
             if match := wanted.match(os.path.realpath(word) if word.startswith("/") else word):
                 found[int(match[1])] = int(name)
     if not found:
-        raise Failure(f"no node of {directory} runs")
+        raise Failure(f"no node of {directory} is running")
     return dict(sorted(found.items()))
 
 
 def memory_of(process):
-    """Resident, proportional and anonymous bytes of a process."""
+    """Returns the RSS, PSS and anonymous memory of a process, in bytes."""
     sizes = {}
     with open(f"/proc/{process}/smaps_rollup", encoding="ascii") as file:
         for line in file:
@@ -42,15 +42,15 @@ def memory_of(process):
 
 
 def processor_seconds_of(process):
-    """The processor time that a process has used so far, in user mode and in the kernel."""
+    """Returns the user and system CPU time of a process."""
     with open(f"/proc/{process}/stat", encoding="ascii") as file:
-        # The name, in parentheses, may hold blanks; the times are the 12th and 13th words behind it.
+        # The name in parentheses may contain spaces. The times are the 12th and 13th fields after it.
         words = file.read().rpartition(")")[2].split()
     return (int(words[11]) + int(words[12])) / os.sysconf("SC_CLK_TCK")
 
 
 def variables_of(directory):
-    """What `holdfast init` wrote for shells."""
+    """Returns the variables in the cluster's `env` file."""
     variables = {}
     with open(os.path.join(directory, "env"), encoding="utf-8") as file:
         for line in file:

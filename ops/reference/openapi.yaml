@@ -3,18 +3,18 @@ info:
   title: Holdfast files API
   version: "1"
   description: >
-    Users sign in and keep files in drives. Every edge answers every request.
+    Users sign in and store files in drives. Any edge can serve any request.
 
-    Clients send the token of a session as `Authorization: Bearer TOKEN`, as the password of basic
-    authentication, or in the cookie that signing in without a `scope` sets. Requests that change something
-    with a cookie need the header `X-Requested-With`. A user who may not see a file gets 404, as for one that isn't there.
-    Errors are problem documents (RFC 9457). Numbers above 2^53 are strings.
+    Send the session token as `Authorization: Bearer TOKEN`, as the password of Basic authentication, or in the cookie
+    that is set when you sign in without a `scope`. Write requests that use the cookie require the `X-Requested-With`
+    header. A file that the user can't see returns 404, like one that doesn't exist. Errors are problem documents (RFC
+    9457), whose `type` ends with a stable error code. Numbers above 2^53 are strings.
 
-    Sensitive operations answer 403 with the type `reauthentication-required` if the session's user gave the
-    password more than ten minutes ago. Call `POST /v1/me/reauthenticate`, and repeat the request. Sessions with a
-    `scope`, such as app passwords and those of sync clients, can't manage the account or the cluster.
+    Operations marked *sensitive* return 403 with the type `reauthentication-required` if the user last entered their
+    password more than ten minutes ago. Call `POST /v1/me/reauthenticate`, then retry. Sessions with a `scope`, such
+    as app passwords and those of sync clients, can't manage the account or the cluster.
 
-    A request that creates a session, an access key, a grant or a link gets 400 if it has an unknown member.
+    A request that creates a session, access key, grant or link returns 400 if its body has an unknown member.
 servers:
   - url: http://127.0.0.1:9001
 security:
@@ -34,23 +34,23 @@ paths:
               properties:
                 username: {type: string, maxLength: 40}
                 password: {type: string, maxLength: 200}
-                label: {type: string, maxLength: 256, nullable: true, description: What the user knows the device by}
+                label: {type: string, maxLength: 256, nullable: true, description: A name for the device in the list of sessions}
                 code:
                   type: string
                   maxLength: 64
                   nullable: true
                   description: >-
-                    From the user's app, or a recovery code. Without one the answer is
-                    401 with the type `code-needed`, if the user has a second factor
+                    A code from the user's authenticator app, or a recovery code. If two-factor authentication is on
+                    and the code is missing, the response is 401 with the type `code-needed`
                 scope: {$ref: "#/components/schemas/Scope"}
       responses:
         "201": {$ref: "#/components/responses/Session"}
         default: {$ref: "#/components/responses/Problem"}
     get:
-      summary: The user's sessions
+      summary: List the user's sessions
       responses:
         "200":
-          description: All sessions that have not ended
+          description: All active sessions
           content:
             application/json:
               schema:
@@ -61,27 +61,27 @@ paths:
                     type: array
                     items:
                       type: object
-                      required: [id, label, created_at, ends_at, last_used_at, scope, current]
+                      required: [id, label, created_at, expires_at, last_used_at, scope, current]
                       properties:
                         id: {type: string}
                         label: {type: string}
                         created_at: {type: string, format: date-time}
-                        ends_at: {type: string, format: date-time}
-                        last_used_at: {type: string, format: date-time, description: To the hour}
+                        expires_at: {type: string, format: date-time}
+                        last_used_at: {type: string, format: date-time, description: Accurate to one hour}
                         scope: {$ref: "#/components/schemas/Scope"}
-                        current: {type: boolean, description: Whether the request carries its token}
+                        current: {type: boolean, description: Whether this session sent the request}
         default: {$ref: "#/components/responses/Problem"}
   /v1/sessions/{id}:
     delete:
-      summary: End a session. `current` is the one of the request
+      summary: Revoke a session. The ID `current` signs out
       parameters:
         - {name: id, in: path, required: true, schema: {type: string}}
       responses:
-        "204": {description: The session has ended. Every edge refuses its token within a second}
+        "204": {description: The session is revoked. All edges reject its token within a second}
         default: {$ref: "#/components/responses/Problem"}
   /v1/me:
     get:
-      summary: Who is signed in, and their drive
+      summary: Get the signed-in user and their drive
       responses:
         "200":
           description: The user
@@ -95,12 +95,12 @@ paths:
                     properties:
                       drive:
                         nullable: true
-                        description: Null for a session that can't see the drive
+                        description: Null if the session's scope doesn't cover the whole drive
                         allOf:
                           - {$ref: "#/components/schemas/Drive"}
         default: {$ref: "#/components/responses/Problem"}
     patch:
-      summary: Change how others see the user. Members that are missing stay
+      summary: Update the user's profile. Omitted members are unchanged
       requestBody:
         required: true
         content:
@@ -108,18 +108,18 @@ paths:
             schema:
               type: object
               properties:
-                display_name: {type: string, maxLength: 256, nullable: true, description: '"" for the username alone'}
+                display_name: {type: string, maxLength: 256, nullable: true, description: An empty string removes the display name}
                 email: {type: string, maxLength: 256, nullable: true}
       responses:
         "200":
-          description: The user as they are now
+          description: The updated user
           content:
             application/json:
               schema: {$ref: "#/components/schemas/User"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/me/reauthenticate:
     post:
-      summary: Confirm the password, so that this session may use sensitive operations for ten minutes
+      summary: Confirm the password, which allows sensitive operations for ten minutes
       requestBody:
         required: true
         content:
@@ -129,13 +129,13 @@ paths:
               required: [password]
               properties:
                 password: {type: string, maxLength: 200}
-                code: {type: string, maxLength: 64, nullable: true, description: Needed with two-factor authentication}
+                code: {type: string, maxLength: 64, nullable: true, description: Required with two-factor authentication}
       responses:
         "204": {description: The password is confirmed}
         default: {$ref: "#/components/responses/Problem"}
   /v1/me/password:
     put:
-      summary: Choose another password. All sessions and access keys are revoked, and a new session begins
+      summary: Change the password. This revokes all sessions and access keys, and creates a new session
       requestBody:
         required: true
         content:
@@ -150,17 +150,17 @@ paths:
                   type: string
                   maxLength: 64
                   nullable: true
-                  description: Needed if the user has a second factor
+                  description: Required with two-factor authentication
       responses:
         "201": {$ref: "#/components/responses/Session"}
-        "204": {description: "The password is changed. The code is used up, so sign in with the next one"}
+        "204": {description: "The password is changed. The code can't be reused, so sign in with the next one"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/me/two-factor:
     get:
-      summary: Whether the user needs a code to sign in
+      summary: Get the status of two-factor authentication
       responses:
         "200":
-          description: Whether there is a second factor
+          description: Whether two-factor authentication is on
           content:
             application/json:
               schema:
@@ -170,21 +170,21 @@ paths:
                   enabled: {type: boolean}
         default: {$ref: "#/components/responses/Problem"}
     post:
-      summary: Make a secret for an app that shows codes (RFC 6238). It isn't in force yet. Sensitive
+      summary: Generate a secret for an authenticator app (RFC 6238). It isn't active yet. Sensitive
       responses:
         "201":
-          description: The secret. Nothing keeps it until PUT sends it back
+          description: The secret. It isn't stored until you confirm it with PUT
           content:
             application/json:
               schema:
                 type: object
                 required: [secret, url]
                 properties:
-                  secret: {type: string, description: In Base32}
-                  url: {type: string, description: "What apps read from a QR code: otpauth://totp/…"}
+                  secret: {type: string, description: Base32-encoded}
+                  url: {type: string, description: "The otpauth:// URL to show as a QR code"}
         default: {$ref: "#/components/responses/Problem"}
     put:
-      summary: Ask for codes from now on. Sensitive
+      summary: Turn on two-factor authentication. Sensitive
       requestBody:
         required: true
         content:
@@ -193,11 +193,11 @@ paths:
               type: object
               required: [secret, code]
               properties:
-                secret: {type: string, maxLength: 256, description: The one that POST has returned}
-                code: {type: string, maxLength: 64, description: What the app shows for it now}
+                secret: {type: string, maxLength: 256, description: The secret that POST returned}
+                code: {type: string, maxLength: 64, description: The current code from the app}
       responses:
         "200":
-          description: Codes for the day when the app is lost. Each works once, and nobody can see them again
+          description: Single-use recovery codes. They can't be retrieved later
           content:
             application/json:
               schema:
@@ -207,16 +207,16 @@ paths:
                   recovery_codes: {type: array, items: {type: string}}
         default: {$ref: "#/components/responses/Problem"}
     delete:
-      summary: Let the user sign in with the password alone. Sensitive
+      summary: Turn off two-factor authentication. Sensitive
       responses:
-        "204": {description: No code is needed any more}
+        "204": {description: Two-factor authentication is off}
         default: {$ref: "#/components/responses/Problem"}
   /v1/invitations:
     post:
-      summary: Accept an invitation with a password, and sign in
+      summary: Accept an invitation by setting a password, and sign in
       description: >
-        A user with a second factor has the new password after a 401 with the type `code-needed`, too, and signs
-        in with a code.
+        If two-factor authentication is on, the response is 401 with the type `code-needed`. The new password is set
+        anyway, and the user signs in with it and a code.
       security: []
       requestBody:
         required: true
@@ -235,7 +235,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/access-keys:
     get:
-      summary: The user's keys for S3
+      summary: List the user's S3 access keys
       responses:
         "200":
           description: All keys, without their secrets
@@ -255,10 +255,10 @@ paths:
                         active: {type: boolean}
         default: {$ref: "#/components/responses/Problem"}
     post:
-      summary: Make a key for S3. It opens the user's drive and buckets. Sensitive
+      summary: Create an S3 access key for the user's drive and buckets. Sensitive
       responses:
         "201":
-          description: The key. Nobody can see the secret again
+          description: The key. Its secret can't be retrieved later
           content:
             application/json:
               schema:
@@ -270,15 +270,15 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/access-keys/{id}:
     delete:
-      summary: Delete a key for S3
+      summary: Delete an S3 access key
       parameters:
         - {name: id, in: path, required: true, schema: {type: string}}
       responses:
-        "204": {description: The key opens nothing any more}
+        "204": {description: The key is deleted}
         default: {$ref: "#/components/responses/Problem"}
   /v1/users:
     post:
-      summary: Create a user with a drive. Only for administrators. Sensitive
+      summary: Create a user and their drive. Administrators only. Sensitive
       requestBody:
         required: true
         content:
@@ -288,7 +288,7 @@ paths:
               required: [username]
               properties:
                 username: {type: string, maxLength: 40}
-                password: {type: string, nullable: true, description: Without it the answer has an invitation}
+                password: {type: string, nullable: true, description: "If omitted, the response has an invitation"}
                 administrator: {type: boolean, nullable: true}
                 may_create_buckets: {type: boolean, nullable: true}
                 display_name: {type: string, maxLength: 256, nullable: true}
@@ -307,7 +307,7 @@ paths:
                   invitation: {$ref: "#/components/schemas/Invitation"}
         default: {$ref: "#/components/responses/Problem"}
     get:
-      summary: Everybody. Only for administrators
+      summary: List all users. Administrators only
       responses:
         "200":
           description: All users
@@ -325,7 +325,7 @@ paths:
     parameters:
       - {name: name, in: path, required: true, schema: {type: string}}
     patch:
-      summary: Change an account. Only for administrators. Sensitive
+      summary: Update a user. Administrators only. Sensitive
       requestBody:
         required: true
         content:
@@ -338,36 +338,36 @@ paths:
                 disabled: {type: boolean, nullable: true, description: Suspends all credentials and links of the user}
                 display_name: {type: string, maxLength: 256, nullable: true}
                 email: {type: string, maxLength: 256, nullable: true}
-                quota_bytes: {type: integer, minimum: 0, nullable: true, description: null for none}
+                quota_bytes: {type: integer, minimum: 0, nullable: true, description: Null for no limit}
       responses:
-        "204": {description: The account is changed}
+        "204": {description: The user is updated}
         default: {$ref: "#/components/responses/Problem"}
     delete:
-      summary: Remove a user for good. Only for administrators. Sensitive
+      summary: Permanently remove a user. Administrators only. Sensitive
       parameters:
         - name: heir
           in: query
           required: true
           schema: {type: string}
-          description: 'Who gets the drive, or `nobody`: then it is deleted'
+          description: The new owner of the user's drive, or `nobody` to delete it
       responses:
-        "204": {description: The user is gone. Their name is never given out again}
+        "204": {description: The user is removed. The username can't be reused}
         default: {$ref: "#/components/responses/Problem"}
   /v1/users/{name}/invitation:
     post:
-      summary: End a user's password, and invite them to choose another. Only for administrators. Sensitive
+      summary: Reset a user's password, and invite them to set a new one. Administrators only. Sensitive
       parameters:
         - {name: name, in: path, required: true, schema: {type: string}}
       responses:
         "201":
-          description: The invitation. Nobody can see it again
+          description: The invitation. It can't be retrieved later
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Invitation"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/teams:
     get:
-      summary: The teams of the user. Administrators see all teams
+      summary: List the user's teams. Administrators see all teams
       responses:
         "200":
           description: The teams
@@ -380,7 +380,7 @@ paths:
                   teams: {type: array, items: {$ref: "#/components/schemas/Team"}}
         default: {$ref: "#/components/responses/Problem"}
     post:
-      summary: Create a team with a drive of its name. Only for administrators
+      summary: Create a team and a drive of the same name. Administrators only
       requestBody: {$ref: "#/components/requestBodies/NewDrive"}
       responses:
         "201": {$ref: "#/components/responses/Name"}
@@ -389,7 +389,7 @@ paths:
     parameters:
       - {name: name, in: path, required: true, schema: {type: string}}
     get:
-      summary: A team and its members. Only for them and for administrators
+      summary: Get a team and its members. Members and administrators only
       responses:
         "200":
           description: The team
@@ -397,22 +397,22 @@ paths:
             application/json: {schema: {$ref: "#/components/schemas/Team"}}
         default: {$ref: "#/components/responses/Problem"}
     delete:
-      summary: Remove a team for good. Only for administrators. Sensitive
+      summary: Permanently remove a team. Administrators only. Sensitive
       parameters:
         - name: heir
           in: query
           required: true
           schema: {type: string}
-          description: 'The user or team that gets the drives, or `nobody`: then they are deleted'
+          description: The user or team that gets the drives, or `nobody` to delete them
       responses:
-        "204": {description: The team is gone. Its name is never given out again}
+        "204": {description: The team is removed. Its name can't be reused}
         default: {$ref: "#/components/responses/Problem"}
   /v1/teams/{name}/members/{username}:
     parameters:
       - {name: name, in: path, required: true, schema: {type: string}}
       - {name: username, in: path, required: true, schema: {type: string}}
     put:
-      summary: Give a user a role in a team. Only for managers of the team and administrators
+      summary: Add a team member or change their role. Team managers and administrators only
       requestBody:
         required: true
         content:
@@ -426,13 +426,13 @@ paths:
         "204": {description: The user has the role in all drives of the team}
         default: {$ref: "#/components/responses/Problem"}
     delete:
-      summary: Take a user out of a team. Users may leave by themselves
+      summary: Remove a team member. Members can remove themselves
       responses:
-        "204": {description: Every edge refuses the user within a second}
+        "204": {description: The member is removed. All edges enforce this within a second}
         default: {$ref: "#/components/responses/Problem"}
   /v1/teams/{name}/drives:
     post:
-      summary: Give a team another drive. Only for administrators
+      summary: Create an additional drive for a team. Administrators only
       parameters:
         - {name: name, in: path, required: true, schema: {type: string}}
       requestBody: {$ref: "#/components/requestBodies/NewDrive"}
@@ -441,10 +441,10 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/cluster:
     get:
-      summary: How the cluster is. Only for administrators
+      summary: Get the status of the cluster. Administrators only
       responses:
         "200":
-          description: Its nodes, what may fail, and which copies are missing. Numbers are null while they are not known
+          description: The nodes, fault tolerance and pending repairs. Unknown numbers are null
           content:
             application/json:
               schema:
@@ -454,21 +454,21 @@ paths:
                   nodes:
                     type: array
                     items: {$ref: "#/components/schemas/Node"}
-                  copies: {type: integer, nullable: true, description: Of each piece of a file}
+                  copies: {type: integer, nullable: true, description: The replication factor}
                   tolerated_losses:
                     type: integer
                     nullable: true
-                    description: So many nodes may fail at any moment, and no file that was stored is lost
+                    description: How many nodes can fail at once without losing data
                   repairs: {$ref: "#/components/schemas/Repairs"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/drives:
     get:
-      summary: The drives of the user and of their teams, and those that others share as a whole
+      summary: List the user's own drive, their teams' drives, and drives that are shared with them as a whole
       parameters:
         - name: owner
           in: query
           schema: {type: string}
-          description: The name of a user or team, for administrators. They get the drives that it owns
+          description: List the drives of this user or team instead. Administrators only
       responses:
         "200":
           description: The drives
@@ -484,7 +484,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/drives/{name}:
     patch:
-      summary: Set how much the files of a drive may take. Only for administrators
+      summary: Set a drive's quota. Administrators only
       parameters:
         - {name: name, in: path, required: true, schema: {type: string}}
       requestBody:
@@ -495,24 +495,24 @@ paths:
               type: object
               required: [quota_bytes]
               properties:
-                quota_bytes: {type: integer, minimum: 0, nullable: true, description: "Null: no limit"}
+                quota_bytes: {type: integer, minimum: 0, nullable: true, description: Null for no limit}
       responses:
-        "204": {description: It holds from now on. What is there stays}
+        "204": {description: The quota is set. Existing files are kept}
         default: {$ref: "#/components/responses/Problem"}
   /v1/files:
     get:
-      summary: A file or folder, by its path
+      summary: Get a file or folder by path
       parameters:
         - {name: path, in: query, required: true, schema: {type: string}, example: ada/photos/2026}
         - name: children
           in: query
           schema: {type: integer, minimum: 1, maximum: 10000}
           description: >-
-            With this, the answer for a folder has the first page of what is in it, so that one request opens a folder
+            Include the first page of a folder's children, with at most this many entries
         - {$ref: "#/components/parameters/fields"}
       responses:
         "200":
-          description: The file or folder as it is now
+          description: The file or folder
           headers:
             ETag: {schema: {type: string}}
           content:
@@ -530,15 +530,16 @@ paths:
     parameters:
       - {$ref: "#/components/parameters/id"}
     get:
-      summary: A file or folder, by its id
+      summary: Get a file or folder by ID
       responses:
         "200": {$ref: "#/components/responses/File"}
         default: {$ref: "#/components/responses/Problem"}
     patch:
-      summary: Rename or move. A folder moves with everything below it, also to another drive
+      summary: Rename or move a file or folder, within a drive or to another one
       description: >
-        A file that is replaced keeps its id, versions, shares and links. The source goes to the trash if it has any of
-        its own. In a move to another drive, files get new ids, their versions travel along, and links are revoked.
+        A file that is replaced keeps its ID, versions, shares and links. The source goes to the trash if it has any
+        of its own. In a move to another drive, files get new IDs and keep their versions, and their links are
+        revoked.
       parameters:
         - {$ref: "#/components/parameters/ifMatch"}
         - {$ref: "#/components/parameters/prefer"}
@@ -550,16 +551,16 @@ paths:
               type: object
               properties:
                 name: {type: string, nullable: true, description: The new name}
-                parent_id: {type: string, nullable: true, description: The new folder}
-                path: {type: string, nullable: true, description: The new path, in place of both}
-                parents: {type: boolean, nullable: true, description: Make folders that are missing}
-                replace: {type: boolean, nullable: true, description: A file that has the new path gets the content as a new version}
+                parent_id: {type: string, nullable: true, description: The ID of the new folder}
+                path: {type: string, nullable: true, description: "The new path, instead of parent_id and name"}
+                parents: {type: boolean, nullable: true, description: Create missing parent folders}
+                replace: {type: boolean, nullable: true, description: Store the content as a new version of an existing file at the destination}
       responses:
         "200": {$ref: "#/components/responses/File"}
         "202": {$ref: "#/components/responses/Job"}
         default: {$ref: "#/components/responses/Problem"}
     delete:
-      summary: Move to the trash. It can be restored for 30 days
+      summary: Move a file or folder to the trash, where it can be restored for 30 days
       parameters:
         - {$ref: "#/components/parameters/ifMatch"}
       responses:
@@ -567,11 +568,11 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/batch:
     post:
-      summary: Delete, move and restore many files in one request
+      summary: Delete, move, copy and restore many items in one request
       description: >
-        Each change succeeds or fails by itself. If one of them makes no sense, the whole request is refused.
-        Neighbouring changes with the same action run in no order; otherwise the order holds. All restores run with the
-        first one, folders before what was in them.
+        Each change succeeds or fails independently. If one is malformed, the whole request is rejected. Consecutive
+        changes with the same action run concurrently; otherwise changes run in order. All restores run together with
+        the first one, folders before their contents.
       requestBody:
         required: true
         content:
@@ -589,18 +590,18 @@ paths:
                     properties:
                       action:
                         type: string
-                        enum: [delete, move, copy, restore, delete-for-good]
+                        enum: [delete, move, copy, restore, delete-permanently]
                         description: >
-                          `delete` moves to the trash. `copy` is for files only. `restore` gives a file another name if
-                          its own is taken
+                          `delete` moves to the trash. `copy` applies to files only. `restore` renames an item if its
+                          name is taken
                       id: {type: string}
-                      parent_id: {type: string, nullable: true, description: "For `move` and `copy`: a folder of the same drive"}
-                      name: {type: string, nullable: true, description: "For `move` and `copy`: the name there, also if it stays"}
-                      path: {type: string, nullable: true, description: "The new path, in place of both"}
-                      replace: {type: boolean, nullable: true, description: A file that has the new path gets the content as a new version}
+                      parent_id: {type: string, nullable: true, description: "For `move` and `copy`: a folder in the same drive"}
+                      name: {type: string, nullable: true, description: "For `move` and `copy`: the name at the destination, even if it is unchanged"}
+                      path: {type: string, nullable: true, description: "The new path, instead of parent_id and name"}
+                      replace: {type: boolean, nullable: true, description: Store the content as a new version of an existing file at the destination}
       responses:
         "200":
-          description: What became of each change, in the order of the request
+          description: The result of each change, in the order of the request
           content:
             application/json:
               schema:
@@ -613,12 +614,12 @@ paths:
                       type: object
                       properties:
                         file: {$ref: "#/components/schemas/File"}
-                        deleted_at: {type: string, format: date-time, description: Of what is in the trash now}
+                        deleted_at: {type: string, format: date-time, description: Set if the item is now in the trash}
                         problem: {$ref: "#/components/schemas/Problem"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/children:
     get:
-      summary: What is in a folder, in the order of names
+      summary: List a folder's children, sorted by name
       parameters:
         - {$ref: "#/components/parameters/id"}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000, default: 1000}}
@@ -632,7 +633,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/copy:
     post:
-      summary: Copy a file, or a folder with everything in it, also to another drive
+      summary: Copy a file or folder, within a drive or to another one
       parameters:
         - {$ref: "#/components/parameters/id"}
         - {$ref: "#/components/parameters/prefer"}
@@ -647,24 +648,24 @@ paths:
       - name: version_id
         in: query
         schema: {type: string}
-        description: Of the file. A browser then keeps the picture for a year, since a version never changes
+        description: The file's version. With it, browsers cache the thumbnail for a year
     get:
-      summary: A small picture of a JPEG, PNG, WebP, GIF, HEIC or AVIF file, for listings
+      summary: Get a thumbnail of a JPEG, PNG, WebP, GIF, HEIC or AVIF file
       responses:
         "200":
-          description: At most 256 pixels long and 12 KB large, upright, without metadata
+          description: At most 256 pixels per side and 12 KB, rotated upright and without metadata
           content: {image/webp: {schema: {type: string, format: binary}}}
-        "304": {description: The client has this picture already}
+        "304": {description: The cached thumbnail is current}
         default: {$ref: "#/components/responses/Problem"}
     head:
-      summary: The same without the bytes
+      summary: Get a thumbnail's headers
       responses:
-        "200": {description: There is a picture}
-        "304": {description: The client has this picture already}
-        default: {description: A problem, without its document}
+        "200": {description: The file has a thumbnail}
+        "304": {description: The cached thumbnail is current}
+        default: {description: "An error, without a body"}
   /v1/files/{id}/versions:
     get:
-      summary: The versions of a file that others took the place of, the latest first
+      summary: List a file's old versions, newest first
       parameters:
         - {$ref: "#/components/parameters/id"}
       responses:
@@ -689,7 +690,7 @@ paths:
                         replaced_at: {type: string, format: date-time}
         default: {$ref: "#/components/responses/Problem"}
     delete:
-      summary: Permanently delete all old versions of a file. Needs the manager role and a recent sign-in
+      summary: Permanently delete all old versions of a file. Managers only. Sensitive
       parameters:
         - {$ref: "#/components/parameters/id"}
       responses:
@@ -697,7 +698,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/versions/{version}:
     delete:
-      summary: Permanently delete an old version. Needs the manager role and a recent sign-in
+      summary: Permanently delete an old version. Managers only. Sensitive
       parameters:
         - {$ref: "#/components/parameters/id"}
         - {name: version, in: path, required: true, schema: {type: string}}
@@ -706,7 +707,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/versions/{version}/restore:
     post:
-      summary: Make the bytes of a version the latest again
+      summary: Restore an old version
       parameters:
         - {$ref: "#/components/parameters/id"}
         - {name: version, in: path, required: true, schema: {type: string}}
@@ -717,12 +718,12 @@ paths:
     parameters:
       - {$ref: "#/components/parameters/id"}
     get:
-      summary: Who has a role on a file or folder, and through which folder. Only for managers
+      summary: List who has access to an item, and through which folder. Managers only
       responses:
         "200": {$ref: "#/components/responses/Grants"}
         default: {$ref: "#/components/responses/Problem"}
     post:
-      summary: Give a user or a team a role. It holds for everything below a folder
+      summary: Grant a role to a user or team. A role on a folder applies to everything below it
       requestBody:
         required: true
         content:
@@ -731,28 +732,28 @@ paths:
               type: object
               required: [username, role]
               properties:
-                username: {type: string, maxLength: 40, description: Of a user or a team}
+                username: {type: string, maxLength: 40, description: The name of a user or team}
                 role: {$ref: "#/components/schemas/Role"}
       responses:
         "201": {$ref: "#/components/responses/File"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/grants/{name}:
     delete:
-      summary: Take a role away. Users may give up their own
+      summary: Revoke a grant. Users can revoke their own
       parameters:
         - {$ref: "#/components/parameters/id"}
         - {name: name, in: path, required: true, schema: {type: string}}
       responses:
-        "204": {description: Every edge refuses the user from now on}
+        "204": {description: "The grant is revoked, with immediate effect on all edges"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/nested-links:
     get:
-      summary: The links to an item and to everything below it, which a move to another drive revokes. For editors
+      summary: List the links to an item and its descendants, which a move to another drive revokes. Editors only
       parameters:
         - {$ref: "#/components/parameters/id"}
       responses:
         "200":
-          description: Their number. Managers also get the first 100, except those to items in the trash
+          description: The number of links. Managers also get the first 100, except those to items in the trash
           content:
             application/json:
               schema:
@@ -774,10 +775,10 @@ paths:
     parameters:
       - {$ref: "#/components/parameters/id"}
     get:
-      summary: The links to a file or folder. Only for managers
+      summary: List the links to a file or folder. Managers only
       responses:
         "200":
-          description: The links, without their secrets
+          description: The links, without their URLs
           content:
             application/json:
               schema:
@@ -789,7 +790,7 @@ paths:
                     items: {$ref: "#/components/schemas/Link"}
         default: {$ref: "#/components/responses/Problem"}
     post:
-      summary: Make a link that opens a file or folder without an account
+      summary: Create a link that gives access to a file or folder without an account
       requestBody:
         required: true
         content:
@@ -806,10 +807,10 @@ paths:
                   minimum: 1
                   maximum: 1000
                   nullable: true
-                  description: After so many downloads the link gives no bytes
+                  description: The link stops serving content after this many downloads
       responses:
         "201":
-          description: The link. Nobody can see its address again
+          description: The link. Its URL can't be retrieved later
           content:
             application/json:
               schema:
@@ -825,14 +826,14 @@ paths:
       - {$ref: "#/components/parameters/id"}
       - {name: link, in: path, required: true, schema: {type: string}}
     patch:
-      summary: Change a link. Its address stays the same
+      summary: Update a link. Its URL stays the same
       requestBody:
         required: true
         content:
           application/json:
             schema:
               type: object
-              description: What is left out stays as it is. Null takes a limit or the password away
+              description: Omitted members are unchanged. Null removes a limit or the password
               properties:
                 label: {type: string, maxLength: 256, nullable: true}
                 lifetime_seconds:
@@ -840,25 +841,25 @@ paths:
                   minimum: 1
                   maximum: 315360000
                   nullable: true
-                  description: From now on
+                  description: Counted from now
                 password: {type: string, maxLength: 1024, nullable: true}
                 role: {$ref: "#/components/schemas/LinkRole"}
                 max_downloads: {type: integer, minimum: 1, maximum: 1000, nullable: true}
       responses:
         "200":
-          description: The link as it is now
+          description: The updated link
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Link"}
         default: {$ref: "#/components/responses/Problem"}
     delete:
-      summary: End a link
+      summary: Revoke a link
       responses:
-        "204": {description: The link opens nothing any more}
+        "204": {description: The link is revoked}
         default: {$ref: "#/components/responses/Problem"}
   /v1/shares/with-me:
     get:
-      summary: What others share with the user
+      summary: List the items that are shared with the user
       responses:
         "200":
           description: The files and folders
@@ -882,13 +883,13 @@ paths:
                         team:
                           type: string
                           nullable: true
-                          description: 'The team that it is shared with; null: the user'
+                          description: The team that the item is shared with, or null if it is shared with the user directly
                         shared_at: {type: string, format: date-time}
                         hidden: {type: boolean}
         default: {$ref: "#/components/responses/Problem"}
   /v1/shares/with-me/{id}:
     patch:
-      summary: Hide what is shared from the list, or show it again
+      summary: Hide a shared item from the list, or show it again
       parameters:
         - {$ref: "#/components/parameters/id"}
       requestBody:
@@ -901,14 +902,14 @@ paths:
               properties:
                 hidden: {type: boolean}
       responses:
-        "204": {description: The list is changed. The role stays}
+        "204": {description: The list is updated. The user keeps their role}
         default: {$ref: "#/components/responses/Problem"}
   /v1/shares/by-me:
     get:
-      summary: What the user shares from their drive
+      summary: List what the user shares from their drive
       responses:
         "200":
-          description: Who has a role on which file, and the links. What was deleted is left out
+          description: The grants and links, except those on deleted items
           content:
             application/json:
               schema:
@@ -928,13 +929,13 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/recent:
     get:
-      summary: The files of a drive that were stored last, the latest first. Only for managers of the drive
+      summary: List a drive's recently stored files, newest first. Drive managers only
       parameters:
-        - {name: drive, in: query, schema: {type: string}, description: By default the user's own}
+        - {name: drive, in: query, schema: {type: string}, description: Defaults to the user's own drive}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 50}}
       responses:
         "200":
-          description: The files that are still there
+          description: The files, except deleted ones
           content:
             application/json:
               schema:
@@ -945,13 +946,13 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/search:
     get:
-      summary: Files and folders whose names contain a text. Letters match whatever their case
+      summary: Search for files and folders by a substring of their name, ignoring case
       parameters:
         - {name: q, in: query, required: true, schema: {type: string, minLength: 1, maxLength: 255}}
         - name: folder
           in: query
           schema: {type: string}
-          description: The id of a folder; by default the user's drive
+          description: The ID of the folder to search. Defaults to the user's own drive
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
         - {$ref: "#/components/parameters/cursor"}
       responses:
@@ -959,7 +960,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/folders:
     post:
-      summary: Make a folder
+      summary: Create a folder
       requestBody: {$ref: "#/components/requestBodies/Target"}
       responses:
         "201": {$ref: "#/components/responses/File"}
@@ -970,42 +971,42 @@ paths:
         in: path
         required: true
         schema: {type: string}
-        description: 'The path of the file, with its slashes: ada/photos/a.jpg. Or its id'
+        description: The file's path including its slashes, such as ada/photos/a.jpg, or its ID
         example: "ada:5"
     get:
-      summary: The bytes of a file. Ranges and conditions work as in RFC 9110
+      summary: Download a file. Range and conditional requests follow RFC 9110
       parameters:
-        - {name: download, in: query, schema: {type: boolean}, description: Have browsers save the file}
-        - {name: version_id, in: query, schema: {type: string}, description: A version; by default the latest}
+        - {name: download, in: query, schema: {type: boolean}, description: Send the file as an attachment}
+        - {name: version_id, in: query, schema: {type: string}, description: Defaults to the current version}
       responses:
         "200":
           description: The whole file
           content: {"*/*": {schema: {type: string, format: binary}}}
         "206":
-          description: The ranges
+          description: The requested ranges
           content: {"*/*": {schema: {type: string, format: binary}}}
-        "304": {description: The client has the latest version}
+        "304": {description: The cached copy is current}
         default: {$ref: "#/components/responses/Problem"}
     head:
-      summary: The same without the bytes
+      summary: Get a file's headers
       responses:
-        "200": {description: The file is there}
-        "304": {description: The client has the latest version}
-        default: {description: A problem, without its document}
+        "200": {description: The file exists}
+        "304": {description: The cached copy is current}
+        default: {description: "An error, without a body"}
     put:
-      summary: Store a file. What it had before is kept as a version
+      summary: Upload a file. Its previous content is kept as a version
       parameters:
-        - {name: parents, in: query, schema: {type: boolean}, description: Make folders that are missing}
+        - {name: parents, in: query, schema: {type: boolean}, description: Create missing parent folders}
         - name: modified_at
           in: query
           schema: {type: string, format: date-time}
-          description: When the file was modified on its device
+          description: The file's modification time on the client
         - {name: executable, in: query, schema: {type: boolean}}
         - {$ref: "#/components/parameters/ifMatch"}
         - name: If-None-Match
           in: header
           schema: {type: string, enum: ['*']}
-          description: Only if there is no such file
+          description: Fail if the file exists
       requestBody:
         required: true
         content:
@@ -1020,28 +1021,28 @@ paths:
         in: path
         required: true
         schema: {type: string}
-        description: 'The path of a folder, with its slashes: ada/photos. Or its id'
+        description: The folder's path including its slashes, such as ada/photos, or its ID
         example: ada
     get:
-      summary: A folder with everything in it, as one file
+      summary: Download a folder as an archive
       description: >
-        A zip archive has a length and an entity tag. A client can go on with it by a range, at any edge, as long as
-        the folder has not changed. A tar archive has none of this, and can have any number of files.
+        A zip archive has a length and an ETag, and its download can be resumed at any edge with a range request, as
+        long as the folder hasn't changed. A tar archive can't be resumed, but can hold any number of files.
       parameters:
         - {name: format, in: query, schema: {type: string, enum: [zip, tar], default: zip}}
         - name: hashes
           in: query
           schema: {type: boolean, default: false}
-          description: Whether a tar archive has the `content_hash` of each file, as a record HOLDFAST.content_hash
+          description: Add each file's `content_hash` to a tar archive, as the record HOLDFAST.content_hash
         - name: If-Range
           in: header
           schema: {type: string}
-          description: The entity tag of the archive that the client has a part of
+          description: The ETag of the partially downloaded archive
       responses:
         "200":
           description: The whole archive
           headers:
-            ETag: {schema: {type: string}, description: Only of zip archives}
+            ETag: {schema: {type: string}, description: Zip archives only}
           content:
             application/zip: {schema: {type: string, format: binary}}
             application/x-tar: {schema: {type: string, format: binary}}
@@ -1051,22 +1052,22 @@ paths:
             application/zip: {schema: {type: string, format: binary}}
         default: {$ref: "#/components/responses/Problem"}
     head:
-      summary: The same without the bytes
+      summary: Get an archive's headers
       parameters:
         - {name: format, in: query, schema: {type: string, enum: [zip, tar], default: zip}}
       responses:
-        "200": {description: The folder is there}
-        default: {description: A problem, without its document}
+        "200": {description: The folder exists}
+        default: {description: "An error, without a body"}
     put:
-      summary: Store everything that is in a tar archive below a folder
-      description: What can't be stored is reported, such as sparse files and hard links. Everything else is stored.
+      summary: Extract a tar archive into a folder
+      description: Entries that can't be stored, such as sparse files and hard links, are reported. All others are stored.
       requestBody:
         required: true
         content:
           "application/octet-stream": {schema: {type: string, format: binary}}
       responses:
         "200":
-          description: What was stored
+          description: What was stored, and what failed
           content:
             application/json:
               schema:
@@ -1079,22 +1080,22 @@ paths:
                   failed: {type: integer}
                   failures:
                     type: array
-                    description: The first 1,000
+                    description: The first 1,000 failures
                     items:
                       type: object
                       required: [path, detail]
                       properties:
-                        path: {type: string, nullable: true, description: "In the archive; null: the rest of it"}
+                        path: {type: string, nullable: true, description: "The path in the archive, or null for the unread rest of the archive"}
                         detail: {type: string}
         default: {$ref: "#/components/responses/Problem"}
   /v1/uploads:
     get:
-      summary: The unfinished uploads of the user
+      summary: List the user's unfinished uploads
       parameters:
         - name: drive
           in: query
           schema: {type: string}
-          description: Lists everybody's uploads to this drive instead. Only for its managers, who may cancel them
+          description: List all users' uploads to this drive instead. Drive managers only, who can also cancel them
       responses:
         "200":
           description: The uploads, without their chunks
@@ -1107,17 +1108,17 @@ paths:
                   uploads: {type: array, items: {$ref: "#/components/schemas/Upload"}}
         default: {$ref: "#/components/responses/Problem"}
     post:
-      summary: Announce a file that will come in chunks
+      summary: Start a resumable upload
       description: >
-        The chunks may come to any edges, in any order and at the same time. With the last one the file appears.
-        A client that gives the hashes of the chunks finds the upload again that it began before. Conditions hold
-        for the moment when the file appears.
+        Chunks can be sent to any edge, in any order and in parallel. The file appears when the last one arrives. If
+        you send the hashes of the chunks, you get back your unfinished upload of the same content, if there is one.
+        Preconditions are evaluated when the file appears.
       parameters:
         - {$ref: "#/components/parameters/ifMatch"}
         - name: If-None-Match
           in: header
           schema: {type: string, enum: ['*']}
-          description: Only if there is no such file
+          description: Fail if the file exists
       requestBody:
         required: true
         content:
@@ -1126,20 +1127,20 @@ paths:
               type: object
               required: [size]
               properties:
-                path: {type: string, nullable: true, description: Where the file goes, example: ada/film.mp4}
-                parent_id: {type: string, nullable: true, description: "The folder, in place of path"}
+                path: {type: string, nullable: true, description: The destination, example: ada/film.mp4}
+                parent_id: {type: string, nullable: true, description: "The destination folder, instead of path"}
                 name: {type: string, nullable: true, description: The name in that folder}
                 file_id:
                   type: string
                   nullable: true
-                  description: A file that gets another version, in place of path
+                  description: The file that gets a new version, instead of path
                 size: {type: integer, minimum: 0, maximum: 43980465111040, example: 5000000}
                 chunk_size:
                   type: integer
                   minimum: 4194304
                   multipleOf: 4194304
                   nullable: true
-                  description: By default 4 MiB, and more for files that would have more than 10,000 chunks
+                  description: Defaults to 4 MiB, or more if the file would have over 10,000 chunks
                 chunks:
                   type: array
                   nullable: true
@@ -1151,15 +1152,15 @@ paths:
                   type: string
                   format: date-time
                   nullable: true
-                  description: When the file was modified on its device
+                  description: The file's modification time on the client
                 executable: {type: boolean, nullable: true}
-                parents: {type: boolean, nullable: true, description: Make folders that are missing}
+                parents: {type: boolean, nullable: true, description: Create missing parent folders}
                 keep_both:
                   type: boolean
                   nullable: true
                   description: >-
-                    If another file has the name, choose another one. That happens without this member, too, if the
-                    other file came after this upload was announced
+                    If a file with this name exists, store the upload under another name. That also happens without
+                    this member if the other file was created after the upload started
       responses:
         "201": {$ref: "#/components/responses/Upload"}
         default: {$ref: "#/components/responses/Problem"}
@@ -1167,25 +1168,25 @@ paths:
     parameters:
       - {name: id, in: path, required: true, schema: {type: string}}
     get:
-      summary: An upload, with another URL for each chunk that is missing
+      summary: Get an upload, with a new URL for each missing chunk
       responses:
         "200": {$ref: "#/components/responses/Upload"}
         default: {$ref: "#/components/responses/Problem"}
     delete:
       summary: Cancel an upload
       responses:
-        "204": {description: Its chunks are deleted}
+        "204": {description: The upload and its chunks are deleted}
         default: {$ref: "#/components/responses/Problem"}
   /v1/uploads/{id}/chunks/{number}:
     put:
-      summary: Store a chunk. Clients use the URL of the chunk, which is signed
+      summary: Upload a chunk. Use the chunk's signed URL
       parameters:
         - {name: id, in: path, required: true, schema: {type: string}}
         - {name: number, in: path, required: true, schema: {type: integer, minimum: 1, maximum: 10000}}
         - name: sha256
           in: query
           schema: {type: string, pattern: '^[0-9a-f]{64}$'}
-          description: Other bytes are refused
+          description: The chunk is rejected unless it has this hash
       requestBody:
         required: true
         content:
@@ -1204,15 +1205,15 @@ paths:
                   status: {type: string, enum: [uploaded]}
                   file:
                     nullable: true
-                    description: With the last chunk
+                    description: The file, if this chunk completed the upload
                     allOf:
                       - {$ref: "#/components/schemas/File"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/uploads/{id}/complete:
     post:
-      summary: Make a file of an upload whose chunks have all come
+      summary: Complete an upload whose chunks have all arrived
       description: >
-        Only needed if the last chunk was answered with a problem: the folder was deleted (`folder-gone`), or the
+        This is needed only if the last chunk returned an error, because the folder was deleted (`folder-gone`) or the
         name was taken.
       parameters:
         - {name: id, in: path, required: true, schema: {type: string}}
@@ -1222,15 +1223,15 @@ paths:
             schema:
               type: object
               properties:
-                path: {type: string, nullable: true, description: "Another path, in the same drive"}
-                parent_id: {type: string, nullable: true, description: "Another folder, in place of path"}
-                name: {type: string, nullable: true, description: Another name in that folder}
+                path: {type: string, nullable: true, description: A new path in the same drive}
+                parent_id: {type: string, nullable: true, description: "A new folder, instead of path"}
+                name: {type: string, nullable: true, description: A new name in that folder}
       responses:
         "200": {$ref: "#/components/responses/File"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/jobs:
     get:
-      summary: The user's copies and moves that go on after their request was answered, and those that have ended
+      summary: List the user's running and finished copy and move jobs
       responses:
         "200":
           description: The jobs
@@ -1244,7 +1245,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/jobs/{id}:
     get:
-      summary: How far a job has come
+      summary: Get a job's progress
       parameters:
         - {name: id, in: path, required: true, schema: {type: string}}
       responses:
@@ -1255,14 +1256,14 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/audit:
     get:
-      summary: What users did in a drive within the last 90 days, the latest first. Only for managers of the drive
+      summary: List a drive's audit log of the last 90 days, newest first. Drive managers only
       description: >
-        With `about=account`, the answer has only what was done to the account of that name, and its sign-ins.
-        Administrators may ask for this about everybody. A page may then have fewer entries than `limit`, or none: go on
-        as long as there is a `next_cursor`.
+        With `about=account`, the response has only the sign-ins and changes of the account with the drive's name.
+        Administrators can request this for any user. Such a page may have fewer entries than `limit`, or none, so
+        continue as long as there is a `next_cursor`.
       parameters:
         - {name: about, in: query, schema: {type: string, enum: [account]}}
-        - {name: drive, in: query, schema: {type: string}, description: By default the user's own}
+        - {name: drive, in: query, schema: {type: string}, description: Defaults to the user's own drive}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
         - {$ref: "#/components/parameters/cursor"}
       responses:
@@ -1285,49 +1286,49 @@ paths:
                         action:
                           type: string
                           enum:
-                            [read, created, changed, moved, deleted, deletedForGood, shared, unshared, linkCreated,
+                            [read, created, changed, moved, deleted, permanentlyDeleted, shared, unshared, linkCreated,
                              linkDeleted, linkChanged, signedIn, passwordChanged, userChanged, userRemoved,
-                             secondFactorChanged, passwordReset, accessKeyCreated, accessKeyDeleted, memberAdded,
+                             twoFactorChanged, passwordReset, accessKeyCreated, accessKeyDeleted, memberAdded,
                              memberRemoved, driveTransferred, versionsDeleted]
                         username: {type: string}
-                        name: {type: string, description: Of the file or account, as it was then}
+                        name: {type: string, description: The name of the file or account at that time}
                         changes:
                           type: array
-                          description: What an administrator has changed of the account
+                          description: What an administrator changed in the account
                           items:
                             type: string
                             enum: [created, promoted, demoted, disabled, enabled, profile, quota, buckets]
                         file_id: {type: string, nullable: true}
                         count: {type: integer, description: Reads of a file within an hour are counted together}
-                        address: {type: string, description: Of the client}
+                        address: {type: string, description: The client's address}
                         session: {type: string, description: The label of the session or link}
         default: {$ref: "#/components/responses/Problem"}
   /v1/trash:
     get:
-      summary: What was deleted in a drive, the latest first
+      summary: List a drive's trash, most recently deleted first
       parameters:
-        - {name: drive, in: query, schema: {type: string}, description: By default the user's own}
+        - {name: drive, in: query, schema: {type: string}, description: Defaults to the user's own drive}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
         - {$ref: "#/components/parameters/cursor"}
       responses:
         "200": {$ref: "#/components/responses/Files"}
         default: {$ref: "#/components/responses/Problem"}
     delete:
-      summary: Delete everything in the trash for good. Only for managers of the drive
+      summary: Empty the trash. Drive managers only
       parameters:
-        - {name: drive, in: query, schema: {type: string}, description: By default the user's own}
+        - {name: drive, in: query, schema: {type: string}, description: Defaults to the user's own drive}
       responses:
-        "204": {description: Nobody can bring it back}
+        "204": {description: The items are permanently deleted}
         default: {$ref: "#/components/responses/Problem"}
   /v1/trash/mass-deletions:
     get:
-      summary: What may have been deleted by mistake
+      summary: List mass deletions, which may have been mistakes
       description: >
-        More than 1,000 items, or more than half of a drive with at least 50, that were deleted within a minute. Of the
-        last 7 days, in all drives of the user, the latest first in each.
+        A mass deletion removes more than 1,000 items within a minute, or more than half of a drive with at least 50
+        items. The list covers the last 7 days in all of the user's drives, newest first within each drive.
       responses:
         "200":
-          description: Restore what is between `since` and `until`
+          description: The mass deletions. To undo one, pass its `since` and `until` to `/v1/trash/restore`
           content:
             application/json:
               schema:
@@ -1348,7 +1349,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/trash/restore:
     post:
-      summary: Bring back everything that was deleted in a time, to where it was
+      summary: Restore everything that was deleted within a time range
       requestBody:
         required: true
         content:
@@ -1362,7 +1363,7 @@ paths:
                 until: {type: string, format: date-time}
       responses:
         "200":
-          description: How many entries of the trash came back. A file whose name is taken gets another
+          description: How many trash entries were restored. An item whose name is taken is renamed
           content:
             application/json:
               schema:
@@ -1374,7 +1375,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/trash/{id}/restore:
     post:
-      summary: Bring a file back to where it was, or to the nearest folder that is left
+      summary: Restore an item to its former folder, or to the nearest remaining ancestor
       parameters:
         - {$ref: "#/components/parameters/id"}
       requestBody:
@@ -1383,33 +1384,33 @@ paths:
             schema:
               type: object
               properties:
-                name: {type: string, nullable: true, description: Another name, if the old one is taken}
+                name: {type: string, nullable: true, description: "A new name, if the old one is taken"}
       responses:
         "200": {$ref: "#/components/responses/File"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/trash/{id}:
     delete:
-      summary: Delete for good. Only for managers of the drive
+      summary: Permanently delete an item in the trash. Drive managers only
       parameters:
         - {$ref: "#/components/parameters/id"}
       responses:
-        "204": {description: Nobody can bring it back}
+        "204": {description: The item is permanently deleted}
         default: {$ref: "#/components/responses/Problem"}
   /v1/changes:
     get:
-      summary: What changed below a folder
+      summary: List the changes below a folder
       description: >
-        Ask without `since` for a cursor first, and then list the folder. From then on, ask with the last
-        cursor. A folder that is new to the client is reported without its contents: list it. `changed` has
-        a file's current name and folder, also after a move. `left` says that it is nowhere below the folder any
-        more. Apply entries in order; a file may be reported more than once, and before its folder. When
-        `has_more` is false, the result is the tree at that moment: only then delete what has left, with
-        everything that is still in it. After `reset`, list everything again.
+        First get a cursor by omitting `since`, then list the folder. From then on, pass the latest cursor. A folder
+        that is new to the client is reported without its contents, so list it. A `changed` entry has an item's
+        current name and folder, including after a move. A `left` entry means that the item is no longer anywhere
+        below the folder. Apply entries in order; an item may be reported more than once, and before its folder. When
+        `has_more` is false, the result equals the tree at that moment. Only then delete the items that have left,
+        along with anything still in them. After `reset`, list everything again.
       parameters:
         - name: folder
           in: query
           schema: {type: string}
-          description: The id of a folder; by default the user's drive
+          description: The ID of a folder. Defaults to the user's own drive
         - {name: since, in: query, schema: {type: string}}
         - name: wait
           in: query
@@ -1426,7 +1427,7 @@ paths:
                 required: [reset, changes, cursor, has_more, role]
                 properties:
                   reset: {type: boolean}
-                  role: {type: string, enum: [viewer, editor, manager], description: What the session may do there}
+                  role: {type: string, enum: [viewer, editor, manager], description: The session's role on the folder}
                   has_more: {type: boolean}
                   cursor: {type: string}
                   changes:
@@ -1438,24 +1439,24 @@ paths:
                         kind: {type: string, enum: [changed, left]}
                         file: {$ref: "#/components/schemas/File"}
                         id: {type: string}
-                        parent_id: {type: string, description: A folder that the file has left}
+                        parent_id: {type: string, description: A folder that the item has left}
         default: {$ref: "#/components/responses/Problem"}
   /v1/notifications:
     get:
-      summary: In which drives and shared folders something has changed
+      summary: Wait for changes in any drive or shared folder
       description: >
-        As a WebSocket, each change is a text message with an entry of `folders`. A folder that the session sees no more
-        has one, too, and `/v1/changes` answers 404 for it. So has one in which the session has another role now. As a
-        plain request, the answer
-        comes as soon as the state is another one than `since`. `/v1/changes` says what has changed in a folder.
+        Over a WebSocket, each change is a text message with one entry of `folders`. A message is also sent when the
+        session's role on a folder changes, or when it loses access, after which `/v1/changes` returns 404 for it. A
+        plain request is a long poll, which returns as soon as the state differs from `since`. Use `/v1/changes` to
+        find out what changed in a folder.
       parameters:
-        - {name: since, in: query, schema: {type: string}, description: "`state` of the answer before"}
+        - {name: since, in: query, schema: {type: string}, description: The `state` of the previous response}
         - name: wait
           in: query
           schema: {type: integer, minimum: 0, maximum: 60, default: 30}
           description: Seconds to wait for a change
       responses:
-        "101": {description: The connection is a WebSocket (RFC 6455)}
+        "101": {description: The connection is upgraded to WebSocket (RFC 6455)}
         "200":
           description: All drives and shared folders, and the number of the last change in each
           content:
@@ -1479,25 +1480,25 @@ components:
     session: {type: http, scheme: bearer}
   parameters:
     id: {name: id, in: path, required: true, schema: {type: string}, example: "ada:2"}
-    cursor: {name: cursor, in: query, schema: {type: string}, description: next_cursor of the page before}
+    cursor: {name: cursor, in: query, schema: {type: string}, description: The next_cursor of the previous page}
     fields:
       name: fields
       in: query
       schema: {type: string}
       example: id,name,size
-      description: The members that each entry in a folder is to have. Without this it has all of them
+      description: The members to include for each child. Defaults to all
     prefer:
       name: Prefer
       in: header
       schema: {type: string}
       description: >-
-        `respond-async`: answer at once with a job (RFC 7240). Moves within a drive are done at once
-        in any case
+        With `respond-async`, the response is a job that runs in the background (RFC 7240). Moves within a drive
+        always complete immediately
     ifMatch:
       name: If-Match
       in: header
       schema: {type: string}
-      description: The entity tag that the client knows. Another one gives 412
+      description: Fail with 412 unless the item has this ETag
   requestBodies:
     Target:
       required: true
@@ -1506,14 +1507,14 @@ components:
           schema:
             type: object
             properties:
-              path: {type: string, nullable: true, description: Where it goes}
-              parent_id: {type: string, nullable: true, description: "The folder, in place of path"}
+              path: {type: string, nullable: true, description: The destination}
+              parent_id: {type: string, nullable: true, description: "The destination folder, instead of path"}
               name: {type: string, nullable: true, description: The name in that folder}
-              parents: {type: boolean, nullable: true, description: Make folders that are missing}
+              parents: {type: boolean, nullable: true, description: Create missing parent folders}
               replace:
                 type: boolean
                 nullable: true
-                description: For copies. A file that has the path gets the bytes as its next version
+                description: For copies, store the content as a new version of an existing file at the destination
     NewDrive:
       required: true
       content:
@@ -1526,7 +1527,7 @@ components:
               quota_bytes: {type: integer, minimum: 0, nullable: true}
   responses:
     Name:
-      description: It is created
+      description: Created
       content:
         application/json:
           schema:
@@ -1535,13 +1536,13 @@ components:
             properties:
               name: {type: string}
     Job:
-      description: The job that has begun. Ask for it until its status is another one than `running`
+      description: The job has started. Poll it until its status is no longer `running`
       headers:
         Location: {schema: {type: string}}
       content:
         application/json: {schema: {$ref: "#/components/schemas/Job"}}
     Upload:
-      description: The upload, with a URL for each chunk that is missing
+      description: The upload, with a URL for each missing chunk
       content:
         application/json:
           schema:
@@ -1563,16 +1564,16 @@ components:
                           type: string
                           nullable: true
                           description: >-
-                            PUT the bytes there within 7 days, without a session.
-                            Every edge takes them: replace the host
+                            PUT the chunk to this URL within 7 days. It needs no session, and works on any edge if you
+                            replace the host
                         sha256:
                           type: string
                           nullable: true
                           description: >-
-                            Of a chunk that has come, in hexadecimal, until the upload is a file.
-                            Compare it with your bytes before you continue an upload
+                            The hexadecimal hash of a stored chunk, until the upload is complete. Compare it with your
+                            data before you resume an upload
     Session:
-      description: Signed in. Nobody can see the token again
+      description: Signed in. The token can't be retrieved later
       content:
         application/json:
           schema:
@@ -1583,7 +1584,7 @@ components:
               id: {type: string}
               user: {type: object}
     Grants:
-      description: Who has which role
+      description: The grants
       content:
         application/json:
           schema:
@@ -1592,7 +1593,7 @@ components:
             properties:
               grants: {type: array, items: {$ref: "#/components/schemas/Grant"}}
     File:
-      description: The file or folder as it is now
+      description: The file or folder in its current state
       headers:
         ETag: {schema: {type: string}}
       content:
@@ -1608,7 +1609,7 @@ components:
               files: {type: array, items: {$ref: "#/components/schemas/File"}}
               next_cursor: {type: string, nullable: true}
     Problem:
-      description: What went wrong, and what to do
+      description: An error, and how to resolve it
       content:
         application/problem+json:
           schema: {$ref: "#/components/schemas/Problem"}
@@ -1621,7 +1622,7 @@ components:
         title: {type: string}
         status: {type: integer}
         detail: {type: string}
-        field: {type: string, description: The field of the request that is wrong}
+        field: {type: string, description: "The parameter, header or member that is invalid"}
         request_id: {type: string}
     Size:
       oneOf:
@@ -1630,31 +1631,31 @@ components:
     Role:
       type: string
       enum: [uploader, viewer, editor, manager]
-      description: An uploader adds files to a folder and sees nothing of it
+      description: An uploader can add files to a folder, but can't see its contents
     Grant:
       type: object
       required: [username, role, granted_by, granted_at, through]
       properties:
         username: {type: string}
-        display_name: {type: string, nullable: true, description: Null in the list of all one shares}
+        display_name: {type: string, nullable: true, description: Null in /v1/shares/by-me}
         role: {$ref: "#/components/schemas/Role"}
         granted_by: {type: string}
         granted_at: {type: string, format: date-time}
         through: {$ref: "#/components/schemas/File"}
     LinkSettings:
       type: object
-      required: [id, label, created_by, created_at, ends_at, password, role, downloads, max_downloads]
+      required: [id, label, created_by, created_at, expires_at, password, role, downloads, max_downloads]
       properties:
         id: {type: string}
-        label: {type: string, description: Only managers see it}
+        label: {type: string, description: Visible only to managers}
         created_by: {type: string}
         created_at: {type: string, format: date-time}
-        ends_at: {type: string, format: date-time, nullable: true}
-        password: {type: boolean, description: Whether it needs one}
+        expires_at: {type: string, format: date-time, nullable: true}
+        password: {type: boolean, description: Whether the link requires a password}
         role: {$ref: "#/components/schemas/LinkRole"}
         downloads:
           type: integer
-          description: How many were counted. Only links with max_downloads count
+          description: The number of downloads. They are counted only if max_downloads is set
         max_downloads: {type: integer, nullable: true}
     Link:
       allOf:
@@ -1664,23 +1665,23 @@ components:
           properties:
             status:
               type: string
-              enum: [works, expired, used-up, deleted, maker-removed, maker-disabled, maker-lost-role]
+              enum: [active, expired, used-up, deleted, creator-removed, creator-disabled, creator-lost-role]
               description: >-
-                A link works only while its maker is a manager of what it opens. Links into the drive of a
-                removed user go on as links of the heir
-            detail: {type: string, nullable: true, description: Why the link doesn't work}
+                A link works only while its creator is a manager of the item. When a removed user's drive is
+                transferred, its links pass to the new owner
+            detail: {type: string, nullable: true, description: Why the link isn't active}
     LinkRole:
       type: string
       nullable: true
       enum: [uploader, viewer, editor]
-      description: A viewer by default. The page of an uploader's link collects files, and shows none
+      description: Defaults to viewer. An uploader link is a file request, which accepts files and shows none
     Scope:
       type: object
       nullable: true
-      description: What the session may do at most. With a scope it can't use accounts, teams and jobs
+      description: Limits what a session can do. A scoped session can't use accounts, teams or jobs
       properties:
         role: {type: string, nullable: true, enum: [uploader, viewer, editor, manager]}
-        folder: {type: string, nullable: true, description: "The id of the only folder that it opens; null: all"}
+        folder: {type: string, nullable: true, description: "The ID of the only folder that the session can access, or null for all"}
     Team:
       type: object
       required: [name, created_at, members]
@@ -1694,24 +1695,24 @@ components:
             required: [username, display_name, role]
             properties:
               username: {type: string}
-              display_name: {type: string, description: What the user wants to be called. May be empty}
+              display_name: {type: string, description: May be empty}
               role: {$ref: "#/components/schemas/Role"}
     Upload:
       type: object
       required: [id, file_id, name, parent_id, size, chunk_size, chunk_count, received, status, created_at]
       properties:
         id: {type: string}
-        username: {type: string, description: Who is uploading}
-        file_id: {type: string, description: Of the file that it will be}
+        username: {type: string, description: The user who is uploading}
+        file_id: {type: string, description: The ID that the file will have}
         name: {type: string}
         parent_id: {type: string}
         size: {$ref: "#/components/schemas/Size"}
         chunk_size: {$ref: "#/components/schemas/Size"}
         chunk_count: {type: integer}
-        received: {type: integer, description: How many chunks are there}
+        received: {type: integer, description: The number of chunks received}
         status: {type: string, enum: [uploading, uploaded]}
         created_at: {type: string, format: date-time}
-        modified_at: {type: string, format: date-time, nullable: true, description: On the client's device}
+        modified_at: {type: string, format: date-time, nullable: true, description: The modification time on the client}
     Job:
       type: object
       required:
@@ -1721,11 +1722,11 @@ components:
         id: {type: string}
         status: {type: string, enum: [running, finished, failed]}
         kind: {type: string, enum: [copy, move]}
-        name: {type: string, description: Of the result}
+        name: {type: string, description: The name of the result}
         source_id: {type: string}
-        parent_id: {type: string, description: The folder that the result is in}
-        file_id: {type: string, nullable: true, description: The result}
-        detail: {type: string, nullable: true, description: Why it failed}
+        parent_id: {type: string, description: The destination folder}
+        file_id: {type: string, nullable: true, description: The ID of the result}
+        detail: {type: string, nullable: true, description: Why the job failed}
         items: {$ref: "#/components/schemas/Size"}
         total_items: {$ref: "#/components/schemas/Size"}
         bytes: {$ref: "#/components/schemas/Size"}
@@ -1734,7 +1735,7 @@ components:
         updated_at: {type: string, format: date-time}
     UploadFolder:
       type: object
-      description: What an uploader knows of a folder
+      description: What an uploader can see of a folder
       required: [id, kind, name, path, parent_id, role]
       properties:
         id: {type: string}
@@ -1749,7 +1750,7 @@ components:
       required: [token, path, lifetime_seconds]
       properties:
         token: {type: string}
-        path: {type: string, description: The address of the page that accepts it}
+        path: {type: string, description: The path at which the web app accepts the invitation}
         lifetime_seconds: {type: integer}
     User:
       type: object
@@ -1760,7 +1761,7 @@ components:
         email: {type: string}
         administrator: {type: boolean}
         disabled: {type: boolean}
-        may_create_buckets: {type: boolean, description: Administrators always may}
+        may_create_buckets: {type: boolean, description: Administrators can always create buckets}
         created_at: {type: string, format: date-time}
     Node:
       type: object
@@ -1768,9 +1769,9 @@ components:
       properties:
         id: {type: integer}
         zone: {type: string}
-        address: {type: string, description: Where the other nodes reach it}
+        address: {type: string, description: The address at which other nodes reach it}
         roles: {type: array, items: {type: string, enum: [edge, meta, store]}}
-        draining: {type: boolean, description: Its copies move to other nodes}
+        draining: {type: boolean, description: Whether its data is being moved to other nodes}
         reachable: {type: boolean}
         disk:
           type: object
@@ -1791,7 +1792,7 @@ components:
         - chunks_unchecked
         - copies_made
         - missing_since
-        - silent_groups
+        - unreachable_groups
       properties:
         missing_copies: {$ref: "#/components/schemas/Size"}
         missing_bytes: {$ref: "#/components/schemas/Size"}
@@ -1800,15 +1801,15 @@ components:
         chunks_unchecked: {$ref: "#/components/schemas/Size"}
         copies_made: {$ref: "#/components/schemas/Size"}
         missing_since: {type: string, format: date-time, nullable: true}
-        silent_groups: {type: integer, description: Groups that could not say what is missing}
+        unreachable_groups: {type: integer, description: The number of metadata groups that didn't report}
     Drive:
       type: object
       required: [name, id, role, quota_bytes, file_bytes, version_bytes, trash_bytes, files, folders]
       properties:
         name: {type: string}
-        id: {type: string, description: Of the drive's own folder}
+        id: {type: string, description: The ID of the drive's root folder}
         role: {$ref: "#/components/schemas/Role"}
-        quota_bytes: {type: integer, nullable: true, description: "For files, unfinished uploads and buckets"}
+        quota_bytes: {type: integer, nullable: true, description: "Covers files, unfinished uploads and buckets"}
         file_bytes: {$ref: "#/components/schemas/Size"}
         version_bytes: {$ref: "#/components/schemas/Size"}
         trash_bytes: {$ref: "#/components/schemas/Size"}
@@ -1823,13 +1824,13 @@ components:
       properties:
         files: {type: array, items: {$ref: "#/components/schemas/Entry"}}
         next_cursor: {type: string, nullable: true}
-        change: {type: string, description: Of the folder that is listed}
+        change: {type: string, description: The change number of the listed folder}
     File:
       required: [id, kind, name, path, parent_id, size, owner, uploaded_by, status, created_at, updated_at, change]
       allOf: [{$ref: "#/components/schemas/Entry"}]
     Entry:
       type: object
-      description: A file or folder, with the members that were asked for
+      description: A file or folder, with the requested members
       properties:
         id: {type: string}
         kind: {type: string, enum: [file, folder, link]}
@@ -1837,21 +1838,20 @@ components:
         path:
           type: string
           description: >-
-            It begins with the name of the drive, or with the id of the topmost folder that the
-            user may see
+            Begins with the drive's name, or with the ID of the topmost folder that the user can see
         parent_id: {type: string, nullable: true}
         size: {$ref: "#/components/schemas/Size"}
         mime_type: {type: string}
-        content_hash: {type: string, nullable: true, description: The SHA-256 of the SHA-256s of each 4 MiB}
+        content_hash: {type: string, nullable: true, description: The SHA-256 of the concatenated SHA-256s of each 4 MiB block}
         owner: {type: string}
         uploaded_by: {type: string}
         status: {type: string, enum: [uploading, uploaded, deleted]}
         created_at: {type: string, format: date-time}
         updated_at: {type: string, format: date-time}
-        modified_at: {type: string, format: date-time, description: On the client's device}
+        modified_at: {type: string, format: date-time, description: The modification time on the client}
         executable: {type: boolean}
         version_id: {type: string}
-        change: {type: string, description: The number of the last change of the file or of anything below it}
+        change: {type: string, description: The number of the last change to the item or anything below it}
         role: {$ref: "#/components/schemas/Role"}
         files: {$ref: "#/components/schemas/Size"}
         folders: {$ref: "#/components/schemas/Size"}

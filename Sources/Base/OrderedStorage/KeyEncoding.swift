@@ -1,12 +1,12 @@
 import Primitives
 
-/// Builds keys whose byte order is the order of the tuples they encode, component by component.
+/// Encodes tuples as keys that sort in tuple order.
 ///
-/// Numbers are big-endian and of fixed width. A byte string that is not last is *escaped*: each
-/// `00` becomes `00 FF`, and `00 01` ends it, so that a string stands before every longer string
-/// that begins with it, whatever follows either. (The scheme of FoundationDB's tuple layer and
-/// CockroachDB's `EncodeBytesAscending`.) A last component needs none of that: nothing follows it
-/// that could be mistaken for it, so it is written *raw*.
+/// Integers are big-endian and of fixed width. A byte string that is not the last component is
+/// *escaped*: each `00` becomes `00 FF`, and `00 01` terminates it. A string then sorts before any
+/// longer string that it is a prefix of, whatever follows. (This is the scheme of FoundationDB's
+/// tuple layer and CockroachDB's `EncodeBytesAscending`.) The last component needs no terminator
+/// and is written *raw*.
 package struct KeyWriter: Sendable {
     static let escape: UInt8 = 0x00
     static let escapedZero: UInt8 = 0xff
@@ -18,28 +18,28 @@ package struct KeyWriter: Sendable {
 
     package var key: [UInt8] { self.writer.bytes }
 
-    /// A component that sorts by its value, the least first.
+    /// Appends an integer that sorts in ascending order.
     package mutating func write<Number: FixedWidthInteger>(_ number: Number) {
-        // Two's complement sorts negative numbers above positive ones until the sign is flipped.
+        // Flip the sign bit, or negative numbers would sort after positive ones.
         self.writer.writeBigEndian(Number.isSigned ? number ^ Number.min : number)
     }
 
-    /// A component that sorts by its value, the greatest first.
+    /// Appends an integer that sorts in descending order.
     package mutating func writeDescending<Number: FixedWidthInteger>(_ number: Number) {
         self.write(~number)
     }
 
-    /// A byte string that other components may follow.
+    /// Appends a byte string that other components may follow.
     package mutating func writeEscaped(_ bytes: some Sequence<UInt8>) {
         self.writeEscapedPrefix(bytes)
         self.writer.writeRaw([Self.escape, Self.terminator])
     }
 
-    /// The beginning of an escaped byte string: `KeyRange(prefix:)` of such a key covers every
-    /// string that begins with `bytes`, and whatever follows those strings.
+    /// Appends an escaped byte string without its terminator. `KeyRange(prefix:)` of the resulting
+    /// key covers every string that starts with `bytes`.
     package mutating func writeEscapedPrefix(_ bytes: some Sequence<UInt8>) {
-        // In one piece where they lie in one: called from another module, this is not specialised,
-        // and a step of a generic iterator costs more than all that is done with its byte.
+        // Prefer contiguous storage. This function is not specialized for other modules, and a
+        // generic iterator costs more per byte than the escaping does.
         let isWritten: Void? = bytes.withContiguousStorageIfAvailable { self.escape($0) }
         if isWritten == nil { Array(bytes).withUnsafeBufferPointer { self.escape($0) } }
     }
@@ -51,13 +51,14 @@ package struct KeyWriter: Sendable {
         }
     }
 
-    /// A byte string that ends the key, or one whose length the key's format fixes.
+    /// Appends a byte string that is the last component or has a fixed length.
     package mutating func writeRaw(_ bytes: some Collection<UInt8>) {
         self.writer.writeRaw(bytes)
     }
 }
 
-/// Reads the components of a key; the twin of `KeyWriter`. Bytes from a disk or a peer never trap.
+/// Decodes the components of a key written by `KeyWriter`. Malformed input throws a `FormatError`
+/// and never traps.
 package struct KeyReader: Sendable {
     private var reader: ByteReader
 
@@ -93,14 +94,16 @@ package struct KeyReader: Sendable {
         }
     }
 
-    /// Exactly `count` raw bytes.
+    /// Reads exactly `count` raw bytes.
     package mutating func readRaw(_ count: Int) throws(FormatError) -> [UInt8] {
         Array(try self.reader.readRaw(count))
     }
 
-    /// All that is left: the raw last component.
+    /// Reads the remaining bytes as the raw last component.
     package mutating func readRest() -> [UInt8] { Array(self.reader.readRest()) }
 
-    /// To be called last: a key that has ended must have nothing behind it.
+    /// Checks that the whole key has been read.
+    ///
+    /// - Throws: `FormatError.trailing` if bytes remain.
     package func finish() throws(FormatError) { try self.reader.finish() }
 }

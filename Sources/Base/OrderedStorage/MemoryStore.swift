@@ -1,11 +1,11 @@
 import Primitives
 import Synchronization
 
-/// An ordered map in memory, for tests of what stands above the seam. It keeps nothing from a crash
-/// and loses nothing in one: every write is durable at once.
+/// An in-memory `OrderedStore` for tests. It treats every write as durable and does not simulate
+/// crashes.
 package final class MemoryStore: OrderedStore {
     private let options: StoreOptions
-    /// Where contents live, so that a store can be opened again.
+    /// The key under which the contents are saved, so that the store can be reopened.
     private let directory: String
     private let disk: MemoryDisk
     private let state: Mutex<State>
@@ -15,7 +15,7 @@ package final class MemoryStore: OrderedStore {
         var isOpen = true
     }
 
-    /// A store on its own, empty.
+    /// Creates an empty store that belongs to no factory.
     package convenience init(families: [Family], isLogged: Bool = false) {
         self.init(
             StoreOptions(families: families, isLogged: isLogged), directory: "memory",
@@ -69,12 +69,12 @@ package final class MemoryStore: OrderedStore {
 
     package func flush() throws(StoreError) { _ = try self.contents() }
 
-    /// What was deleted takes no space here.
+    /// Does nothing, because deleted data takes no space here.
     package func reclaim() throws(StoreError) {}
 
     package func checkpoint(into directory: String) throws(StoreError) {
         guard self.disk.create(directory, try self.contents()) else {
-            throw .misuse("\(directory) exists already")
+            throw .misuse("\(directory) already exists")
         }
     }
 
@@ -86,7 +86,7 @@ package final class MemoryStore: OrderedStore {
         if let last { self.disk.save(self.directory, last) }
     }
 
-    /// Snapshots hold what they show, so nothing keeps the store from closing.
+    /// Always closes the store, because snapshots hold their own copy of the data.
     package func closeIfUnused() -> Bool {
         self.close()
         return true
@@ -99,7 +99,7 @@ package final class MemoryStore: OrderedStore {
     }
 }
 
-/// Opens memory stores. A directory keeps its contents between `close` and the next `open`.
+/// Opens memory stores. A directory keeps its contents from `close` to the next `open`.
 package final class MemoryStoreFactory: StoreFactory {
     private let disk = MemoryDisk()
 
@@ -112,13 +112,13 @@ package final class MemoryStoreFactory: StoreFactory {
         let contents =
             self.disk.load(directory) ?? MemoryContents(familyCount: options.families.count)
         guard contents.families.count == options.families.count else {
-            throw .misuse("\(directory) has other families")
+            throw .misuse("\(directory) has different column families")
         }
         return MemoryStore(options, directory: directory, disk: self.disk, contents: contents)
     }
 }
 
-/// The pairs of all families, as a value.
+/// The key-value pairs of all families.
 private struct MemoryContents: Sendable {
     private(set) var families: [OrderedMap<[UInt8]>]
 
@@ -141,7 +141,7 @@ private struct MemoryContents: Sendable {
     }
 }
 
-/// What lies in the directories of one factory.
+/// The saved contents of a factory's directories.
 private final class MemoryDisk: Sendable {
     private let directories = Mutex<[String: MemoryContents]>([:])
 
@@ -153,7 +153,7 @@ private final class MemoryDisk: Sendable {
         self.directories.withLock { $0[directory] = contents }
     }
 
-    /// False when the directory is there already.
+    /// Returns false if the directory already exists.
     func create(_ directory: String, _ contents: MemoryContents) -> Bool {
         self.directories.withLock { directories in
             guard directories[directory] == nil else { return false }
@@ -181,26 +181,26 @@ private final class MemorySnapshot: OrderedSnapshot {
         do throws(StoreError) {
             try self.options.check(family)
             let pairs = try self.contents.get().families[family.index]
-            return MemoryCursor(.success(OrderedMap.Walk(over: pairs, in: range)))
+            return MemoryCursor(.success(OrderedMap.Cursor(over: pairs, in: range)))
         } catch { return MemoryCursor(.failure(error)) }
     }
 }
 
 private final class MemoryCursor: OrderedCursor {
-    private var walk: Result<OrderedMap<[UInt8]>.Walk, StoreError>
+    private var cursor: Result<OrderedMap<[UInt8]>.Cursor, StoreError>
 
-    init(_ walk: Result<OrderedMap<[UInt8]>.Walk, StoreError>) { self.walk = walk }
+    init(_ cursor: Result<OrderedMap<[UInt8]>.Cursor, StoreError>) { self.cursor = cursor }
 
     func next() throws(StoreError) -> KeyValue? {
-        var walk = try self.walk.get()
-        let pair = walk.next()
-        self.walk = .success(walk)
+        var cursor = try self.cursor.get()
+        let pair = cursor.next()
+        self.cursor = .success(cursor)
         return pair.map { KeyValue(key: $0.key, value: $0.value) }
     }
 
     func seek(_ key: [UInt8]) {
-        guard case .success(var walk) = self.walk else { return }
-        walk.seek(key)
-        self.walk = .success(walk)
+        guard case .success(var cursor) = self.cursor else { return }
+        cursor.seek(key)
+        self.cursor = .success(cursor)
     }
 }

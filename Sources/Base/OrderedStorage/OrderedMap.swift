@@ -1,16 +1,15 @@
-/// Pairs in ascending byte order of their keys, as a value: a copy is a snapshot that costs nothing
-/// until one of the two changes.
+/// A copy-on-write map sorted by the bytes of its keys. A copy is a cheap snapshot.
 ///
-/// A tree of two levels. Each leaf holds at most `leafCapacity` pairs, so that a change moves few of
-/// them; the root is an array of leaves. A lookup is O(log n). The first change after a copy copies
-/// one leaf, and the root's references: fine up to millions of pairs.
+/// It is a two-level tree: an array of leaves with at most `leafCapacity` pairs each. A lookup is
+/// O(log n). The first change after a copy duplicates one leaf and the root array, which is
+/// acceptable up to millions of pairs.
 package struct OrderedMap<Value: Sendable>: Sendable {
     private struct Pair: Sendable {
         let key: [UInt8]
         var value: Value
     }
 
-    /// Where a pair stands, or would stand; `slot` may be the end of the leaf only in the last leaf.
+    /// The position of a pair, or its insertion point.
     private struct Position: Equatable {
         var leaf: Int
         var slot: Int
@@ -18,7 +17,7 @@ package struct OrderedMap<Value: Sendable>: Sendable {
 
     private static var leafCapacity: Int { 64 }
 
-    /// No leaf is empty.
+    /// Never contains an empty leaf.
     private var leaves: [[Pair]] = []
     package private(set) var count = 0
 
@@ -26,7 +25,7 @@ package struct OrderedMap<Value: Sendable>: Sendable {
     package var isEmpty: Bool { self.count == 0 }
 
     package subscript(key: [UInt8]) -> Value? {
-        let position = self.position(notBelow: key)
+        let position = self.position(atOrAfter: key)
         guard let pair = self.pair(at: position), pair.key == key else { return nil }
         return pair.value
     }
@@ -37,10 +36,10 @@ package struct OrderedMap<Value: Sendable>: Sendable {
             self.count = 1
             return
         }
-        // The leaf that begins at or below the key takes it, so that keys that arrive in order
-        // fill one leaf after the other.
+        // Use the last leaf that starts at or before the key, so that ascending inserts fill leaves
+        // in order.
         let leaf = max(0, self.leaf(after: key) - 1)
-        let slot = Self.slot(notBelow: key, in: self.leaves[leaf])
+        let slot = Self.slot(atOrAfter: key, in: self.leaves[leaf])
         if slot < self.leaves[leaf].count, self.leaves[leaf][slot].key == key {
             self.leaves[leaf][slot].value = value
             return
@@ -51,7 +50,7 @@ package struct OrderedMap<Value: Sendable>: Sendable {
     }
 
     package mutating func remove(_ key: [UInt8]) {
-        let position = self.position(notBelow: key)
+        let position = self.position(atOrAfter: key)
         guard let pair = self.pair(at: position), pair.key == key else { return }
         self.leaves[position.leaf].remove(at: position.slot)
         self.count -= 1
@@ -60,8 +59,8 @@ package struct OrderedMap<Value: Sendable>: Sendable {
 
     package mutating func remove(in range: KeyRange) {
         guard !range.isEmpty else { return }
-        let start = self.position(notBelow: range.start)
-        let end = range.end.map { self.position(notBelow: $0) } ?? self.end
+        let start = self.position(atOrAfter: range.start)
+        let end = range.end.map { self.position(atOrAfter: $0) } ?? self.end
         guard start != end else { return }
         let before = self.leaves[start.leaf].prefix(start.slot)
         let after = end.leaf < self.leaves.count ? self.leaves[end.leaf].dropFirst(end.slot) : []
@@ -72,26 +71,26 @@ package struct OrderedMap<Value: Sendable>: Sendable {
         self.count -= removed
     }
 
-    /// The last pair whose key is not above `key`.
-    package func last(notAbove key: [UInt8]) -> (key: [UInt8], value: Value)? {
+    /// Returns the last pair whose key is less than or equal to `key`.
+    package func last(atOrBefore key: [UInt8]) -> (key: [UInt8], value: Value)? {
         let leaf = self.leaf(after: key) - 1
         guard leaf >= 0 else { return nil }
-        let slot = Self.slot(notBelow: key, in: self.leaves[leaf])
+        let slot = Self.slot(atOrAfter: key, in: self.leaves[leaf])
         let pairs = self.leaves[leaf]
         let isExact = slot < pairs.count && pairs[slot].key == key
         let pair = pairs[isExact ? slot : slot - 1]
         return (pair.key, pair.value)
     }
 
-    /// The first pair whose key is not below `key`.
-    package func first(notBelow key: [UInt8]) -> (key: [UInt8], value: Value)? {
-        self.pair(at: self.position(notBelow: key)).map { ($0.key, $0.value) }
+    /// Returns the first pair whose key is greater than or equal to `key`.
+    package func first(atOrAfter key: [UInt8]) -> (key: [UInt8], value: Value)? {
+        self.pair(at: self.position(atOrAfter: key)).map { ($0.key, $0.value) }
     }
 
     private mutating func splitIfFull(_ leaf: Int) {
         let count = self.leaves[leaf].count
         guard count > Self.leafCapacity else { return }
-        // Keys that arrive in order leave full leaves behind instead of half-empty ones.
+        // Split the last leaf unevenly, so that ascending inserts leave full leaves.
         let isLast = leaf == self.leaves.count - 1
         let kept = isLast ? count - 1 : count / 2
         let moved = Array(self.leaves[leaf][kept...])
@@ -106,15 +105,15 @@ package struct OrderedMap<Value: Sendable>: Sendable {
         return self.leaves[position.leaf][position.slot]
     }
 
-    private func position(notBelow key: [UInt8]) -> Position {
+    private func position(atOrAfter key: [UInt8]) -> Position {
         let leaf = self.leaf(after: key) - 1
         guard leaf >= 0 else { return Position(leaf: 0, slot: 0) }
-        let slot = Self.slot(notBelow: key, in: self.leaves[leaf])
+        let slot = Self.slot(atOrAfter: key, in: self.leaves[leaf])
         guard slot < self.leaves[leaf].count else { return Position(leaf: leaf + 1, slot: 0) }
         return Position(leaf: leaf, slot: slot)
     }
 
-    /// The first leaf that begins above `key`.
+    /// Returns the index of the first leaf whose first key is greater than `key`.
     private func leaf(after key: [UInt8]) -> Int {
         var low = 0
         var high = self.leaves.count
@@ -129,7 +128,7 @@ package struct OrderedMap<Value: Sendable>: Sendable {
         return low
     }
 
-    private static func slot(notBelow key: [UInt8], in pairs: [Pair]) -> Int {
+    private static func slot(atOrAfter key: [UInt8], in pairs: [Pair]) -> Int {
         var low = 0
         var high = pairs.count
         while low < high {
@@ -145,8 +144,8 @@ package struct OrderedMap<Value: Sendable>: Sendable {
 }
 
 extension OrderedMap {
-    /// Walks over the pairs of a range as they were when the walk began.
-    package struct Walk {
+    /// Iterates over a range of the map as it was when the cursor was created.
+    package struct Cursor {
         private let map: OrderedMap
         private let range: KeyRange
         private var position: Position
@@ -154,7 +153,7 @@ extension OrderedMap {
         package init(over map: OrderedMap, in range: KeyRange) {
             self.map = map
             self.range = range
-            self.position = map.position(notBelow: range.start)
+            self.position = map.position(atOrAfter: range.start)
         }
 
         package mutating func next() -> (key: [UInt8], value: Value)? {
@@ -169,14 +168,15 @@ extension OrderedMap {
 
         package mutating func seek(_ key: [UInt8]) {
             let isBelow = KeyOrder.precedes(key, self.range.start)
-            self.position = self.map.position(notBelow: isBelow ? self.range.start : key)
+            self.position = self.map.position(atOrAfter: isBelow ? self.range.start : key)
         }
     }
 }
 
-/// The order of keys: byte by byte, as RocksDB's default comparator has it.
+/// The bytewise order of keys, as in RocksDB's default comparator.
 package enum KeyOrder {
-    /// Whether `a` stands before `b`. (Eight bytes a step: `lexicographicallyPrecedes` takes one.)
+    /// Returns whether `a` sorts before `b`. Unlike `lexicographicallyPrecedes`, it compares eight
+    /// bytes at a time.
     package static func precedes(_ a: [UInt8], _ b: [UInt8]) -> Bool {
         a.withUnsafeBytes { a in
             b.withUnsafeBytes { b in

@@ -1,66 +1,76 @@
+// OrderedStorage defines the interface of the key-value store that holds all metadata, so that its
+// users don't depend on RocksDB. Start with `OrderedStore`. `KeyWriter` encodes sortable keys,
+// `OverlayReader` reads through uncommitted writes, and `MemoryStore` is an implementation for
+// tests.
+
 import Primitives
 
-/// The ordered key-value seam: everything that rests in metadata stands above it. RocksDB is one
-/// conformer, a simulated map that loses what was not synced the other; one contract suite holds
-/// both to the same promises.
+/// An ordered key-value store. It is implemented by RocksDB, and by a simulated map that loses
+/// unsynced writes in a crash. `OrderedStoreContract` tests both.
 ///
-/// Every call may block on the disk unless it says otherwise, so shells make it inside
-/// `Environment.blocking`. A store may be called from several threads at once.
+/// Unless noted otherwise, every call may block on the disk and belongs inside
+/// `Environment.blocking`. Stores are thread-safe. Calls throw `StoreError.misuse` after `close`,
+/// and `.device`, `.corrupt` or `.full` if the disk fails them.
 package protocol OrderedStore: OrderedReader {
-    /// Applies `batch` whole or not at all. With `.synced`, it survives a power cut when the call
-    /// returns. With `.unlogged`, it may be lost in a crash with every later batch, and only a
-    /// `flush` makes it durable; what survives is always a prefix of the batches, whole.
+    /// Applies `batch` atomically.
     ///
-    /// A store opened as logged takes `.synced` and `.buffered`; one opened as unlogged takes
-    /// `.unlogged`. After a fault from here the store's state on disk is unknown: the process ends.
+    /// A `.synced` batch survives power loss once the call returns. An `.unlogged` batch is durable
+    /// only after a `flush`. What survives a crash is always a prefix of the batches. A logged
+    /// store accepts `.synced` and `.buffered`; an unlogged store accepts `.unlogged`.
+    ///
+    /// - Throws: `StoreError.misuse` for an invalid batch. After a disk error the state on disk is
+    ///   unknown, and the process must exit.
     func write(_ batch: WriteBatch, _ durability: WriteDurability) throws(StoreError)
 
-    /// Reads without any chance of blocking: `.unknown` when the disk would have to be asked.
+    /// Reads a key without blocking. Returns `.unknown` if that would need disk I/O.
     func getIfCached(_ family: Family, _ key: [UInt8]) -> CachedLookup
 
-    /// What a power cut now would leave for `key`, which may be older than what `get` returns.
+    /// Returns the value that `key` would have after a power failure now, which may be older than
+    /// the result of `get`.
     func getDurable(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]?
 
-    /// A frozen view. Release it by dropping it; a held view pins disk space. After `close` it is
-    /// a view whose every read throws.
+    /// Returns a consistent view of the store, which pins disk space until it is released. After
+    /// `close`, it returns a view whose reads throw.
     func snapshot() -> any OrderedSnapshot
 
-    /// Makes everything written so far durable, over all families at once.
+    /// Makes all earlier writes durable, atomically across families.
     func flush() throws(StoreError)
 
-    /// Gives back the disk space of what was deleted and overwritten, as far as that is cheap: for
-    /// a store whose content is small against what passed through it. Changes nothing else.
+    /// Frees the disk space of deleted and overwritten data. This is cheap only for a store whose
+    /// live data is small.
     func reclaim() throws(StoreError)
 
-    /// Writes a copy of the state as it is at this call, made durable first, into `directory`, which
-    /// must not exist. The copy is durable when the call returns, but for its parts that a crash in
-    /// mid-call leaves; it opens as a store of its own.
+    /// Writes a durable copy of the current state, which can be opened as a store, into
+    /// `directory`. The directory must not exist. A crash during the call may leave a partial copy.
     func checkpoint(into directory: String) throws(StoreError)
 
-    /// Ends use of the store; later calls throw. Every snapshot and cursor must have been dropped.
+    /// Closes the store. All snapshots and cursors must have been released.
     func close()
 
-    /// Closes the store unless a snapshot, a cursor or a call still uses it; says whether it is
-    /// closed now. For a store that others may be reading in: no new reader comes behind it.
+    /// Closes the store unless a snapshot, cursor or call is still using it, and returns whether it
+    /// is closed. Use this if other threads may be reading.
     func closeIfUnused() -> Bool
 }
 
+/// Read access to a store, a snapshot or an overlay.
 package protocol OrderedReader: AnyObject, Sendable {
     func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]?
 
-    /// A cursor over `range`, before its first pair. It shows the pairs as they are at this call,
-    /// whatever is written later. A fault, misuse too, is thrown by the cursor.
+    /// Returns a cursor positioned before the first pair of `range`. It does not see later writes.
+    /// All errors, including misuse, are thrown by the cursor.
     func scan(_ family: Family, _ range: KeyRange) -> any OrderedCursor
 }
 
 package protocol OrderedSnapshot: OrderedReader {}
 
-/// Moves through the pairs of a range in ascending byte order of the keys.
+/// Iterates over the pairs of a range in ascending key order.
 package protocol OrderedCursor: AnyObject {
-    /// The next pair, or nil at the end of the range. Bounded work, but it may read the disk.
+    /// Returns the next pair, or `nil` at the end of the range. It does a bounded amount of work,
+    /// but may read from disk.
     func next() throws(StoreError) -> KeyValue?
 
-    /// Moves so that `next` returns the first pair of the range whose key is not below `key`.
+    /// Positions the cursor so that `next` returns the first pair in the range whose key is at or
+    /// after `key`.
     func seek(_ key: [UInt8])
 }
 
@@ -73,18 +83,20 @@ package struct KeyValue: Equatable, Sendable {
     }
 }
 
+/// How a batch is persisted: logged and synced, logged without a sync, or not logged.
 package enum WriteDurability: Sendable, Equatable { case synced, buffered, unlogged }
 
+/// The result of a lookup that must not block.
 package enum CachedLookup: Equatable, Sendable {
     case found([UInt8])
     case absent
     case unknown
 }
 
-/// A column family: pairs that are tuned, and scanned, apart. A store is opened with all of its
-/// families; atomic batches span them.
+/// A column family: a key space that is tuned and scanned separately. A store is opened with all of
+/// its families, and a batch is atomic across them.
 package struct Family: Hashable, Sendable, CustomStringConvertible {
-    /// The position among the families the store was opened with.
+    /// The position in `StoreOptions.families`.
     package let index: Int
     package let name: String
     package init(index: Int, name: String) {
@@ -94,8 +106,8 @@ package struct Family: Hashable, Sendable, CustomStringConvertible {
     package var description: String { self.name }
 }
 
-/// A half-open range of keys. `end == nil` reaches to the end of the family. A range that ends at
-/// or below its start is empty: scanning it yields nothing, deleting it changes nothing.
+/// A half-open range of keys. If `end` is `nil`, it extends to the end of the family. If `end` is
+/// at or before `start`, it is empty.
 package struct KeyRange: Equatable, Sendable {
     package let start: [UInt8]
     package let end: [UInt8]?
@@ -104,7 +116,7 @@ package struct KeyRange: Equatable, Sendable {
         self.end = end
     }
 
-    /// All keys that begin with `prefix`.
+    /// Creates the range of all keys that start with `prefix`.
     package init(prefix: [UInt8]) {
         self.start = prefix
         self.end = Self.successor(ofPrefix: prefix)
@@ -112,7 +124,7 @@ package struct KeyRange: Equatable, Sendable {
 
     package static let all = KeyRange(start: [], end: nil)
 
-    /// The least key above all keys that begin with `prefix`; nil when there is none.
+    /// Returns the smallest key after all keys that start with `prefix`, or `nil` if there is none.
     package static func successor(ofPrefix prefix: [UInt8]) -> [UInt8]? {
         var end = prefix
         while let last = end.popLast() {
@@ -130,7 +142,7 @@ package struct KeyRange: Equatable, Sendable {
     }
 }
 
-/// Changes that happen together, in the order they were added.
+/// Changes that are applied atomically, in the order they were added.
 package struct WriteBatch: Sendable, Equatable {
     package enum Change: Sendable, Equatable {
         case put(Family, key: [UInt8], value: [UInt8])
@@ -139,7 +151,7 @@ package struct WriteBatch: Sendable, Equatable {
     }
 
     package private(set) var changes: [Change] = []
-    /// Bytes of keys and values so far: what bounds a batch.
+    /// The total size of the batch's keys and values.
     package private(set) var sizeBytes = 0
 
     package init() {}
@@ -166,23 +178,36 @@ package struct WriteBatch: Sendable, Equatable {
     }
 }
 
+/// An error of an `OrderedStore`. The strings hold the store's own message.
 package enum StoreError: Error, Equatable, Sendable {
-    /// The device or the file system refused; what the store said.
+    /// The device or file system failed.
     case device(String)
-    /// The bytes on disk are not those that were written; what the store said.
+    /// The data on disk is corrupt.
     case corrupt(String)
-    /// No space is left.
+    /// The disk is full.
     case full(String)
-    /// The store was used after `close`, with a family or durability it was not opened with, or
-    /// with a key over `WriteBatch.maximumKeyBytes`.
+    /// The store was used after `close`, with a family or durability that it was not opened with,
+    /// or with a key longer than `WriteBatch.maxKeyBytes`.
     case misuse(String)
     /// A `MeteredReader` has spent its budget. A store itself never throws this.
     case aborted
 }
 
-/// How a store is opened.
+extension StoreError: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .device(let detail): "storage failure: \(detail)"
+        case .corrupt(let detail): "corrupt data: \(detail)"
+        case .full(let detail): "the disk is full: \(detail)"
+        case .misuse(let detail): "invalid use of the store: \(detail)"
+        case .aborted: "the limit on rows read was exceeded"
+        }
+    }
+}
+
+/// The options for opening a store.
 package struct StoreOptions: Sendable, Equatable {
-    /// Every family the store has; `Family.index` counts up from 0.
+    /// All column families of the store, in order of `Family.index` from 0.
     package var families: [Family]
     /// Whether writes go through a write-ahead log (`.synced`, `.buffered`) or not (`.unlogged`).
     package var isLogged: Bool
@@ -194,8 +219,10 @@ package struct StoreOptions: Sendable, Equatable {
     }
 }
 
-/// Opens stores: RocksDB in a process, a simulated map in the simulator. Blocking.
+/// Opens stores: RocksDB in production, simulated maps in the simulator.
 package protocol StoreFactory: Sendable {
-    /// Opens the store in `directory`, making it when nothing is there.
+    /// Opens the store in `directory`, creating it if necessary. Blocks.
+    ///
+    /// - Throws: `StoreError.misuse` for invalid options, or the disk's error.
     func open(_ directory: String, _ options: StoreOptions) throws(StoreError) -> any OrderedStore
 }

@@ -1,17 +1,17 @@
 import Synchronization
 
-/// A reader that shows a base as it will be once a pending batch is written: later commands of a
-/// batch see the effects of earlier ones.
+/// A reader that shows a base reader with uncommitted writes applied, so that each command in a
+/// batch sees the effects of the earlier ones.
 ///
-/// The base must not change while the overlay stands above it; in production it is the state of a
-/// group, which only its one applier writes. A cursor shows what was pending when it was made.
+/// The base must not change while the overlay is in use. In production it is a group's state, which
+/// has a single writer. A cursor sees the writes that were pending when it was created.
 package final class OverlayReader: OrderedReader {
     private let base: any OrderedReader
     private let state: Mutex<State>
 
     private struct State: Sendable {
         var batch = WriteBatch()
-        /// By `Family.index`, as far as a family has changed.
+        /// Indexed by `Family.index`, up to the last family that has changed.
         var families: [PendingFamily] = []
     }
 
@@ -20,13 +20,10 @@ package final class OverlayReader: OrderedReader {
         self.state = Mutex(State())
     }
 
-    /// Everything appended so far, in order: what is to be written to the base.
+    /// All appended changes in order, ready to be written to the base.
     package var pending: WriteBatch { self.state.withLock { $0.batch } }
 
-    /// Bytes of keys and values pending, without a copy of them.
-    package var pendingBytes: Int { self.state.withLock { $0.batch.sizeBytes } }
-
-    /// Puts the changes of `batch` on top of those that are pending.
+    /// Adds the changes of `batch` after the pending ones.
     package func append(_ batch: WriteBatch) {
         self.state.withLock { state in
             state.batch.append(batch)
@@ -54,7 +51,7 @@ package final class OverlayReader: OrderedReader {
         return pending.isEmpty ? cursor : OverlayCursor(pending, over: cursor, in: range)
     }
 
-    /// What the pending changes alone say about a key.
+    /// Looks up a key in the pending changes only.
     private func pending(in family: Family, _ key: [UInt8]) -> CachedLookup {
         self.state.withLock { state in
             guard family.index < state.families.count else { return .unknown }
@@ -63,11 +60,11 @@ package final class OverlayReader: OrderedReader {
     }
 }
 
-/// The pending changes of one family, reduced to what they leave.
+/// The net effect of the pending changes on one family.
 private struct PendingFamily: Sendable {
-    /// The last word on single keys: a value, or nil for a deleted one.
+    /// The latest value of each written key, or `nil` if it was deleted.
     private(set) var entries = OrderedMap<[UInt8]?>()
-    /// The ranges of the base that were deleted. An entry inside of one was put after that.
+    /// The deleted ranges of the base. Any entry inside one was written after the delete.
     private(set) var hidden = HiddenRanges()
 
     var isEmpty: Bool { self.entries.isEmpty && self.hidden.isEmpty }
@@ -88,7 +85,7 @@ private struct PendingFamily: Sendable {
     }
 }
 
-/// Disjoint ranges of keys, from their starts to their ends (nil: no end).
+/// A set of disjoint key ranges, as a map from start to end (`nil` if unbounded).
 private struct HiddenRanges: Sendable {
     private var ends = OrderedMap<[UInt8]?>()
 
@@ -96,9 +93,9 @@ private struct HiddenRanges: Sendable {
 
     func contains(_ key: [UInt8]) -> Bool { self.range(around: key) != nil }
 
-    /// The range that `key` lies in.
+    /// Returns the range that contains `key`.
     func range(around key: [UInt8]) -> KeyRange? {
-        guard let last = self.ends.last(notAbove: key) else { return nil }
+        guard let last = self.ends.last(atOrBefore: key) else { return nil }
         let range = KeyRange(start: last.key, end: last.value)
         return range.contains(key) ? range : nil
     }
@@ -108,19 +105,19 @@ private struct HiddenRanges: Sendable {
         var start = range.start
         var end = range.end
         if let below = self.range(around: range.start) { start = below.start }
-        // Ranges that begin inside the new one are swallowed; the last of them may reach further.
+        // Ranges that start inside the new one are merged into it. The last may extend it.
         if let limit = range.end, let above = self.range(around: limit) { end = above.end }
         self.ends.remove(in: KeyRange(start: start, end: end))
         self.ends.set(start, to: end)
     }
 }
 
-/// Merges two ascending streams of pairs: what is pending, and what the base has.
+/// Merges the pending entries with a cursor over the base.
 private final class OverlayCursor: OrderedCursor {
     private let base: any OrderedCursor
     private let hidden: HiddenRanges
-    private var entries: OrderedMap<[UInt8]?>.Walk
-    /// The heads of both streams, read ahead. Nil: at the end.
+    private var entries: OrderedMap<[UInt8]?>.Cursor
+    /// The next pair from each source, or `nil` at its end.
     private var entry: (key: [UInt8], value: [UInt8]?)?
     private var basePair: KeyValue?
     private var isBaseAhead = false
@@ -128,7 +125,7 @@ private final class OverlayCursor: OrderedCursor {
     init(_ pending: PendingFamily, over base: any OrderedCursor, in range: KeyRange) {
         self.base = base
         self.hidden = pending.hidden
-        self.entries = OrderedMap.Walk(over: pending.entries, in: range)
+        self.entries = OrderedMap.Cursor(over: pending.entries, in: range)
         self.entry = self.entries.next()
     }
 
@@ -147,7 +144,7 @@ private final class OverlayCursor: OrderedCursor {
                     self.isBaseAhead = false
                     return pair
                 }
-                // The same key: the pending word is the last one.
+                // For equal keys, the pending entry wins.
                 if pair.key == entry.key { self.isBaseAhead = false }
             }
             self.entry = self.entries.next()
@@ -162,7 +159,7 @@ private final class OverlayCursor: OrderedCursor {
         self.entry = self.entries.next()
     }
 
-    /// The next pair of the base that no pending range delete covers.
+    /// Returns the next pair of the base that no pending range delete covers.
     private func visibleBasePair() throws(StoreError) -> KeyValue? {
         while let pair = try self.base.next() {
             guard let range = self.hidden.range(around: pair.key) else { return pair }

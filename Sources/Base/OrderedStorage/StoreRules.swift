@@ -1,42 +1,46 @@
-// The rules that every conformer enforces in the same way.
+// Validation shared by all implementations of `OrderedStore`.
 
 extension StoreOptions {
-    /// Refuses a family that the store was not opened with.
+    /// Throws `StoreError.misuse` if the store was not opened with `family`.
     package func check(_ family: Family) throws(StoreError) {
         guard self.families.indices.contains(family.index), self.families[family.index] == family
-        else { throw .misuse("the store has no family \(family.index) named \(family.name)") }
+        else { throw .misuse("unknown column family \(family.name) (index \(family.index))") }
     }
 
-    /// Refuses families that are not numbered by their positions, or that share a name.
+    /// Throws `StoreError.misuse` unless there are families, with distinct names and with indexes
+    /// that match their positions.
     package func check() throws(StoreError) {
         for (position, family) in self.families.enumerated() where family.index != position {
-            throw .misuse("family \(family.name) has index \(family.index) at \(position)")
+            throw .misuse("column family \(family.name) must have index \(position)")
         }
         guard Set(self.families.map(\.name)).count == self.families.count else {
-            throw .misuse("two families share a name")
+            throw .misuse("duplicate column family name")
         }
-        guard !self.families.isEmpty else { throw .misuse("a store needs a family") }
+        guard !self.families.isEmpty else {
+            throw .misuse("a store needs at least one column family")
+        }
     }
 }
 
 extension WriteBatch {
-    /// The longest key a store takes. It makes room for the longest S3 key (1,024 bytes, twice that
-    /// when each byte is escaped) with what stands around it.
-    package static let maximumKeyBytes = 4 << 10
+    /// The maximum size of a key. It fits the longest S3 key (1,024 bytes, or twice that when
+    /// escaped) and the other components around it.
+    package static let maxKeyBytes = 4 << 10
 
-    /// Refuses a batch that a store opened with `options` must not take.
+    /// Throws `StoreError.misuse` if the durability, a family or a key size is invalid for a store
+    /// opened with `options`.
     package func check(
         _ durability: WriteDurability, for options: StoreOptions
     ) throws(StoreError) {
         let isLogged = durability != .unlogged
         guard isLogged == options.isLogged else {
-            throw .misuse("\(durability) write to a store opened with isLogged \(options.isLogged)")
+            throw .misuse("\(durability) write to \(isLogged ? "an unlogged" : "a logged") store")
         }
         for change in self.changes {
             try options.check(change.family)
-            guard change.longestKeyBytes <= Self.maximumKeyBytes else {
+            guard change.longestKeyBytes <= Self.maxKeyBytes else {
                 throw .misuse(
-                    "a key of \(change.longestKeyBytes) bytes, over \(Self.maximumKeyBytes)")
+                    "key of \(change.longestKeyBytes) bytes; the limit is \(Self.maxKeyBytes)")
             }
         }
     }
@@ -58,12 +62,12 @@ extension WriteBatch.Change {
 }
 
 extension KeyRange {
-    /// Whether no key can lie in the range.
+    /// Whether the range contains no keys.
     package var isEmpty: Bool {
         self.end.map { !KeyOrder.precedes(self.start, $0) } ?? false
     }
 }
 
 extension StoreError {
-    package static let usedAfterClose = StoreError.misuse("the store was closed")
+    package static let usedAfterClose = StoreError.misuse("the store is closed")
 }

@@ -1,23 +1,39 @@
-/// Why bytes could not be read as the format they were said to be. Never a trap: input is input.
+/// An error in decoding a binary format. Decoders throw it on malformed input and never trap.
 public enum FormatError: Error, Equatable, Sendable {
-    /// The bytes end before the field at `offset` does.
+    /// The input ends inside the field at `offset`.
     case truncated(offset: Int)
-    /// The field at `offset` holds a value that the format does not allow.
+    /// The field at `offset` has an invalid value.
     case invalid(field: String, offset: Int)
-    /// Bytes follow where the format has ended.
+    /// Unexpected bytes follow the last field.
     case trailing(count: Int)
-    /// A length or a count is over its bound.
+    /// A length or count exceeds its limit.
     case tooLarge(field: String, size: Int, limit: Int)
-    /// The format's version is one this release does not read.
+    /// This release cannot read the format's version.
     case unknownVersion(Int)
-    /// The checksum that the bytes carry is not theirs.
+    /// The stored checksum does not match the data.
     case checksumMismatch(recorded: UInt32, computed: UInt32)
 }
 
-/// Reads the fields of a format one after the other; the twin of `ByteWriter`.
+extension FormatError: CustomStringConvertible {
+    public var description: String {
+        switch self {
+        case .truncated(let offset): "unexpected end of data at offset \(offset)"
+        case .invalid(let field, let offset): "invalid \(field) at offset \(offset)"
+        case .trailing(let count): "\(count) unexpected trailing bytes"
+        case .tooLarge(let field, let size, let limit):
+            "\(field) is too large (\(size); the limit is \(limit))"
+        case .unknownVersion(let version): "unsupported format version \(version)"
+        case .checksumMismatch(let recorded, let computed):
+            "checksum mismatch (recorded \(recorded), computed \(computed))"
+        }
+    }
+}
+
+/// Decodes the fields written by `ByteWriter`. Every read throws `FormatError.truncated` if the
+/// input is too short.
 ///
-/// What is generic here is inlinable: unspecialised, as other modules would get it, a message of
-/// thirty fields is read in 2.5 µs instead of 0.8.
+/// The generic methods are inlinable. Unspecialized, decoding a message of thirty fields takes 2.5
+/// µs instead of 0.8.
 public struct ByteReader: Sendable {
     @usableFromInline let bytes: ArraySlice<UInt8>
     @usableFromInline var position: Int
@@ -30,7 +46,7 @@ public struct ByteReader: Sendable {
         self.position = bytes.startIndex
     }
 
-    /// How far the reader has come.
+    /// The number of bytes read so far.
     @inlinable
     public var offset: Int { self.position - self.bytes.startIndex }
     @inlinable
@@ -73,7 +89,7 @@ public struct ByteReader: Sendable {
         }
     }
 
-    /// Exactly `count` bytes, without a length before them.
+    /// Reads exactly `count` bytes that have no length prefix.
     @inlinable
     public mutating func readRaw(_ count: Int) throws(FormatError) -> ArraySlice<UInt8> {
         guard count >= 0, self.remaining >= count else { throw .truncated(offset: self.offset) }
@@ -81,13 +97,15 @@ public struct ByteReader: Sendable {
         return self.bytes[self.position..<self.position + count]
     }
 
-    /// All that is left.
+    /// Reads all remaining bytes.
     public mutating func readRest() -> ArraySlice<UInt8> {
         defer { self.position = self.bytes.endIndex }
         return self.bytes[self.position...]
     }
 
-    /// Bytes behind their count; refused before anything is copied if there are more than `limit`.
+    /// Reads length-prefixed bytes.
+    ///
+    /// - Throws: `FormatError.tooLarge` if there are more than `limit`.
     @inlinable
     public mutating func readBytes(
         field: String = "bytes", limit: Int = .max
@@ -99,7 +117,10 @@ public struct ByteReader: Sendable {
         return try self.readRaw(count)
     }
 
-    /// UTF-8 behind its byte count; ill-formed UTF-8 is refused.
+    /// Reads a length-prefixed string.
+    ///
+    /// - Throws: `FormatError.tooLarge` if it has more than `limit` bytes, or `.invalid` if it is
+    ///   not valid UTF-8.
     public mutating func readString(
         field: String = "text", limit: Int = .max
     ) throws(FormatError) -> String {
@@ -118,8 +139,10 @@ public struct ByteReader: Sendable {
         try self.readBool(field: "presence") ? try read(&self) : nil
     }
 
-    /// A count and its elements; a count that the remaining bytes cannot hold (at one byte an
-    /// element) is refused at once.
+    /// Reads a count followed by that many elements.
+    ///
+    /// - Throws: `FormatError.tooLarge` if the count exceeds `limit` or the number of remaining
+    ///   bytes.
     @inlinable
     public mutating func readArray<Element>(
         field: String = "array", limit: Int = .max,
@@ -135,7 +158,9 @@ public struct ByteReader: Sendable {
         return elements
     }
 
-    /// To be called last: a format that has ended must have nothing behind it.
+    /// Checks that the whole input has been read.
+    ///
+    /// - Throws: `FormatError.trailing` if bytes remain.
     public func finish() throws(FormatError) {
         if self.remaining > 0 { throw .trailing(count: self.remaining) }
     }

@@ -1,10 +1,10 @@
-/// Writes the fields of a format one after the other, numbers little-endian.
+/// Encodes the fields of a binary format, with little-endian integers.
 ///
-/// What is generic here is inlinable, as in `ByteReader`.
+/// The generic methods are inlinable, for the same reason as in `ByteReader`.
 public struct ByteWriter: Sendable {
     @usableFromInline var storage: [UInt8]
 
-    /// What was written so far.
+    /// The bytes written so far.
     @inlinable
     public var bytes: [UInt8] { self.storage }
 
@@ -17,13 +17,13 @@ public struct ByteWriter: Sendable {
     @inlinable
     public var count: Int { self.storage.count }
 
-    /// A fixed-width number, least significant byte first.
+    /// Writes a little-endian integer.
     @inlinable
     public mutating func write<Number: FixedWidthInteger>(_ number: Number) {
         withUnsafeBytes(of: number.littleEndian) { self.storage.append(contentsOf: $0) }
     }
 
-    /// A fixed-width number, most significant byte first: for keys, whose byte order is their order.
+    /// Writes a big-endian integer, for keys that must sort by it.
     @inlinable
     public mutating func writeBigEndian<Number: FixedWidthInteger>(_ number: Number) {
         withUnsafeBytes(of: number.bigEndian) { self.storage.append(contentsOf: $0) }
@@ -32,24 +32,24 @@ public struct ByteWriter: Sendable {
     @inlinable
     public mutating func write(_ flag: Bool) { self.storage.append(flag ? 1 : 0) }
 
-    /// Bytes without a length: only for fields whose size the format fixes, and for last fields.
+    /// Writes bytes without a length prefix. Use it only for fixed-size fields and the last field.
     @inlinable
     public mutating func writeRaw(_ raw: some Collection<UInt8>) {
         self.storage.append(contentsOf: raw)
     }
 
-    /// Bytes behind their count as a `UInt32`.
+    /// Writes bytes with a `UInt32` length prefix.
     @inlinable
     public mutating func writeBytes(_ field: some Collection<UInt8>) {
         self.write(UInt32(field.count))
         self.storage.append(contentsOf: field)
     }
 
-    /// UTF-8 behind its byte count as a `UInt32`.
+    /// Writes UTF-8 with a `UInt32` length prefix.
     @inlinable
     public mutating func writeString(_ text: String) { self.writeBytes(text.utf8) }
 
-    /// A flag, and the value behind it when there is one.
+    /// Writes a presence flag, followed by the value if there is one.
     @inlinable
     public mutating func writeOptional<Value>(
         _ value: Value?, _ write: (inout ByteWriter, Value) -> Void
@@ -58,7 +58,7 @@ public struct ByteWriter: Sendable {
         if let value { write(&self, value) }
     }
 
-    /// A `UInt32` count, and the elements behind it.
+    /// Writes a `UInt32` count followed by the elements.
     @inlinable
     public mutating func writeArray<Elements: Collection>(
         _ elements: Elements, _ write: (inout ByteWriter, Elements.Element) -> Void
@@ -67,7 +67,7 @@ public struct ByteWriter: Sendable {
         for element in elements { write(&self, element) }
     }
 
-    /// Overwrites a number written before, when its value is known only afterwards.
+    /// Overwrites an integer that was written earlier as a placeholder.
     @inlinable
     public mutating func patch<Number: FixedWidthInteger>(_ number: Number, at offset: Int) {
         withUnsafeBytes(of: number.littleEndian) { field in

@@ -1,8 +1,8 @@
 internal import CChecksum
 
-/// CRC-32C (Castagnoli; RFC 3720 appendix B.4), by the processor's instruction where it has one.
+/// CRC-32C (Castagnoli; RFC 3720 appendix B.4), hardware-accelerated where possible.
 public enum CRC32C {
-    /// The checksum of `bytes`, going on from `previous` when they continue what it covered.
+    /// Returns the checksum of `bytes`, continuing from the checksum of the preceding bytes.
     public static func of(_ bytes: UnsafeRawBufferPointer, after previous: UInt32 = 0) -> UInt32 {
         holdfast_crc32c(previous, bytes.baseAddress, bytes.count)
     }
@@ -16,9 +16,9 @@ public enum CRC32C {
     }
 }
 
-/// CRC-32 (ISO 3309; the one of zlib and of S3's `x-amz-checksum-crc32`).
+/// CRC-32 (ISO 3309), as used by zlib and S3's `x-amz-checksum-crc32`.
 public enum CRC32 {
-    /// The checksum of `bytes`, going on from `previous` when they continue what it covered.
+    /// Returns the checksum of `bytes`, continuing from the checksum of the preceding bytes.
     public static func of(_ bytes: UnsafeRawBufferPointer, after previous: UInt32 = 0) -> UInt32 {
         holdfast_crc32(previous, bytes.baseAddress, bytes.count)
     }

@@ -1,4 +1,4 @@
-/// First in, first out, in constant time each.
+/// A first-in, first-out queue with amortized O(1) `append` and `popFirst`.
 package struct Fifo<Element: Sendable>: Sendable {
     private var elements: [Element?] = []
     private var head = 0
@@ -24,7 +24,7 @@ package struct Fifo<Element: Sendable>: Sendable {
         return element
     }
 
-    package mutating func prependFirst(_ element: Element) {
+    package mutating func prepend(_ element: Element) {
         if self.head > 0 {
             self.head -= 1
             self.elements[self.head] = element
@@ -33,7 +33,7 @@ package struct Fifo<Element: Sendable>: Sendable {
         }
     }
 
-    /// Takes out what matches, in time in proportion to the length.
+    /// Removes and returns the matching elements in O(n).
     package mutating func remove(where matches: (Element) -> Bool) -> [Element] {
         var removed: [Element] = []
         var kept: [Element?] = []

@@ -1,24 +1,41 @@
-// The normal forms of Unicode are in the standard library, and public only to packages that ask for them.
-@_spi(_Unicode) internal import Swift
+import CUTF8Proc
 
-/// Decides which names are one name in a drive. Edges and clients must agree on it.
+/// The key under which a drive compares names, ignoring case and Unicode normalization.
+///
+/// Rows store this key, so the result for a given name must never change. Edges and clients must
+/// agree on it.
 package enum FoldedName {
-    /// The UTF-8 of a name, a path or a part of one, after NFC (Unicode Standard Annex #15) and simple case folding.
+    /// Returns the UTF-8 of a name or path after NFC (Unicode Standard Annex #15) and simple case
+    /// folding.
     package static func of(_ text: String) -> [UInt8] {
         if text.utf8.allSatisfy({ $0 < 0x80 }) {
             return text.utf8.map { (0x41...0x5a).contains($0) ? $0 | 0x20 : $0 }
         }
-        var folded = String.UnicodeScalarView()
-        for scalar in text._nfc { folded.append(Self.fold(scalar)) }
-        var key = String.UnicodeScalarView()
-        for scalar in String(folded)._nfc { key.append(scalar) }
-        return Array(String(key).utf8)
+        let folded = String(String.UnicodeScalarView(Self.nfc(text).map(Self.fold)))
+        return Self.nfc(folded).flatMap(\.utf8)
     }
 
-    /// Simple case folding: the small letter of the capital one, where each is one character.
+    private static func nfc(_ text: String) -> [Unicode.Scalar] {
+        // utf8proc 2.8 drops U+11A7 after a Hangul syllable. It combines with nothing.
+        text.unicodeScalars.split(separator: "\u{11A7}", omittingEmptySubsequences: false)
+            .map { Self.compose(Array(String($0).utf8)) }.joined(separator: ["\u{11A7}"]).map(
+                \.self)
+    }
+
+    private static func compose(_ bytes: [UInt8]) -> [Unicode.Scalar] {
+        let options = utf8proc_option_t(UTF8PROC_STABLE.rawValue | UTF8PROC_COMPOSE.rawValue)
+        let capacity = utf8proc_decompose(bytes, bytes.count, nil, 0, options)
+        invariant(capacity >= 0, "a String is valid UTF-8")
+        var scalars = [Int32](repeating: 0, count: capacity)
+        utf8proc_decompose(bytes, bytes.count, &scalars, capacity, options)
+        let count = utf8proc_normalize_utf32(&scalars, capacity, options)
+        return scalars.prefix(count).compactMap { Unicode.Scalar(UInt32($0)) }
+    }
+
+    /// Maps to upper case and back to lower case, skipping mappings to several characters.
     private static func fold(_ scalar: Unicode.Scalar) -> Unicode.Scalar {
-        let capital = Self.only(scalar.properties.uppercaseMapping) ?? scalar
-        return Self.only(capital.properties.lowercaseMapping) ?? capital
+        let upper = Self.only(scalar.properties.uppercaseMapping) ?? scalar
+        return Self.only(upper.properties.lowercaseMapping) ?? upper
     }
 
     private static func only(_ text: String) -> Unicode.Scalar? {

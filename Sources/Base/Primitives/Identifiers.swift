@@ -1,5 +1,10 @@
-/// The node of a cluster: one process with one identity. Allocated by group 0 and never reused;
-/// a wiped disk comes back as a new identity.
+// Primitives holds the small value types that every module uses: identifiers (`NodeID`, `GroupID`,
+// `ChunkName`), time (`Instant`, `Timestamp`), checksums, text encodings and `invariant`. It does
+// no I/O. Start with the identifiers in this file, then read `ByteWriter` and `ByteReader`, on
+// which all binary formats are built.
+
+/// Identifies a node of a cluster. Group 0 allocates IDs and never reuses them, so a node with a
+/// wiped disk rejoins under a new one.
 public struct NodeID: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible {
     public let rawValue: UInt32
     public init(rawValue: UInt32) { self.rawValue = rawValue }
@@ -8,7 +13,8 @@ public struct NodeID: RawRepresentable, Hashable, Comparable, Sendable, CustomSt
     public var description: String { "\(self.rawValue)" }
 }
 
-/// A Raft group. Group 0 is the *system* group (cluster facts); groups from 1 on are *data* groups.
+/// Identifies a Raft group. Group 0 is the *system* group, which holds cluster-wide state. All
+/// others are *data* groups.
 public struct GroupID: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible {
     public let rawValue: UInt32
     public init(rawValue: UInt32) { self.rawValue = rawValue }
@@ -18,15 +24,15 @@ public struct GroupID: RawRepresentable, Hashable, Comparable, Sendable, CustomS
     public var description: String { "\(self.rawValue)" }
 }
 
-/// One of 65,536 hashes that say which group owns a key.
+/// One of 65,536 hash slots that determine which group owns a key.
 public struct Slot: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible {
     public let rawValue: UInt16
     public init(rawValue: UInt16) { self.rawValue = rawValue }
 
-    /// How many slots there are, in every cluster, for ever.
+    /// The number of slots. It is the same in every cluster and must never change.
     public static let count = 65_536
 
-    /// The slot of a bucket's name, an access key's id or another owner of rows.
+    /// Creates the slot of a bucket name, access key ID or other owner of rows.
     public init(hashing name: some Sequence<UInt8>) {
         self.rawValue = UInt16(truncatingIfNeeded: StableHash.of(name) >> 48)
     }
@@ -35,7 +41,8 @@ public struct Slot: RawRepresentable, Hashable, Comparable, Sendable, CustomStri
     public var description: String { "\(self.rawValue)" }
 }
 
-/// One point of the hash ring. How many there are (2^16 by default) is fixed when a cluster is made.
+/// A unit of chunk placement. The number of partitions (2^16 by default) is fixed when a cluster is
+/// created.
 public struct Partition: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible {
     public let rawValue: UInt32
     public init(rawValue: UInt32) { self.rawValue = rawValue }
@@ -44,12 +51,12 @@ public struct Partition: RawRepresentable, Hashable, Comparable, Sendable, Custo
     public var description: String { "\(self.rawValue)" }
 }
 
-/// The name of a chunk: unique for ever, because group 0 never gives an incarnation twice and an
-/// incarnation never counts back.
+/// The name of a chunk. It is never reused, because group 0 issues each incarnation once and the
+/// counter only increases.
 public struct ChunkName: Hashable, Comparable, Sendable, CustomStringConvertible {
-    /// The incarnation of the edge that named the chunk, given out by group 0.
+    /// The incarnation of the edge that named the chunk.
     public let incarnation: UInt64
-    /// Counts up within the incarnation, from 0.
+    /// A sequence number within the incarnation, starting at 0.
     public let counter: UInt64
 
     public init(incarnation: UInt64, counter: UInt64) {
@@ -57,9 +64,9 @@ public struct ChunkName: Hashable, Comparable, Sendable, CustomStringConvertible
         self.counter = counter
     }
 
-    /// The partition this chunk falls in: the top bits of a fixed mix of the name.
+    /// Returns the chunk's partition: the top bits of a fixed hash of its name.
     ///
-    /// - Parameter partitionBits: the base-2 logarithm of the number of partitions, 1...20.
+    /// - Parameter partitionBits: The base-2 logarithm of the number of partitions, from 1 to 20.
     public func partition(partitionBits: Int = 16) -> Partition {
         let mixed = StableHash.mix(
             StableHash.mix(self.incarnation) &+ self.counter &* 0x9e37_79b9_7f4a_7c15)
@@ -75,7 +82,7 @@ public struct ChunkName: Hashable, Comparable, Sendable, CustomStringConvertible
     }
 }
 
-/// A number that grows whenever ownership of something changes hands, so that who is late is known.
+/// A number that increases with every change of ownership, so that stale owners can be detected.
 public struct Epoch: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible {
     public let rawValue: UInt64
     public init(rawValue: UInt64) { self.rawValue = rawValue }
@@ -84,7 +91,7 @@ public struct Epoch: RawRepresentable, Hashable, Comparable, Sendable, CustomStr
     public var description: String { "\(self.rawValue)" }
 }
 
-/// A position in a group's log; the first entry has index 1, and 0 means "before the first".
+/// A position in a group's log. The first entry has index 1, and 0 means "before the first".
 public struct LogIndex: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible {
     public let rawValue: UInt64
     public init(rawValue: UInt64) { self.rawValue = rawValue }
@@ -95,7 +102,7 @@ public struct LogIndex: RawRepresentable, Hashable, Comparable, Sendable, Custom
     public var description: String { "\(self.rawValue)" }
 }
 
-/// A Raft term (Raft thesis §3.3): 0 before the first election.
+/// A Raft term (Raft thesis §3.3). It is 0 before the first election.
 public struct Term: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible {
     public let rawValue: UInt64
     public init(rawValue: UInt64) { self.rawValue = rawValue }
@@ -106,18 +113,18 @@ public struct Term: RawRepresentable, Hashable, Comparable, Sendable, CustomStri
     public var description: String { "\(self.rawValue)" }
 }
 
-/// The name of a cluster: 16 random bytes, made once by `holdfast init`. A directory, a certificate
-/// or a message of another cluster is refused.
+/// Identifies a cluster: 16 random bytes generated by `holdfast init`. Nodes reject data
+/// directories, certificates and messages of other clusters.
 public struct ClusterID: Hashable, Sendable, CustomStringConvertible {
     public let bytes: [UInt8]
 
-    /// Nil unless there are 16 bytes.
+    /// Returns `nil` unless there are exactly 16 bytes.
     public init?(bytes: [UInt8]) {
         guard bytes.count == 16 else { return nil }
         self.bytes = bytes
     }
 
-    /// Reads the 32 hexadecimal digits that `description` writes.
+    /// Parses the 32 hexadecimal digits of `description`.
     public init?(_ text: some StringProtocol) {
         guard let bytes = Hex.decode(text) else { return nil }
         self.init(bytes: bytes)

@@ -1,7 +1,7 @@
-/// Stops the process when something that must always hold does not.
+/// Stops the process if a condition that must always hold is false.
 ///
-/// Stays in release builds, with its message (`precondition` loses it there): a node that has left
-/// the states we thought of must not go on writing.
+/// Unlike `precondition`, it keeps its message in release builds. A node in an unexpected state
+/// must not continue to write.
 @inline(__always)
 public func invariant(
     _ holds: @autoclosure () -> Bool, _ message: @autoclosure () -> String,
@@ -10,7 +10,7 @@ public func invariant(
     if !holds() { brokenInvariant(message(), file: file, line: line) }
 }
 
-/// The place that cannot be reached.
+/// Stops the process because it has reached code that should be unreachable.
 @inline(never)
 public func brokenInvariant(
     _ message: String, file: StaticString = #fileID, line: UInt = #line

@@ -1,16 +1,15 @@
-/// Names a master key. It is derived from the key, so that no key can be taken for another: whoever
-/// names a key has committed to it.
+/// Identifies a master key. The ID is derived from the key, so it also serves as a key commitment.
 public struct MasterKeyID: Hashable, Comparable, Sendable, CustomStringConvertible {
     public static let sizeBytes = 16
     public let bytes: [UInt8]
 
-    /// Nil unless there are 16 bytes.
+    /// Returns `nil` unless there are exactly 16 bytes.
     public init?(bytes: [UInt8]) {
         guard bytes.count == Self.sizeBytes else { return nil }
         self.bytes = bytes
     }
 
-    /// Reads the 32 hexadecimal digits that `description` writes.
+    /// Parses the 32 hexadecimal digits of `description`.
     public init?(_ text: some StringProtocol) {
         guard let bytes = Hex.decode(text) else { return nil }
         self.init(bytes: bytes)
@@ -23,13 +22,13 @@ public struct MasterKeyID: Hashable, Comparable, Sendable, CustomStringConvertib
     public var description: String { Hex.encode(self.bytes) }
 }
 
-/// The clear part of a wrapped secret, which anybody may read: version 1, the id of the master key
-/// that wrapped it, and what `MasterKey` wrote behind.
+/// The unencrypted header of a wrapped secret: version 1 and the ID of the master key. `MasterKey`
+/// describes the rest.
 public enum WrappedSecret {
     public static let version: UInt8 = 1
     public static let headBytes = 1 + MasterKeyID.sizeBytes
 
-    /// The key that a wrapped secret names; nil when the bytes are no wrapped secret.
+    /// Returns the ID of the key that wrapped a secret, or `nil` if the header is invalid.
     public static func masterKey(of envelope: [UInt8]) -> MasterKeyID? {
         guard envelope.count > Self.headBytes, envelope[0] == Self.version else { return nil }
         return MasterKeyID(bytes: Array(envelope[1..<Self.headBytes]))

@@ -1,9 +1,9 @@
-/// The escapes of RFC 3986 §2.1, in the form that signatures are made over: upper-case digits, and
-/// every byte escaped but the unreserved ones.
+/// Percent-encoding (RFC 3986 §2.1) in the canonical form that signatures use: uppercase digits,
+/// with all but the unreserved bytes escaped.
 public enum PercentCoding {
     private static let digits = Array("0123456789ABCDEF".utf8)
 
-    /// Escapes every byte but letters, digits, `-`, `_`, `.` and `~`. A path keeps its slashes.
+    /// Escapes every byte except ASCII alphanumerics, `-`, `_`, `.`, `~` and optionally `/`.
     public static func encode(
         _ bytes: some Sequence<UInt8>, keepingSlashes: Bool = false
     ) -> [UInt8] {
@@ -21,7 +21,7 @@ public enum PercentCoding {
         return text
     }
 
-    /// Resolves each escape once. A plus sign stays a plus sign. Nil when a `%` is not followed by
+    /// Decodes each escape once and leaves `+` unchanged. Returns `nil` if a `%` is not followed by
     /// two hexadecimal digits.
     public static func decode(_ text: ArraySlice<UInt8>) -> [UInt8]? {
         var bytes: [UInt8] = []
@@ -42,7 +42,7 @@ public enum PercentCoding {
         return bytes
     }
 
-    /// Escapes what is beyond ASCII, and nothing else: a URL may have been typed as it reads.
+    /// Escapes only non-ASCII bytes, for URLs that a user typed without encoding them.
     public static func escapeBeyondASCII(_ text: some StringProtocol) -> String {
         let escaped = text.utf8.flatMap { $0 < 0x80 ? [$0] : Self.encode([$0]) }
         return String(decoding: escaped, as: UTF8.self)

@@ -1,9 +1,9 @@
-/// A hash of what is taken in, in order, eight bytes a step: for comparing what should be equal, not
-/// against an adversary. Its values are on disks and wires: the function never changes.
+/// An incremental, non-cryptographic hash for detecting accidental divergence. Its values are
+/// stored and sent between nodes, so the function must never change.
 public struct RunningHash: Sendable {
     private var state: UInt64
 
-    /// Goes on from the value of an earlier hash.
+    /// Creates a hash that continues from an earlier value.
     public init(from value: UInt64) {
         self.state = StableHash.mix(value ^ 0x9e37_79b9_7f4a_7c15)
     }
@@ -15,7 +15,7 @@ public struct RunningHash: Sendable {
         self.state = product << 31 | product >> 33
     }
 
-    /// Takes in the number of the bytes, too, so that no two sequences of byte strings are alike.
+    /// Hashes the length as well as the bytes, so that the boundaries between strings matter.
     public mutating func absorb(_ bytes: [UInt8]) {
         self.absorb(UInt64(bytes.count))
         bytes.withUnsafeBytes { bytes in

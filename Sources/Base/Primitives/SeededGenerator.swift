@@ -1,5 +1,5 @@
-/// Random numbers that a seed decides: xoshiro256** (Blackman and Vigna 2018), seeded by
-/// SplitMix64. For simulations, jitter and tests; never for secrets.
+/// A deterministic random number generator: xoshiro256** (Blackman and Vigna 2018), seeded by
+/// SplitMix64. Use it for simulations, jitter and tests, and never for secrets.
 public struct SeededGenerator: RandomNumberGenerator, Sendable {
     private var state: (UInt64, UInt64, UInt64, UInt64)
 

@@ -1,8 +1,8 @@
-/// A hash that is the same in every process, on every machine and in every release. (The standard
-/// library's `Hasher` is seeded anew in each process.) Not against an adversary.
+/// A non-cryptographic hash that is the same in every process and release, unlike the standard
+/// library's randomly seeded `Hasher`.
 public enum StableHash {
-    /// FNV-1a (Fowler, Noll, Vo) over the bytes, then the finaliser of MurmurHash3, so that every
-    /// bit of the result depends on every byte. The value is stored in keys: it never changes.
+    /// Returns FNV-1a of the bytes, mixed so that every output bit depends on every input byte.
+    /// Stored keys depend on the result, so it must never change.
     @inlinable
     public static func of(_ bytes: some Sequence<UInt8>) -> UInt64 {
         var hash: UInt64 = 0xcbf2_9ce4_8422_2325
@@ -10,7 +10,7 @@ public enum StableHash {
         return Self.mix(hash)
     }
 
-    /// The finaliser of MurmurHash3: a bijection of the 64-bit numbers that spreads each bit.
+    /// Applies the finalizer of MurmurHash3, a 64-bit bijection with good avalanche.
     @inlinable
     public static func mix(_ value: UInt64) -> UInt64 {
         var z = value

@@ -1,12 +1,12 @@
 /// Base 16 (RFC 4648 §8).
 public enum Hex {
-    /// Two lower-case digits a byte.
+    /// Encodes each byte as two lowercase digits.
     public static func encode(_ bytes: some Sequence<UInt8>) -> String {
         Self.encode(Array(bytes))
     }
 
-    /// The same without generics, which nothing specialises across modules: signed requests and
-    /// their answers are full of hashes.
+    /// Encodes an array. Signed requests contain many hashes, and the generic overload is not
+    /// specialized across modules.
     public static func encode(_ bytes: [UInt8]) -> String {
         String(unsafeUninitializedCapacity: 2 * bytes.count) { digits in
             for (place, byte) in bytes.enumerated() {
@@ -21,7 +21,7 @@ public enum Hex {
         value < 10 ? UInt8(ascii: "0") + value : UInt8(ascii: "a") - 10 + value
     }
 
-    /// Nil for an odd number of digits or anything that is not a digit; both cases are read.
+    /// Decodes digits of either case. Returns `nil` for an odd length or an invalid character.
     public static func decode(_ text: some StringProtocol) -> [UInt8]? {
         Self.decode(String(text))
     }
@@ -41,7 +41,7 @@ public enum Hex {
         }
     }
 
-    /// The value of one digit, either case.
+    /// Returns the value of a hexadecimal digit of either case.
     public static func digit(_ character: UInt8) -> UInt8? {
         switch character {
         case UInt8(ascii: "0")...UInt8(ascii: "9"): character - UInt8(ascii: "0")
@@ -52,7 +52,7 @@ public enum Hex {
     }
 }
 
-/// Base 64 (RFC 4648 §4, padded) and its form for URLs (§5, not padded).
+/// Padded base64 (RFC 4648 §4) and unpadded base64url (§5).
 public enum Base64 {
     private static let standard = Array(
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8)
@@ -67,7 +67,7 @@ public enum Base64 {
         Self.encode(bytes, alphabet: Self.forURL, padded: false)
     }
 
-    /// Nil unless `text` is the one canonical encoding of some bytes.
+    /// Decodes base64. Returns `nil` unless the encoding is canonical.
     public static func decode(_ text: some StringProtocol) -> [UInt8]? {
         guard text.utf8.count % 4 == 0 else { return nil }
         var digits = Array(text.utf8)
@@ -77,7 +77,7 @@ public enum Base64 {
         return Self.decode(digits, sixtyTwo: UInt8(ascii: "+"), sixtyThree: UInt8(ascii: "/"))
     }
 
-    /// Nil unless `text` is the one canonical encoding of some bytes.
+    /// Decodes base64url. Returns `nil` unless the encoding is canonical.
     public static func decodeForURL(_ text: some StringProtocol) -> [UInt8]? {
         Self.decode(Array(text.utf8), sixtyTwo: UInt8(ascii: "-"), sixtyThree: UInt8(ascii: "_"))
     }
@@ -125,13 +125,13 @@ public enum Base64 {
                 bytes.append(UInt8(truncatingIfNeeded: value >> UInt32(bits)))
             }
         }
-        // Bits that no byte uses must be zero, else two texts would mean the same bytes.
+        // Unused bits must be zero, or two strings would decode to the same bytes.
         guard value & (1 << UInt32(bits) - 1) == 0 else { return nil }
         return bytes
     }
 }
 
-/// Base 32 (RFC 4648 §6) without padding: what users can copy by hand, and apps for codes understand.
+/// Unpadded base32 (RFC 4648 §6), which is easy to type and is what authenticator apps expect.
 public enum Base32 {
     private static let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZ234567".utf8)
 
@@ -151,7 +151,7 @@ public enum Base32 {
         return String(decoding: text, as: UTF8.self)
     }
 
-    /// Nil for anything but letters, digits from 2 to 7, spaces and padding.
+    /// Decodes base32, ignoring case, spaces and padding. Returns `nil` for an invalid character.
     public static func decode(_ text: String) -> [UInt8]? {
         var bytes: [UInt8] = []
         var (bits, count) = (0, 0)
@@ -171,7 +171,7 @@ public enum Base32 {
 }
 
 extension String {
-    /// The beginning of the text, as far as it fits into so many bytes of UTF-8.
+    /// Returns the longest prefix of whole scalars that fits in `limit` bytes of UTF-8.
     public func prefix(bytes limit: Int) -> String {
         var text = String.UnicodeScalarView()
         var bytes = 0

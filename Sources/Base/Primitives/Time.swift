@@ -1,12 +1,12 @@
-/// A reading of a clock that only goes forward, in nanoseconds since an arbitrary start.
-/// Readings of two processes, or of one process before and after a restart, cannot be compared.
+/// A reading of a monotonic clock, in nanoseconds since an arbitrary origin. Readings from
+/// different processes, or from before a restart, are not comparable.
 public struct Instant: Hashable, Comparable, Sendable {
     public let nanoseconds: UInt64
     public init(nanoseconds: UInt64) { self.nanoseconds = nanoseconds }
 
     public static func < (a: Self, b: Self) -> Bool { a.nanoseconds < b.nanoseconds }
 
-    /// Later by `span`; saturates at the ends of the range.
+    /// Adds a duration, saturating at the bounds of the range.
     public static func + (instant: Self, span: Duration) -> Self {
         let step = span.wholeNanoseconds
         if step >= 0 {
@@ -19,13 +19,13 @@ public struct Instant: Hashable, Comparable, Sendable {
 
     public static func - (instant: Self, span: Duration) -> Self { instant + (.zero - span) }
 
-    /// How much later `later` is than `earlier`; negative when it is not.
+    /// Returns the time from `earlier` to `later`, which may be negative.
     public static func - (later: Self, earlier: Self) -> Duration {
         .nanoseconds(Int64(bitPattern: later.nanoseconds &- earlier.nanoseconds))
     }
 }
 
-/// A wall-clock time in whole milliseconds since 1970-01-01T00:00:00Z, leap seconds not counted.
+/// A wall-clock time in milliseconds since 1970-01-01T00:00:00Z, excluding leap seconds.
 public struct Timestamp: Hashable, Comparable, Sendable {
     public let milliseconds: Int64
     public init(milliseconds: Int64) { self.milliseconds = milliseconds }
@@ -44,8 +44,7 @@ public struct Timestamp: Hashable, Comparable, Sendable {
 }
 
 extension Timestamp {
-    /// Seconds since 1970 with up to nine decimals, as rclone writes a file's modification time into
-    /// `x-amz-meta-mtime`.
+    /// Seconds since 1970 with up to nine decimals, the format of rclone's `x-amz-meta-mtime`.
     public var decimalSeconds: String {
         Self.decimalSeconds(nanoseconds: self.nanoseconds)
     }
@@ -57,7 +56,7 @@ extension Timestamp {
         return Self.nanoseconds(clamping: seconds, plus: rest * 1_000_000)
     }
 
-    /// The same for a time in nanoseconds since 1970.
+    /// Formats nanoseconds since 1970 like the `decimalSeconds` property.
     public static func decimalSeconds(nanoseconds: Int64) -> String {
         let (whole, rest) = nanoseconds.magnitude.quotientAndRemainder(dividingBy: 1_000_000_000)
         let sign = nanoseconds < 0 ? "-" : ""
@@ -66,8 +65,8 @@ extension Timestamp {
         return "\(sign)\(whole).\(digits)"
     }
 
-    /// Reads such a text as nanoseconds since 1970, clamped as by `nanoseconds(clamping:)`. Digits
-    /// after the ninth decimal are dropped. Returns `nil` for any other text.
+    /// Parses decimal seconds into nanoseconds since 1970, clamped as by `nanoseconds(clamping:)`.
+    /// Digits after the ninth decimal are dropped. Returns `nil` for invalid text.
     public static func nanoseconds(ofDecimalSeconds text: String) -> Int64? {
         let isNegative = text.utf8.first == UInt8(ascii: "-")
         let words = text.utf8.dropFirst(isNegative ? 1 : 0)
@@ -94,9 +93,9 @@ extension Timestamp {
 }
 
 extension Duration {
-    /// In nanoseconds, cut at the ends of `Int64` (292 years).
+    /// The duration in nanoseconds, clamped to the range of `Int64` (292 years).
     public var wholeNanoseconds: Int64 {
-        // Nearly all spans are below nine seconds, and a division of 64 bits will do for them.
+        // Fast path: durations below nine seconds need only a 64-bit division.
         let whole = self.attoseconds
         let low = Int64(truncatingIfNeeded: whole)
         if Int128(low) == whole { return low / 1_000_000_000 }
@@ -109,9 +108,8 @@ extension Duration {
     }
 }
 
-/// A date and a time of day in UTC, in the proleptic Gregorian calendar, for the text forms that
-/// protocols use. (Days from and to civil dates after Howard Hinnant, "chrono-Compatible Low-Level
-/// Date Algorithms", 2013.)
+/// A UTC date and time in the proleptic Gregorian calendar, for formatting and parsing. The
+/// conversions follow Howard Hinnant, "chrono-Compatible Low-Level Date Algorithms", 2013.
 public struct CalendarTime: Hashable, Sendable {
     public var year: Int
     /// 1...12
@@ -167,7 +165,7 @@ public struct CalendarTime: Hashable, Sendable {
             - 719_468
     }
 
-    /// 0 is Sunday.
+    /// The day of the week, where 0 is Sunday.
     public var weekday: Int { ((self.dayNumber + 4) % 7 + 7) % 7 }
 
     public var timestamp: Timestamp {

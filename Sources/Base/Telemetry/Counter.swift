@@ -1,6 +1,6 @@
 import Synchronization
 
-/// A number that only grows, of one process.
+/// A metric that only increases.
 package final class Counter: Sendable {
     private let count = Atomic<UInt64>(0)
     package init() {}

@@ -1,9 +1,9 @@
 import Primitives
 
-/// Prometheus' text format, version 0.0.4
-/// (https://prometheus.io/docs/instrumenting/exposition_formats/).
+/// The Prometheus text format, version 0.0.4. See
+/// https://prometheus.io/docs/instrumenting/exposition_formats/.
 enum Exposition {
-    /// Upper bounds of the exposed buckets, as powers of two of microseconds: 64 us to 67 s.
+    /// The upper bounds of the exposed buckets, as powers of two in microseconds: 64 µs to 67 s.
     static let bucketExponents = 6...26
 
     static func write(
@@ -18,8 +18,8 @@ enum Exposition {
             let snapshot = histogram.snapshot
             let before = labels.isEmpty ? "" : labels + ","
             for exponent in Self.bucketExponents {
-                // Recorded spans are rounded down, so "below the bound" is "at most the bound"
-                // but for a span that hits it to the nanosecond.
+                // Durations are rounded down, so "below" equals "at most" unless one hits the bound
+                // to the nanosecond.
                 let bound = Self.seconds(1 << UInt64(exponent))
                 let count = snapshot.count(belowPowerOfTwo: exponent)
                 text += "\(name)_bucket{\(before)le=\"\(bound)\"} \(count)\n"
@@ -30,7 +30,7 @@ enum Exposition {
         }
     }
 
-    /// A number whose last digits stand behind the point.
+    /// Formats a fixed-point number with the given number of decimals.
     static func number(_ value: Int64, decimals: Int) -> String {
         guard decimals > 0 else { return "\(value)" }
         let digits = String(value.magnitude)
@@ -38,20 +38,20 @@ enum Exposition {
         return (value < 0 ? "-" : "") + padded.dropLast(decimals) + "." + padded.suffix(decimals)
     }
 
-    /// `a="x",b="y"`, sorted by label, values escaped.
+    /// Formats labels as `a="x",b="y"`, sorted by name and with escaped values.
     static func labels(_ labels: KeyValuePairs<String, String>) -> String {
         let sorted = labels.sorted { $0.key < $1.key }
         for (earlier, later) in zip(sorted, sorted.dropFirst()) {
-            invariant(earlier.key != later.key, "the label \(later.key) is given twice")
+            invariant(earlier.key != later.key, "duplicate label \(later.key)")
         }
         return sorted.map { label, value in
             invariant(
-                Self.isName(label) && !label.contains(":"), "\(label) is not the name of a label")
+                Self.isName(label) && !label.contains(":"), "invalid label name \(label)")
             return "\(label)=\"\(Self.escapedLabel(value))\""
         }.joined(separator: ",")
     }
 
-    /// `[a-zA-Z_:][a-zA-Z0-9_:]*`
+    /// Returns whether the name matches `[a-zA-Z_:][a-zA-Z0-9_:]*`.
     static func isName(_ name: String) -> Bool {
         for (position, byte) in name.utf8.enumerated() {
             switch byte {
@@ -86,7 +86,7 @@ enum Exposition {
         return result
     }
 
-    /// Microseconds as decimal seconds, without a detour through floating point.
+    /// Formats microseconds as decimal seconds without using floating point.
     private static func seconds(_ microseconds: UInt64) -> String {
         let fraction = microseconds % 1_000_000
         guard fraction > 0 else { return "\(microseconds / 1_000_000)" }

@@ -1,9 +1,9 @@
 import Synchronization
 
-/// A number that goes up and down, of one process: a queue's length, bytes in flight.
+/// A metric that can go up and down, such as a queue length.
 package final class Gauge: Sendable {
     private let level = Atomic<Int64>(0)
-    /// How many of the level's digits stand behind the point where it is exposed.
+    /// The number of decimals in the exposed fixed-point value.
     let decimals: Int
     package init(decimals: Int = 0) { self.decimals = decimals }
     package func set(_ value: Int64) { self.level.store(value, ordering: .relaxed) }

@@ -1,15 +1,14 @@
 import Primitives
 import Synchronization
 
-/// How long things took: counts in log-linear buckets of microseconds (the scheme of Gil Tene's
-/// HdrHistogram), so that a percentile is right to a sixteenth at every scale and a reading of
-/// hours costs no more than one of microseconds.
+/// A histogram of durations in log-linear buckets of microseconds, as in Gil Tene's HdrHistogram.
+/// Its size is fixed, and percentiles are accurate to 1/16 at every scale.
 package final class Histogram: Sendable {
     private let state = Mutex(HistogramSnapshot())
 
     package init() {}
 
-    /// Counts one span, in whole microseconds rounded down. A negative span counts as zero.
+    /// Records a duration, rounded down to microseconds. A negative duration counts as zero.
     package func record(_ span: Duration) {
         self.record(microseconds: UInt64(max(0, span.wholeNanoseconds / 1_000)))
     }
@@ -18,26 +17,26 @@ package final class Histogram: Sendable {
         self.state.withLock { $0.record(microseconds: microseconds) }
     }
 
-    /// All that was recorded so far, at one instant.
+    /// A consistent copy of the current counts.
     package var snapshot: HistogramSnapshot { self.state.withLock { $0 } }
 }
 
-/// What a histogram held at one instant.
+/// The counts of a histogram at one instant.
 package struct HistogramSnapshot: Sendable, Equatable {
-    /// Buckets a power of two is split into, and below which every value has a bucket of its own.
+    /// The number of buckets per power of two. Smaller values than this have a bucket each.
     private static let splits = 16
     private static let splitBits = 4
-    /// Values from 2^40 microseconds (twelve days) on share the last bucket.
+    /// Values of 2^40 microseconds (twelve days) and more share the last bucket.
     private static let largestExponent = 39
     private static let bucketCount = (Self.largestExponent - Self.splitBits + 2) * Self.splits
 
     private var buckets = [UInt64](repeating: 0, count: Self.bucketCount)
-    /// How many values were recorded.
+    /// The number of recorded values.
     package private(set) var count: UInt64 = 0
-    /// Their sum; wraps after half a million years.
+    /// The sum of the recorded values. It wraps after half a million years.
     package private(set) var sumMicroseconds: UInt64 = 0
-    /// The largest of them, exactly.
-    package private(set) var maximumMicroseconds: UInt64 = 0
+    /// The exact largest recorded value.
+    package private(set) var maxMicroseconds: UInt64 = 0
 
     package init() {}
 
@@ -45,21 +44,21 @@ package struct HistogramSnapshot: Sendable, Equatable {
         self.buckets[Self.bucket(of: microseconds)] += 1
         self.count += 1
         self.sumMicroseconds &+= microseconds
-        self.maximumMicroseconds = max(self.maximumMicroseconds, microseconds)
+        self.maxMicroseconds = max(self.maxMicroseconds, microseconds)
     }
 
-    /// Adds what another histogram has counted.
+    /// Adds the counts of another histogram.
     package mutating func merge(_ other: HistogramSnapshot) {
         for bucket in 0..<Self.bucketCount { self.buckets[bucket] += other.buckets[bucket] }
         self.count += other.count
         self.sumMicroseconds &+= other.sumMicroseconds
-        self.maximumMicroseconds = max(self.maximumMicroseconds, other.maximumMicroseconds)
+        self.maxMicroseconds = max(self.maxMicroseconds, other.maxMicroseconds)
     }
 
-    /// The least value that at least `fraction` of the recorded values do not exceed, rounded up
-    /// by at most a sixteenth and never above the maximum. Nil when nothing was recorded.
+    /// Returns a percentile in microseconds, or `nil` if the histogram is empty. The result is
+    /// rounded up by at most 1/16 and never exceeds the maximum.
     ///
-    /// - Parameter fraction: 0...1; 0.99 is the 99th percentile.
+    /// - Parameter fraction: From 0 to 1. For example, 0.99 is the 99th percentile.
     package func percentile(_ fraction: Double) -> UInt64? {
         guard self.count > 0 else { return nil }
         let wanted = max(1, (min(max(fraction, 0), 1) * Double(self.count)).rounded(.up))
@@ -67,13 +66,13 @@ package struct HistogramSnapshot: Sendable, Equatable {
         for bucket in 0..<Self.bucketCount {
             seen += self.buckets[bucket]
             if Double(seen) >= wanted, bucket < Self.bucketCount - 1 {
-                return min(Self.highest(in: bucket), self.maximumMicroseconds)
+                return min(Self.highest(in: bucket), self.maxMicroseconds)
             }
         }
-        return self.maximumMicroseconds
+        return self.maxMicroseconds
     }
 
-    /// How many recorded values lie below 2^`exponent` microseconds.
+    /// Returns the number of recorded values below 2^`exponent` microseconds.
     package func count(belowPowerOfTwo exponent: Int) -> UInt64 {
         guard exponent <= Self.largestExponent else { return self.count }
         return self.buckets[..<Self.bucket(of: 1 << UInt64(exponent))].reduce(0, +)

@@ -1,14 +1,14 @@
 import Primitives
 
-/// How much a log line matters, and to whom.
+/// The severity of a log line.
 package enum LogLevel: Int, Comparable, Sendable, CaseIterable {
-    /// For who hunts a defect.
+    /// Detail for debugging.
     case debug
-    /// What an operator reads afterwards: changes of state, in the order they happened.
+    /// A normal change of state.
     case info
-    /// Something was wrong and was dealt with.
+    /// A problem that was handled automatically.
     case warning
-    /// Something is wrong and needs a user.
+    /// A problem that needs an operator.
     case error
 
     package static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
@@ -23,14 +23,12 @@ package enum LogLevel: Int, Comparable, Sendable, CaseIterable {
     }
 }
 
-/// Writes structured log lines of one component:
+/// Writes a component's log in logfmt: one line per event, with fields sorted by key and values
+/// quoted where necessary.
 ///
-///     time=2026-11-20T10:22:03.123Z level=info component=raft message="became leader" group=3 term=5
-///
-/// One line an event, fields sorted by key, values quoted where they must be (the logfmt
-/// convention). A value: where the lines go and what time it is are closures given at the start.
+///     time=2026-11-20T10:22:03.123Z level=info component=raft message="became leader" group=3
 package struct Logger: Sendable {
-    /// A field's text is cut at so many bytes of UTF-8.
+    /// Longer values are truncated to this many bytes of UTF-8.
     package static let fieldLimitBytes = 4_096
 
     private let component: String
@@ -39,9 +37,11 @@ package struct Logger: Sendable {
     private let sink: @Sendable (String) -> Void
     private let fields: [(key: String, value: String)]
 
+    /// Creates a logger.
+    ///
     /// - Parameters:
-    ///   - minimum: lines below this level are not written, and their message is not made.
-    ///   - sink: takes each line, without a newline at its end.
+    ///   - minimum: Messages below this level are neither evaluated nor written.
+    ///   - sink: Receives each line, without a trailing newline.
     package init(
         component: String, minimum: LogLevel = .info, clock: @escaping @Sendable () -> Timestamp,
         sink: @escaping @Sendable (String) -> Void
@@ -60,16 +60,16 @@ package struct Logger: Sendable {
         self.fields = fields
     }
 
-    /// A logger whose lines go nowhere.
+    /// A logger that discards its output.
     package static let silent = Logger(
         component: "", minimum: .error, clock: { Timestamp(milliseconds: 0) }, sink: { _ in })
 
-    /// The same log, for another component.
+    /// Returns a copy of the logger for another component.
     package func component(_ name: String) -> Logger {
         Logger(name, self.minimum, self.clock, self.sink, self.fields)
     }
 
-    /// The same log, with fields that every line then has.
+    /// Returns a copy of the logger that adds `fields` to every line.
     package func with(_ fields: KeyValuePairs<String, any CustomStringConvertible>) -> Logger {
         Logger(
             self.component, self.minimum, self.clock, self.sink,
@@ -123,13 +123,13 @@ package struct Logger: Sendable {
         self.sink(line)
     }
 
-    /// What cannot stand in a bare key stands as an underscore.
+    /// Replaces a character that is invalid in a key with an underscore.
     private static func keyScalar(_ scalar: Unicode.Scalar) -> Unicode.Scalar {
         scalar.value > 0x20 && scalar.value < 0x7f && scalar != "=" && scalar != "\"" ? scalar : "_"
     }
 
-    /// The value bare when it is plain, else in quotes with everything escaped that could end the
-    /// line, the quotes, or a terminal's patience.
+    /// Appends a value, quoting it if necessary. Quotes, line breaks and terminal control
+    /// characters are escaped.
     private static func append(_ value: String, to line: inout String) {
         let cut = Self.cut(value)
         let isPlain =
@@ -164,7 +164,7 @@ package struct Logger: Sendable {
         return String(decoding: value.utf8.prefix(Self.fieldLimitBytes), as: UTF8.self) + "..."
     }
 
-    /// RFC 3339, UTC, milliseconds.
+    /// Formats a time as RFC 3339 in UTC, with milliseconds.
     private static func text(_ time: Timestamp) -> String {
         let calendar = CalendarTime(time)
         func padded(_ number: Int, _ width: Int) -> String {

@@ -1,30 +1,35 @@
+// Telemetry provides metrics and logging. `MetricsRegistry` creates counters, gauges and
+// histograms, and renders them for Prometheus. `Logger` writes structured lines. Both are passed in
+// rather than global, so that many nodes can run in one process.
+
 import Primitives
 import Synchronization
 
-/// The metrics of one node, by name and labels. A value that is passed in: there is no global one,
-/// so that many nodes in one process do not count into each other's metrics.
+/// The metrics of one node, by name and labels. There is no global registry, because a simulation
+/// runs many nodes in one process.
 ///
-/// Asking twice for one name and labels gives the same metric. A name has one kind and one help
-/// text; labels are for few and known values (a node, a group, a verb), never for keys or users.
+/// The same name and labels always return the same metric. A name has one type and one help text.
+/// Labels must have low cardinality (a node, a group, a method), and never hold keys or users.
 package struct MetricsRegistry: Sendable {
-    /// At most so many series; asking for one more is a mistake in the choice of labels.
+    /// The maximum number of series. Exceeding it indicates a badly chosen label, and traps.
     package static let seriesLimit = 20_000
 
     private let families: Families
 
     package init() { self.families = Families() }
 
-    /// A counter; by convention its name ends in `_total`.
+    /// Returns a counter. By convention its name ends in `_total`.
     package func counter(
         _ name: String, _ labels: KeyValuePairs<String, String> = [:], help: String
     ) -> Counter {
         guard case .counter(let counter) = self.metric(name, labels, help, { .counter(Counter()) })
-        else { Self.brokenKind(name) }
+        else { Self.typeMismatch(name) }
         return counter
     }
 
-    /// - Parameter decimals: how many of the level's digits stand behind the point: a level in
-    ///   thousandths has three.
+    /// Returns a gauge.
+    ///
+    /// - Parameter decimals: The number of fixed-point decimals, such as 3 for thousandths.
     package func gauge(
         _ name: String, _ labels: KeyValuePairs<String, String> = [:], decimals: Int = 0,
         help: String
@@ -32,22 +37,22 @@ package struct MetricsRegistry: Sendable {
         guard
             case .gauge(let gauge) =
                 self.metric(name, labels, help, { .gauge(Gauge(decimals: decimals)) })
-        else { Self.brokenKind(name) }
+        else { Self.typeMismatch(name) }
         return gauge
     }
 
-    /// A histogram of time; exposed in seconds, so by convention its name ends in `_seconds`.
+    /// Returns a histogram of durations. By convention its name ends in `_seconds`.
     package func histogram(
         _ name: String, _ labels: KeyValuePairs<String, String> = [:], help: String
     ) -> Histogram {
         guard
             case .histogram(let histogram) =
                 self.metric(name, labels, help, { .histogram(Histogram()) })
-        else { Self.brokenKind(name) }
+        else { Self.typeMismatch(name) }
         return histogram
     }
 
-    /// All metrics in Prometheus' text format (version 0.0.4), sorted by name and labels.
+    /// All metrics in the Prometheus text format (version 0.0.4), sorted by name and labels.
     package var exposition: String {
         let families = self.families.byName.withLock { $0 }
         var text = ""
@@ -65,20 +70,20 @@ package struct MetricsRegistry: Sendable {
         _ name: String, _ labels: KeyValuePairs<String, String>, _ help: String,
         _ make: () -> Metric
     ) -> Metric {
-        invariant(Exposition.isName(name), "\(name) is not the name of a metric")
+        invariant(Exposition.isName(name), "invalid metric name \(name)")
         let rendered = Exposition.labels(labels)
         return self.families.byName.withLock { families in
             if let known = families[name]?.series[rendered] { return known }
             let metric = make()
             let series = families.values.reduce(0) { $0 + $1.series.count }
-            invariant(series < Self.seriesLimit, "\(name) would be one metric series too many")
+            invariant(series < Self.seriesLimit, "\(name) exceeds the limit on metric series")
             families[name, default: Family(kind: metric.kind, help: help)].series[rendered] = metric
             return metric
         }
     }
 
-    private static func brokenKind(_ name: String) -> Never {
-        brokenInvariant("the metric \(name) is of another kind")
+    private static func typeMismatch(_ name: String) -> Never {
+        brokenInvariant("metric \(name) is already registered with a different type")
     }
 }
 
@@ -89,7 +94,7 @@ private final class Families: Sendable {
 private struct Family: Sendable {
     let kind: String
     let help: String
-    /// By their labels as they are exposed, without braces.
+    /// The series, keyed by their formatted labels without braces.
     var series: [String: Metric] = [:]
 }
 

@@ -1,5 +1,5 @@
-/// A secret that cannot be printed, logged or dumped by accident: a key, a password, a token. Who
-/// needs it says `secret`, which is easy to search for.
+/// A wrapper that keeps a key, password or token from being printed, logged or dumped. Every access
+/// goes through `secret`, which is easy to search for.
 package struct Redacted<Value: Sendable>: Sendable {
     package let secret: Value
     package init(_ secret: Value) { self.secret = secret }
@@ -8,6 +8,6 @@ package struct Redacted<Value: Sendable>: Sendable {
 extension Redacted: CustomStringConvertible, CustomDebugStringConvertible, CustomReflectable {
     package var description: String { "<redacted>" }
     package var debugDescription: String { "<redacted>" }
-    /// Without children, so that `dump` and mirrors show nothing.
+    /// A mirror without children, so that `dump` shows nothing.
     package var customMirror: Mirror { Mirror(self, children: []) }
 }

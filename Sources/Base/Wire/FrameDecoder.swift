@@ -1,22 +1,21 @@
 import Primitives
 
-/// Cuts a stream of bytes into frames. It owns the memory that the stream is read into: the caller
-/// lets it `fill` from the socket, then takes `next` until that is nil.
+/// Splits a byte stream into frames. Call `fill` to read from the socket into the decoder's memory,
+/// then `next` until it returns `nil`.
 ///
-/// Small frames are read many at a time into one buffer, and each payload is copied out once. The
-/// payload of a large frame is read where it will stay. After a fault the stream has no meaning any
-/// more, and the decoder throws the same fault for ever.
+/// Small frames are read in batches into one buffer, and each payload is copied out once. A large
+/// payload is read directly into its final array.
 package struct FrameDecoder: Sendable {
-    /// The buffer that small frames are read into.
+    /// The size of the buffer for small frames.
     package static let bufferSizeBytes = 64 << 10
-    /// From this size on, what is missing of a payload is read straight to its place.
+    /// Payloads of at least this size are read directly into their final array.
     package static let directSizeBytes = 16 << 10
 
-    /// Whether payloads may come without a checksum: only where the channel below proves each byte.
-    package var takesUncheckedPayloads = false
+    /// Whether payloads may omit their checksum. Set it only on an authenticated channel.
+    package var allowsUncheckedPayloads = false
 
     private var buffer: [UInt8] = []
-    /// What of `buffer` was read and not yet taken.
+    /// The part of `buffer` that has been filled but not decoded.
     private var unread = 0..<0
     private var large: LargeFrame?
     private var error: FormatError?
@@ -29,8 +28,8 @@ package struct FrameDecoder: Sendable {
 
     package init() {}
 
-    /// Calls `read` once with room for at least one byte, and passes on what it returns: how many
-    /// bytes it has put there, 0 at the stream's end, nil when nothing has arrived.
+    /// Calls `read` once with a non-empty buffer and returns its result: the number of bytes read,
+    /// 0 at the end of the stream, or `nil` if no data is available.
     package mutating func fill<Failure: Error>(
         _ read: (UnsafeMutableRawBufferPointer) throws(Failure) -> Int?
     ) throws(Failure) -> Int? {
@@ -40,36 +39,38 @@ package struct FrameDecoder: Sendable {
             }
         }
         if self.buffer.isEmpty { self.buffer = [UInt8](repeating: 0, count: Self.bufferSizeBytes) }
-        self.makeRoom()
+        self.compact()
         let end = self.unread.upperBound
         let result: Result<Int?, Failure> = self.buffer.withUnsafeMutableBytes { space in
-            let room = UnsafeMutableRawBufferPointer(rebasing: space[end...])
-            do throws(Failure) { return .success(try read(room)) } catch { return .failure(error) }
+            let destination = UnsafeMutableRawBufferPointer(rebasing: space[end...])
+            do throws(Failure) { return .success(try read(destination)) } catch {
+                return .failure(error)
+            }
         }
         let count = try result.get()
         if let count {
-            invariant(count <= self.buffer.count - end, "no more is read than there is room for")
+            invariant(count <= self.buffer.count - end, "a read must fit its buffer")
             self.unread = self.unread.lowerBound..<end + count
         }
         return count
     }
 
-    /// Whether the next bytes are a payload that comes in a sealed record: `fillSealed` reads it.
+    /// Whether a sealed payload comes next, which must be read with `fillSealed`.
     package var awaitsSealed: Bool { self.large?.header.isSealed ?? false }
 
-    /// Calls `read` once with the whole place of the payload and how much of it is there, and passes on
-    /// how many bytes it has added; nil when nothing has arrived.
+    /// Calls `read` once with the whole payload buffer and the number of bytes already in it.
+    /// Returns its result: the number of bytes added, or `nil` if no data is available.
     package mutating func fillSealed<Failure: Error>(
         _ read: (UnsafeMutableRawBufferPointer, _ filled: Int) throws(Failure) -> Int?
     ) throws(Failure) -> Int? {
-        invariant(self.awaitsSealed, "a header has announced the payload")
+        invariant(self.awaitsSealed, "a sealed payload must follow its header")
         return try self.fillLarge(read)
     }
 
     private mutating func fillLarge<Failure: Error>(
         _ read: (UnsafeMutableRawBufferPointer, _ filled: Int) throws(Failure) -> Int?
     ) throws(Failure) -> Int? {
-        // Taken out and put back, so that the payload has one owner while it is written to.
+        // Move the frame out and back, so that writing to the payload does not copy it.
         guard var frame = self.large.take() else { return nil }
         defer { self.large = frame }
         let filled = frame.filled
@@ -81,15 +82,15 @@ package struct FrameDecoder: Sendable {
         let count = try result.get()
         if let count {
             invariant(
-                count <= frame.payload.count - filled, "no more is read than there is room for")
+                count <= frame.payload.count - filled, "a read must fit its buffer")
             frame.filled += count
         }
         return count
     }
 
-    /// Moves what is unread to the front when the room behind it runs out. Nothing that `next` has
-    /// left can fill the buffer: a frame from `directSizeBytes` on leaves it for a place of its own.
-    private mutating func makeRoom() {
+    /// Moves the undecoded bytes to the front when space runs low. They never fill the buffer,
+    /// because frames of `directSizeBytes` or more are moved out of it.
+    private mutating func compact() {
         if self.unread.isEmpty {
             self.unread = 0..<0
         } else if self.unread.upperBound > self.buffer.count - Self.directSizeBytes {
@@ -102,7 +103,10 @@ package struct FrameDecoder: Sendable {
         }
     }
 
-    /// The next frame that has arrived whole; nil when more bytes are needed.
+    /// Returns the next complete frame, or `nil` if more input is needed.
+    ///
+    /// - Throws: `FormatError` if the frame is malformed or corrupt. Every later call throws the
+    ///   same error.
     package mutating func next() throws(FormatError) -> Frame? {
         if let failure = self.error { throw failure }
         do throws(FormatError) {
@@ -133,8 +137,8 @@ package struct FrameDecoder: Sendable {
         let payloadStart = start + FrameHeader.sizeBytes
         let arrived = self.unread.upperBound - payloadStart
         if header.isSealed {
-            // The channel gives nothing that comes behind before the sealed record was read.
-            guard self.takesUncheckedPayloads, arrived == 0, header.lengthBytes > 0 else {
+            // The channel returns no further bytes until the sealed record has been read.
+            guard self.allowsUncheckedPayloads, arrived == 0, header.lengthBytes > 0 else {
                 throw .invalid(field: "flags", offset: 4)
             }
             self.beginLarge(header, with: [])
@@ -151,11 +155,12 @@ package struct FrameDecoder: Sendable {
         return nil
     }
 
-    /// The rest of the payload will be read to its place, and nothing else is left in the buffer.
+    /// Switches to reading a payload directly into its own array, and empties the buffer.
     private mutating func beginLarge(_ header: FrameHeader, with here: ArraySlice<UInt8>) {
-        // Not cleared: nobody sees the payload before all of it has been read.
-        let payload = [UInt8](unsafeUninitializedCapacity: header.lengthBytes) { room, count in
-            UnsafeMutableRawBufferPointer(room).copyBytes(from: here)
+        // Left uninitialized, because the payload is not exposed until it is complete.
+        let payload = [UInt8](unsafeUninitializedCapacity: header.lengthBytes) {
+            destination, count in
+            UnsafeMutableRawBufferPointer(destination).copyBytes(from: here)
             count = header.lengthBytes
         }
         self.unread = 0..<0
@@ -170,7 +175,7 @@ package struct FrameDecoder: Sendable {
             guard computed == recorded else {
                 throw .checksumMismatch(recorded: recorded, computed: computed)
             }
-        } else if !self.takesUncheckedPayloads {
+        } else if !self.allowsUncheckedPayloads {
             throw .invalid(field: "flags", offset: 4)
         }
         return Frame(

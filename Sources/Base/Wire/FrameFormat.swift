@@ -1,30 +1,30 @@
 import Primitives
 
-/// What a frame between two nodes is. Raw values are for ever.
+/// The type of a frame between nodes. The raw values are on the wire and must never change.
 package enum FrameKind: UInt8, Sendable, CaseIterable {
-    /// The first frame of a connection, each way: who is there and what it speaks.
+    /// The first frame in each direction, with the sender's identity and protocol version.
     case hello = 1
-    /// A call begins. Its `last` flag says that no body follows.
+    /// Starts a call. The `last` flag means that no body follows.
     case requestHead = 2
-    /// A piece of a request's body.
+    /// A part of a request body.
     case requestPart = 3
-    /// The answer to a call begins. Its `last` flag says that no body follows.
+    /// Starts a response. The `last` flag means that no body follows.
     case responseHead = 4
-    /// A piece of a response's body.
+    /// A part of a response body.
     case responsePart = 5
-    /// The answer is no: the tag is the code, the payload the message.
+    /// Refuses a call. The tag is the code, and the payload holds the message.
     case refusal = 6
-    /// A message without an answer, or a piece of one.
+    /// A one-way message, or a part of one.
     case message = 7
-    /// The caller has given up; the answer is not wanted any more.
+    /// The caller no longer wants the response.
     case cancel = 8
-    /// The receiver has room for the announced body of this call.
+    /// Flow control: the receiver is ready for the announced body of this call.
     case credit = 9
-    /// Nothing to say, but still there.
+    /// A keepalive.
     case ping = 10
 }
 
-/// What stands before every frame's payload: 28 bytes, little-endian.
+/// The header of a frame: 28 bytes, little-endian.
 ///
 ///     0   magic      UInt16  0x4648 ("HF")
 ///     2   version    UInt8   1
@@ -33,22 +33,21 @@ package enum FrameKind: UInt8, Sendable, CaseIterable {
 ///                            bit 1: the payload has no checksum
 ///                            bit 2: the payload follows in a sealed record
 ///     5   reserved   UInt8   0
-///     6   tag        UInt16  the kind of a request or a message, the code of a refusal, else 0
-///     8   call       UInt64  which call or message of the connection; 0 where there is none
-///     16  length     UInt32  of the payload
-///     20  payload    UInt32  CRC-32C of the payload; 0 where it has none
-///     24  header     UInt32  CRC-32C of the 24 bytes before
+///     6   tag        UInt16  the kind of a request or message, the code of a refusal, or 0
+///     8   call       UInt64  the ID of the call or message on this connection, or 0
+///     16  length     UInt32  the size of the payload
+///     20  payload    UInt32  CRC-32C of the payload, or 0 if it has none
+///     24  header     UInt32  CRC-32C of the preceding 24 bytes
 ///
-/// The header has a checksum of its own, so that a damaged length is found out before anybody waits
-/// for the bytes it promises. A payload goes without only over a channel that authenticates each
-/// byte itself: there a checksum finds nothing more, and costs both ends a pass over the bytes. Bytes
-/// that are ciphertext already may pass there without being encrypted once more: then the frame is its
-/// header, and the payload comes behind it in a record of the channel's own.
+/// The header has its own checksum, so that a corrupt length is detected before the reader waits
+/// for that many bytes. The payload checksum is omitted on an authenticated channel, where it would
+/// cost both sides a pass over the data and detect nothing more. On such a channel, a payload that
+/// is already encrypted can follow the header in a sealed record, which skips a second encryption.
 package struct FrameHeader: Equatable, Sendable {
     package static let sizeBytes = 28
     package static let magic: UInt16 = 0x4648
     package static let version: UInt8 = 1
-    /// The longest payload of one frame.
+    /// The maximum size of a frame's payload.
     package static let payloadLimitBytes = 256 << 10
 
     package var kind: FrameKind
@@ -56,16 +55,16 @@ package struct FrameHeader: Equatable, Sendable {
     package var tag: UInt16
     package var call: UInt64
     package var lengthBytes: Int
-    /// Nil: the payload goes without one.
+    /// The CRC-32C of the payload, or `nil` if it has none.
     package var payloadChecksum: UInt32?
-    /// The payload follows in a sealed record; it goes without a checksum then.
+    /// Whether the payload follows in a sealed record. It has no checksum in that case.
     package var isSealed: Bool
 
     package init(
         kind: FrameKind, isLast: Bool = true, tag: UInt16 = 0, call: UInt64 = 0,
         lengthBytes: Int = 0, payloadChecksum: UInt32? = 0, isSealed: Bool = false
     ) {
-        invariant(!isSealed || payloadChecksum == nil, "a sealed record is proven by its tag")
+        invariant(!isSealed || payloadChecksum == nil, "a sealed payload must not have a checksum")
         self.kind = kind
         self.isLast = isLast
         self.tag = tag
@@ -75,14 +74,14 @@ package struct FrameHeader: Equatable, Sendable {
         self.isSealed = isSealed
     }
 
-    /// Appends the 28 bytes to `bytes`.
+    /// Appends the encoded header to `bytes`.
     package func append(to bytes: inout [UInt8]) {
         let start = bytes.count
         bytes.append(contentsOf: Self.blank)
         self.store(at: start, in: &bytes)
     }
 
-    /// Appends a frame whose payload is what `write` appends, without an array of its own for it.
+    /// Appends a frame whose payload `write` produces in place, without a temporary array.
     package static func appendFrame(
         _ kind: FrameKind, isLast: Bool = true, tag: UInt16 = 0, call: UInt64 = 0,
         to bytes: inout [UInt8], payload write: (inout [UInt8]) -> Void
@@ -113,7 +112,7 @@ package struct FrameHeader: Equatable, Sendable {
     private func store(at start: Int, in bytes: inout [UInt8]) {
         invariant(
             self.lengthBytes <= Self.payloadLimitBytes,
-            "a frame of \(self.lengthBytes) bytes is longer than the format allows")
+            "a frame of \(self.lengthBytes) bytes exceeds the limit")
         bytes.withUnsafeMutableBytes { all in
             let field = UnsafeMutableRawBufferPointer(rebasing: all[start..<start + Self.sizeBytes])
             func store<Number: FixedWidthInteger>(_ number: Number, at offset: Int) {
@@ -132,9 +131,9 @@ package struct FrameHeader: Equatable, Sendable {
         }
     }
 
-    /// Reads the header that `bytes` begins with.
+    /// Decodes the header at the start of `bytes`.
     ///
-    /// - Precondition: there are at least 28 bytes.
+    /// - Precondition: There are at least 28 bytes.
     init(reading bytes: UnsafeRawBufferPointer) throws(FormatError) {
         func load<Number: FixedWidthInteger>(_ offset: Int, _: Number.Type) -> Number {
             Number(littleEndian: bytes.loadUnaligned(fromByteOffset: offset, as: Number.self))
@@ -172,7 +171,7 @@ package struct FrameHeader: Equatable, Sendable {
     }
 }
 
-/// One frame, whole.
+/// A complete frame.
 package struct Frame: Equatable, Sendable {
     package var kind: FrameKind
     package var isLast: Bool
@@ -191,7 +190,7 @@ package struct Frame: Equatable, Sendable {
         self.payload = payload
     }
 
-    /// Appends the frame to `bytes`, header first.
+    /// Appends the encoded header and payload to `bytes`.
     package func append(to bytes: inout [UInt8]) {
         FrameHeader.appendFrame(
             self.kind, isLast: self.isLast, tag: self.tag, call: self.call, to: &bytes

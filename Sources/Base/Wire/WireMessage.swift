@@ -1,27 +1,34 @@
+// Wire defines the encoding of traffic between nodes, without doing any I/O. `WireMessage` is the
+// protocol for values that are sent or logged. `FrameHeader` documents the framing, and
+// `FrameDecoder` parses it from a stream. PeerTransport builds calls on these frames.
+
 import Primitives
 
-/// A value that travels between nodes or rests in the log. Its codec stands beside the type.
+/// A value that is sent between nodes or stored in the log.
 ///
-/// Formats begin with whatever tells their cases and versions apart; raw values are for ever.
+/// An encoding starts with whatever distinguishes its cases and versions, and raw values must never
+/// change. `init(from:)` throws a `FormatError` on truncated or invalid input and never traps.
 package protocol WireMessage: Sendable {
     func encode(into writer: inout ByteWriter)
     init(from reader: inout ByteReader) throws(FormatError)
 }
 
 extension WireMessage {
-    /// The message alone, as bytes.
+    /// The encoded message.
     package var encoded: [UInt8] {
         var writer = ByteWriter()
         self.encode(into: &writer)
         return writer.bytes
     }
 
-    /// Reads a message that fills `bytes` exactly.
+    /// Decodes a message.
+    ///
+    /// - Throws: `FormatError` if the bytes are malformed or continue after the message.
     package init(decoding bytes: [UInt8]) throws(FormatError) {
         try self.init(decoding: bytes[...])
     }
 
-    /// Reads a message that fills `bytes` exactly.
+    /// Decodes a message from a slice, with the same checks as for an array.
     package init(decoding bytes: ArraySlice<UInt8>) throws(FormatError) {
         var reader = ByteReader(bytes)
         try self.init(from: &reader)

@@ -3,12 +3,12 @@
 #include <pthread.h>
 #include <string.h>
 
-// Eight tables a polynomial ("slicing by 8", Kounavis and Berry 2005); built once, 8 KiB each.
+// Eight tables (8 KiB) per polynomial, built once ("slicing by 8", Kounavis and Berry 2005).
 typedef uint32_t crc_tables[8][256];
 
 static crc_tables castagnoli_tables, iso_tables;
 
-// What a CRC-32C register becomes when LANE zero bytes follow, for each of its four bytes.
+// Tables that advance a CRC-32C register over LANE zero bytes, one for each byte of the register.
 #define LANE 2048
 static uint32_t castagnoli_skip[4][256];
 static pthread_once_t tables_once = PTHREAD_ONCE_INIT;
@@ -30,7 +30,7 @@ static void build(crc_tables tables, uint32_t reflected_polynomial) {
     }
 }
 
-// The step over zero bytes is linear, so 32 single bits tell all of it.
+// Advancing over zero bytes is linear, so the results for the 32 single bits determine the tables.
 static void build_skip(uint32_t skip[4][256], const crc_tables tables) {
     for (int byte = 0; byte < 4; byte++) {
         skip[byte][0] = 0;
@@ -78,9 +78,9 @@ static uint32_t skip_lane(uint32_t crc) {
            castagnoli_skip[2][(crc >> 16) & 0xff] ^ castagnoli_skip[3][crc >> 24];
 }
 
-// The instruction takes three cycles but one can begin in each, so three lanes run side by side
-// (Gopal et al., "Fast CRC Computation for iSCSI Polynomial Using CRC32 Instruction", Intel 2011)
-// and are joined: the register of a lane, moved over the zeros that stand for the next lane.
+// The instruction has a latency of three cycles and a throughput of one per cycle, so three lanes
+// are interleaved (Gopal et al., "Fast CRC Computation for iSCSI Polynomial Using CRC32
+// Instruction", Intel 2011). To combine two lanes, the first is advanced over LANE zero bytes.
 __attribute__((target("sse4.2")))
 static uint32_t by_instruction(uint32_t crc, const uint8_t *p, size_t size) {
     uint64_t state = (uint32_t)~crc;

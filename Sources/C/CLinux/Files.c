@@ -21,14 +21,14 @@ int holdfast_open(const char *path, int flags, unsigned mode) {
     return descriptor < 0 ? -errno : descriptor;
 }
 
-// By way of /proc, because the name may be another file's by now.
+// Goes through /proc, because the path may refer to a different file by now.
 int holdfast_reopen_direct(int descriptor) {
     char path[32];
     snprintf(path, sizeof path, "/proc/self/fd/%d", descriptor);
     return holdfast_open(path, O_RDWR | O_DIRECT, 0);
 }
 
-// Huge pages, where the buffer fills any: a direct write pins its memory page by page.
+// Requests huge pages for large buffers, because a direct write pins memory page by page.
 void *holdfast_map_memory(size_t count) {
     void *base = mmap(NULL, count, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (base == MAP_FAILED) return NULL;

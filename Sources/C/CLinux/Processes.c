@@ -15,8 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
-// Where a caught signal is written, by its number; -1 for nowhere, kept shifted by one because
-// static storage starts as zeros.
+// The descriptor for each caught signal, plus one, so that the initial zero means none.
 static _Atomic int signal_writers[65];
 
 static void write_signal(int number) {
@@ -24,13 +23,13 @@ static void write_signal(int number) {
     int writer = atomic_load(&signal_writers[number]) - 1;
     unsigned char byte = (unsigned char)number;
     if (writer >= 0 && write(writer, &byte, 1) < 0) {
-        // Full: who reads it has many signals to see already.
+        // The pipe is full, so its reader already has signals pending.
     }
     errno = error;
 }
 
-static int set_signal(int number, void (*meaning)(int)) {
-    struct sigaction action = {.sa_handler = meaning, .sa_flags = SA_RESTART};
+static int set_signal(int number, void (*disposition)(int)) {
+    struct sigaction action = {.sa_handler = disposition, .sa_flags = SA_RESTART};
     sigemptyset(&action.sa_mask);
     return sigaction(number, &action, NULL) == 0 ? 0 : -errno;
 }
@@ -164,8 +163,8 @@ int holdfast_random(void *bytes, size_t count) {
 
 uint64_t holdfast_monotonic_time(void) {
     struct timespec time;
-    // Unlike CLOCK_MONOTONIC it counts the time for which the machine was suspended: lifetimes and
-    // leases have run on for everybody else.
+    // Unlike CLOCK_MONOTONIC, this clock includes time spent in suspend, during which TTLs and
+    // leases keep running on other nodes.
     clock_gettime(CLOCK_BOOTTIME, &time);
     return (uint64_t)time.tv_sec * 1000000000 + (uint64_t)time.tv_nsec;
 }
@@ -193,11 +192,11 @@ int holdfast_terminal_columns(int descriptor) {
 char **holdfast_environment(void) { return environ; }
 
 void holdfast_keep_large_buffers(void) {
-    // One heap for all threads: what one frees the next one uses. With a heap for each, a node with a
-    // cache of 128 MiB took 371 MiB instead of 217, and was no faster.
+    // Use one arena, so that any thread can reuse freed memory. With an arena per thread, a node
+    // with a 128 MiB cache used 371 MiB instead of 217 and was no faster.
     mallopt(M_ARENA_MAX, 1);
-    // Above the largest chunk, so that chunks come from the heap; what is free at its end beyond
-    // this much goes back to the system.
+    // The threshold exceeds the largest chunk, so that chunks are allocated from the heap. Free
+    // memory at the top of the heap is returned to the kernel only above the trim threshold.
     mallopt(M_MMAP_THRESHOLD, 32 << 20);
     mallopt(M_TRIM_THRESHOLD, 64 << 20);
     mallopt(M_TOP_PAD, 16 << 20);

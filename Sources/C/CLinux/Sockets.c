@@ -70,9 +70,9 @@ static int failed(int descriptor) {
     return -error;
 }
 
-// The first listener binds without SO_REUSEPORT, so that it meets whoever has the port, in whatever
-// mode; it takes the option before listen(2), which is when the kernel forms the group that
-// connections are spread over. Those that join bind with the option.
+// The first listener binds without SO_REUSEPORT, so that it conflicts with any other user of the
+// port. It sets the option before listen(2), which is when the kernel creates the reuseport group.
+// Later listeners bind with the option set.
 int holdfast_listen(const holdfast_address *address, int backlog, bool joins) {
     struct sockaddr_storage storage = unpacked(address);
     int one = 1;
@@ -110,7 +110,7 @@ int holdfast_connect(const holdfast_address *address) {
     int descriptor = new_socket(&storage);
     if (descriptor < 0) return failed(descriptor);
     setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
-    // An interrupted connect goes on in the background (connect(2), EINTR).
+    // An interrupted connect continues in the background (connect(2), EINTR).
     if (connect(descriptor, (struct sockaddr *)&storage, address->length) != 0
         && errno != EINPROGRESS && errno != EINTR)
         return failed(descriptor);
@@ -141,7 +141,7 @@ int holdfast_local_address(int socket, holdfast_address *address) {
 
 ssize_t holdfast_send(int socket, const struct iovec *buffers, int count) {
     struct msghdr message = {.msg_iov = (struct iovec *)buffers, .msg_iovlen = (size_t)count};
-    // One buffer saves the kernel the copy of the message's description.
+    // For a single buffer, send(2) saves the kernel from copying a msghdr.
     ssize_t sent = count == 1
         ? send(socket, buffers[0].iov_base, buffers[0].iov_len, MSG_NOSIGNAL)
         : sendmsg(socket, &message, MSG_NOSIGNAL);

@@ -1,3 +1,4 @@
+// Imports the system's OpenSSL 3, for digests, encryption, signatures and TLS.
 #include <openssl/bio.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>

@@ -33,8 +33,8 @@ const EVP_MD *holdfast_md5(void) {
     return md5;
 }
 
-// One context of each kind a thread, because making one costs as much as using it. A thread that
-// ends leaves its contexts behind; ours are loops and pool threads, which end with the process.
+// Contexts are thread-local, because creating one costs as much as using it. They are never freed:
+// the calling threads are event loops and pool threads, which last until exit.
 static _Thread_local EVP_MD_CTX *digest_context;
 static _Thread_local EVP_CIPHER_CTX *cipher_context;
 
@@ -56,7 +56,7 @@ int holdfast_digest(const EVP_MD *digest, const void *bytes, size_t count, uint8
            EVP_DigestFinal_ex(context, out, NULL) == 1;
 }
 
-// One of the two passes of HMAC: the digest of the key's block, masked, and then the bytes.
+// Computes the inner or outer hash of HMAC: the digest of the masked key block and the message.
 static int hmac_pass(EVP_MD_CTX *context, const uint8_t key_block[64], uint8_t mask,
                      const void *bytes, size_t count, uint8_t *out) {
     uint8_t masked[64];

@@ -12,12 +12,12 @@
 static int buffers_write(BIO *bio, const char *bytes, int count) {
     holdfast_tls_buffers *buffers = BIO_get_data(bio);
     BIO_clear_retry_flags(bio);
-    size_t room = buffers->out_capacity - buffers->out_end;
-    if (room == 0) {
+    size_t space = buffers->out_capacity - buffers->out_end;
+    if (space == 0) {
         BIO_set_retry_write(bio);
         return -1;
     }
-    size_t taken = (size_t)count < room ? (size_t)count : room;
+    size_t taken = (size_t)count < space ? (size_t)count : space;
     memcpy(buffers->out + buffers->out_end, bytes, taken);
     buffers->out_end += taken;
     return (int)taken;
@@ -73,8 +73,8 @@ void holdfast_ssl_ctx_set_modes(SSL_CTX *context) {
                                   SSL_MODE_RELEASE_BUFFERS);
 }
 
-// No larger buffer than for one record: OpenSSL 3.0 moves all that follows a record to the front of
-// the buffer before it decrypts the next (ssl3_read_n, for alignment).
+// The read buffer stays at the size of one record, because OpenSSL 3.0 moves all remaining bytes to
+// the front of the buffer before it decrypts the next record (ssl3_read_n, for alignment).
 void holdfast_ssl_ctx_read_ahead(SSL_CTX *context) { SSL_CTX_set_read_ahead(context, 1); }
 
 void holdfast_ssl_ctx_without_session_cache(SSL_CTX *context) {

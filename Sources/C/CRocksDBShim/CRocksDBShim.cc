@@ -9,8 +9,8 @@
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
 
-// The C API hides its types, and has no way to get at what they wrap. RocksDB's c.cc defines them
-// just so, in every release since the first; the flush tests fail if that ever changes.
+// The C API's types are opaque, with no accessor for what they wrap. These definitions match
+// RocksDB's c.cc in every release so far. The flush tests fail if that changes.
 struct rocksdb_t {
     rocksdb::DB *rep;
 };
@@ -34,7 +34,7 @@ void holdfast_rocksdb_flush_families(
     for (size_t index = 0; index < count; index += 1) handles.push_back(families[index]->rep);
     rocksdb::FlushOptions options;
     options.wait = true;
-    // A flush that waits for room instead of stalling writers could wait for ever.
+    // A flush that waits until it would not stall writers could wait indefinitely.
     options.allow_write_stall = true;
     report(database->rep->Flush(options, handles), error);
 }

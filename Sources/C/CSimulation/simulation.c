@@ -3,8 +3,8 @@
 #include <pthread.h>
 #include <stddef.h>
 
-// The hooks of the Swift runtime (swift/Runtime/Concurrency.h). A hook gets what the call got, and
-// the original to pass it on to. They take Swift's calling convention, which Swift cannot spell.
+// The Swift runtime's enqueue hooks (swift/Runtime/Concurrency.h). Each receives the call's
+// arguments and the original function. They use a calling convention that Swift code cannot name.
 #define SWIFT_CC __attribute__((swiftcall))
 
 typedef SWIFT_CC void (*enqueue_original)(void *job);
@@ -53,7 +53,7 @@ SWIFT_CC static void count_deadline(
 }
 
 static void install(void) {
-    // Who has a hook already keeps it: that process looks after its own jobs.
+    // Leave existing hooks in place: a process that installed one manages its own jobs.
     if (swift_task_enqueueGlobal_hook == NULL) swift_task_enqueueGlobal_hook = count_global;
     if (swift_task_enqueueMainExecutor_hook == NULL)
         swift_task_enqueueMainExecutor_hook = count_main;

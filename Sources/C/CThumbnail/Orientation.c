@@ -2,7 +2,7 @@
 #include <stdbool.h>
 #include <string.h>
 
-/// The beginning of a TIFF file, which Exif uses.
+/// The TIFF structure that holds Exif data.
 struct tiff {
     const unsigned char *bytes;
     size_t count;
@@ -35,7 +35,7 @@ int jpeg_orientation(const unsigned char *bytes, size_t count) {
     while (count >= 4 && at <= count - 4 && bytes[at] == 0xff) {
         unsigned char marker = bytes[at + 1];
         size_t length = (size_t)bytes[at + 2] << 8 | bytes[at + 3];
-        // The pixels begin here, and everything about them is before.
+        // Start of scan (0xda): all metadata precedes it.
         if (marker == 0xda || length < 2 || length > count - at - 2) return 1;
         const unsigned char *segment = bytes + at + 4;
         if (marker == 0xe1 && length >= 8 && memcmp(segment, "Exif\0", 6) == 0)

@@ -32,18 +32,18 @@ static bool limit(int resource, rlim_t value) {
 #define RETURN(action) BPF_STMT(BPF_RET | BPF_K, action)
 #define ALLOW(call) \
     BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, __NR_##call, 0, 1), RETURN(SECCOMP_RET_ALLOW)
-/// Allows a call if its argument has none of the flags.
+/// Allows a system call if the argument has none of the flags set.
 #define ALLOW_WITHOUT(call, argument, flags) \
     BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, __NR_##call, 0, 4), LOAD(args[argument]), \
         BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, flags, 1, 0), RETURN(SECCOMP_RET_ALLOW), \
         RETURN(SECCOMP_RET_ERRNO | EPERM)
-/// Allows a call if its argument has the flag.
+/// Allows a system call if the argument has the flag set.
 #define ALLOW_WITH(call, argument, flag) \
     BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, __NR_##call, 0, 4), LOAD(args[argument]), \
         BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, flag, 0, 1), RETURN(SECCOMP_RET_ALLOW), \
         RETURN(SECCOMP_RET_ERRNO | EPERM)
 
-/// What computing needs. Every other call fails, and none opens anything.
+/// The system calls that decoding needs. None of them opens anything, and all others fail.
 static struct sock_filter rules[] = {
     LOAD(arch),
     BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, ARCHITECTURE, 1, 0),
@@ -76,15 +76,15 @@ static struct sock_filter rules[] = {
     ALLOW_WITHOUT(mprotect, 2, PROT_EXEC),
     // Some decoders use threads.
     ALLOW_WITH(clone, 0, CLONE_THREAD),
-    // The C library then uses clone, whose flags can be read here.
+    // ENOSYS makes glibc fall back to clone, whose flags the filter can inspect.
     BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, __NR_clone3, 0, 1),
     RETURN(SECCOMP_RET_ERRNO | ENOSYS),
     RETURN(SECCOMP_RET_ERRNO | EPERM),
 };
 
-bool give_up_rights(void) {
+bool enter_sandbox(void) {
     struct sock_fprog program = {.len = sizeof rules / sizeof rules[0], .filter = rules};
-    // Requests are more urgent.
+    // Serving requests takes priority over thumbnails.
     (void)!nice(10);
     return limit(RLIMIT_CORE, 0) && limit(RLIMIT_FSIZE, 0) && limit(RLIMIT_NOFILE, 0)
         && limit(RLIMIT_DATA, memory_bytes) && limit(RLIMIT_CPU, processor_seconds)

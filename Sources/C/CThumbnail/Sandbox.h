@@ -1,6 +1,7 @@
+// The seccomp sandbox in which untrusted images are decoded.
 #pragma once
 #include <stdbool.h>
 
-/// Leaves the process nothing but its memory, its processor time and its open descriptors, with a limit on each. False
-/// if the system refuses.
-bool give_up_rights(void);
+/// Restricts the process to computation and its open descriptors, and limits its memory and CPU
+/// time. Returns false on failure.
+bool enter_sandbox(void);

@@ -1,1 +1,2 @@
+// Imports the system's zlib, for gzip compression of HTTP responses.
 #include <zlib.h>

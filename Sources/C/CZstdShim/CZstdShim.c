@@ -2,8 +2,7 @@
 
 #include <zstd.h>
 
-// A thread that ends leaves its contexts behind; ours are loops and pool threads, which end with
-// the process.
+// Never freed: the calling threads are event loops and pool threads, which last until exit.
 static _Thread_local ZSTD_CCtx *compression_context;
 static _Thread_local ZSTD_DCtx *decompression_context;
 
@@ -31,8 +30,7 @@ size_t holdfast_zstd_compress(int level, const void *bytes, size_t count, void *
 }
 
 int holdfast_zstd_decompress(const void *bytes, size_t count, void *out, size_t content_count) {
-    // One frame and nothing else: the library would go on to frames that follow, and over
-    // skippable ones, which have no content.
+    // Require exactly one frame. The library would also accept further frames and skippable ones.
     if (ZSTD_getFrameContentSize(bytes, count) != content_count) return 0;
     size_t frame = ZSTD_findFrameCompressedSize(bytes, count);
     if (ZSTD_isError(frame) || frame != count) return 0;

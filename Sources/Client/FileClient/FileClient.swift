@@ -1,29 +1,39 @@
+// FileClient is the client library of the `holdfast` command. It uploads, downloads, copies and
+// removes files over S3 and the files API, verifies checksums, resumes interrupted transfers, and
+// fails over between edges.
+//
+// Start with `FileClient` and its extensions in Transfers/. `ObjectClient` speaks S3, `DriveClient`
+// speaks the files API, and both send their requests through `EdgeClient`, which retries them.
+
 import Cryptography
 import IORuntime
 import Synchronization
 
-/// Puts and gets files through any edge. If one edge fails, it uses the next. A write that no edge
-/// has confirmed is a fault.
+/// Transfers files to and from a cluster, failing over between its edges.
 ///
-/// Only tasks of one loop may use a client. It can repeat every request, because the same bytes go
-/// to the same key.
+/// Every request is idempotent and can be retried, because it writes the same bytes to the same
+/// key. A write succeeds only once an edge has acknowledged it. A client must be used from a single
+/// event loop.
+///
+/// Any operation can throw `.refused` if an edge rejects it, `.retriesExhausted` if no edge
+/// completes it, or `.malformedResponse`.
 package final class FileClient: Sendable {
     package let objects: ObjectClient
     package let versions: VersionClient
     package let links: LinkClient
-    /// Nil for a client with an access key, which the files API does not accept.
+    /// The files API client, or `nil` with an access key, which that API doesn't accept.
     package let drives: DriveClient?
     let options: FileClientOptions
     let environment: any Environment
     let slots: TransferSlots
     let partialFiles = PartialFiles()
-    /// Uploads that read from a pipe, by their ids.
+    /// The uploads in progress that read from a pipe, by upload ID.
     let streamedUploads = Mutex<[String: MultipartUpload]>([:])
     private let edges: EdgeClient
-    /// Once a path was located.
+    /// The user's drive names, cached by `located`.
     private let driveNames = Mutex<[String]?>(nil)
 
-    /// `security` is for edges with `https://`; without it they are refused.
+    /// Creates a client. `security` is required for `https://` edges.
     package init(
         _ environment: any Environment, loop: any EventLoop, options: FileClientOptions,
         security: (any ChannelSecurity)? = nil
@@ -44,12 +54,12 @@ package final class FileClient: Sendable {
         self.slots = TransferSlots(count: options.jobs)
     }
 
-    /// As whom the client acts; nil for a user's session.
+    /// The access key ID, or `nil` if the client has none.
     package var accessKey: String? {
         if case .accessKey(let key, _) = self.options.credentials { key } else { nil }
     }
 
-    /// The same path, and how edges reach it.
+    /// Returns the path with its `home` resolved.
     package func located(_ path: RemotePath) async throws(FileClientError) -> RemotePath {
         guard let drives, path.home == .bucket, !path.bucket.isEmpty else { return path }
         let names: [String]
@@ -68,30 +78,31 @@ package final class FileClient: Sendable {
         return located
     }
 
-    /// Closes the connections that are not in use.
+    /// Closes idle connections.
     package func close() { self.edges.close() }
 
-    /// Does `work` for the object with the key `path.key` and for all objects in the folder of that
-    /// name, several at once. Throws if there are none, unless `path` is a bucket.
+    /// Runs `work` concurrently for the object `path.key` and every object in the folder of that
+    /// name.
     ///
-    /// Reports an object that fails, counts it in `progress.filesFailed` and continues. Throws a
-    /// fault that would affect all objects.
+    /// A failure of one object is reported and counted in `progress`, and the others continue.
     ///
     /// - Parameters:
-    ///   - folderError: thrown if the folder has objects.
-    ///   - choose: gets a page of objects, and returns those that need the work.
+    ///   - folderError: An error to throw if the folder has any objects.
+    ///   - choose: Filters a page of objects down to those that need the work.
+    /// - Throws: An error that would affect all objects, or `.noSuchObject` if nothing matches and
+    ///   `path` is not a bucket.
     func forEachObject(
         at path: RemotePath, _ filter: PathFilter, _ progress: TransferProgress,
         report: @escaping @Sendable (TransferEvent) -> Void, folderError: FileClientError? = nil,
         needsHashes: Bool = false,
-        choosing choose: @Sendable ([ListedObject]) async -> [ListedObject] = { $0 },
-        _ work: @escaping @Sendable (ListedObject) async throws(FileClientError) -> Void
+        choosing choose: @Sendable ([RemoteObject]) async -> [RemoteObject] = { $0 },
+        _ work: @escaping @Sendable (RemoteObject) async throws(FileClientError) -> Void
     ) async throws(FileClientError) {
         let stop = TransferStop()
-        let transfer: @Sendable (ListedObject) async -> Void = { object in
+        let transfer: @Sendable (RemoteObject) async -> Void = { object in
             do throws(FileClientError) { try await work(object) } catch {
                 progress.failed(bytes: object.sizeBytes)
-                if error.befallsAll { stop.end(with: error) } else { report(.failed(error)) }
+                if error.isFatal { stop.end(with: error) } else { report(.failed(error)) }
             }
         }
         var foundAny = false
@@ -117,11 +128,12 @@ package final class FileClient: Sendable {
             await self.inParallel(await choose(wanted), until: stop, transfer)
             if let failure = stop.error { throw failure }
         } while token != nil
-        // An empty bucket has nothing to transfer; a misspelt name is an error.
-        if !foundAny, !path.isBucket { throw .nothingThere(path) }
+        // An empty bucket is fine, but a misspelled key is an error.
+        if !foundAny, !path.isBucket { throw .noSuchObject(path) }
     }
 
-    /// Does `work` for each item, at most `options.jobs` at once, until all are done or stopped.
+    /// Runs `work` for each item, at most `options.jobs` at a time, until all are done or `stop`
+    /// has an error.
     func inParallel<Item: Sendable>(
         _ items: [Item], until stop: TransferStop,
         _ work: @escaping @Sendable (Item) async -> Void

@@ -2,36 +2,35 @@ import Cryptography
 import Primitives
 import Telemetry
 
-/// How a client reaches edges.
+/// The configuration of a `FileClient`.
 package struct FileClientOptions: Sendable {
-    /// Never empty.
+    /// The edges to use. There must be at least one.
     package var edges: [EdgeAddress]
     package var credentials: Credentials
-    /// Signatures cover it; edges accept any.
+    /// The region for SigV4 signatures. Edges accept any.
     package var region = "holdfast"
-    /// How many files, or parts of large files, are transferred at once.
+    /// The number of files, or parts of large files, to transfer concurrently.
     package var jobs = 4
-    /// The size of a large file's parts; nil: chosen by the file's size.
+    /// The part size for large files, or `nil` to derive it from the file size.
     package var partBytes: UInt64?
-    /// The directory for records of unfinished uploads, with which the next run continues; nil:
-    /// none.
+    /// The directory for records of interrupted uploads, or `nil` if they can't be resumed.
     package var stateDirectory: String?
     package var attempts = EdgeAttempts.Limits()
-    /// Called after each round in which every edge failed.
-    package var waits: @Sendable (EdgeTrouble) -> Void = { _ in }
-    /// Asks the user for their password or two-factor code, which sensitive actions need. Returns
-    /// `nil` if there is nobody to ask.
+    /// Called before the pause that follows a round in which every edge failed.
+    package var onRetry: @Sendable (FailedAttempt) -> Void = { _ in }
+    /// Prompts the user for their password or two-factor code, which sensitive actions need.
+    /// Returns `nil` if the client is not interactive.
     package var askForSecret: @Sendable (_ prompt: String) async -> String? = { _ in nil }
 
     package static let jobsRange = 1...64
     package static let maxEdges = 64
 
-    /// What proves to an edge who sends a request.
+    /// The credentials with which requests are authenticated.
     package enum Credentials: Sendable {
         case accessKey(String, secret: Redacted<String>)
-        /// The token of a user's session.
+        /// A user's session token.
         case session(Redacted<String>)
-        /// Before signing in.
+        /// No credentials, for signing in.
         case none
     }
 
@@ -45,28 +44,27 @@ package struct FileClientOptions: Sendable {
     }
 }
 
-/// The bounds of a transfer.
-enum TransferBounds {
-    /// The bytes of one file that are in memory at a time.
+/// Size and time limits for transfers.
+enum TransferLimits {
+    /// The number of bytes per file held in memory at a time.
     static let pieceBytes = 1 << 20
-    /// The bytes that one read asks of a connection.
+    /// The maximum size of one read from a connection.
     static let readBytes = 256 << 10
-    /// Files up to this size are read first for the hash that the signature covers.
+    /// Files up to this size are read twice even over TLS, so that the signature covers their hash.
     static let readTwiceBytes: UInt64 = 8 << 20
-    /// For a response, without the time for the request's body.
-    static let answerTimeout: Duration = .seconds(60)
-    /// A slower transfer is given up. Deadlines grow with a body by this rate.
+    /// The timeout for a response, excluding the time to send the request body.
+    static let responseTimeout: Duration = .seconds(60)
+    /// The rate below which a transfer is aborted. Deadlines grow with the body size at this rate.
     static let minBytesPerSecond = 4096
-    /// For a whole listing page, an error or a link.
-    static let smallAnswerBytes = 8 << 20
-    /// Keys asked for in one page of a listing.
+    /// The maximum size of a buffered response, such as a listing page, an error or a link.
+    static let maxResponseBytes = 8 << 20
+    /// The number of keys requested per listing page.
     static let pageKeys = 1000
-    /// How often an object's bytes may arrive with another checksum before the object counts as
-    /// damaged.
-    static let maxCorruptedAnswers = 2
+    /// The number of checksum mismatches after which an object is considered corrupt.
+    static let maxCorruptResponses = 2
 
     static func deadline(from now: Instant, bodyBytes: UInt64) -> Instant {
         let seconds = bodyBytes / UInt64(Self.minBytesPerSecond)
-        return now + Self.answerTimeout + .seconds(Int64(clamping: seconds))
+        return now + Self.responseTimeout + .seconds(Int64(clamping: seconds))
     }
 }

@@ -3,30 +3,32 @@ import IORuntime
 import Primitives
 import Telemetry
 
-/// What the commands of a user's machine are told, checked once.
+/// The validated settings of the client commands.
 ///
-/// The secret comes from the environment, from the settings file, or from a file of its own, never
-/// from the command line, where every user of the machine could read it.
+/// The secret comes from the environment, the settings file or a separate file. It is never an
+/// option, because other users of the machine can read command lines.
 package struct ClientSettings: Sendable {
     package let options: FileClientOptions
-    /// Certificates of the authorities that sign the edges' certificates, in PEM; nil for the
-    /// system's.
+    /// The trusted CA certificates in PEM, or `nil` to use the system's.
     package let authorities: String?
 
-    /// The options that every client command has, besides its own.
+    /// The options that all client commands share.
     package static let optionNames = [
         "config", "edges", "key", "secret-file", "ca", "jobs", "part-mib",
     ]
-    /// What may stand in a settings file.
+    /// The names that are allowed in a settings file.
     package static let fileNames = [
-        "edges", "key", "secret", "secret-file", "token", "user", "ca", "admin", "jobs",
-        "part-mib",
+        "edges", "key", "secret", "secret-file", "token", "user", "ca", "admin", "jobs", "part-mib",
+        "person",  // legacy name of "user" in saved sessions
     ]
 
-    /// For certificates and secrets.
+    /// The maximum size of a settings, certificate or secret file.
     private static let sideFileLimitBytes = 1 << 20
 
-    /// Reads files through `files`, which may block.
+    /// Reads the settings from the options, the environment and the settings file. Blocks.
+    ///
+    /// - Throws: `SettingsError` if the edges or credentials are missing, a value is invalid, or a
+    ///   file can't be read.
     package init(
         _ options: ParsedOptions, variables: [String: String], files: any FileSystem
     ) throws(SettingsError) {
@@ -46,7 +48,7 @@ package struct ClientSettings: Sendable {
         }
     }
 
-    /// An access key, or the session that `holdfast login` has left if there is none.
+    /// Returns the access key if one is set, otherwise the session saved by `holdfast login`.
     private static func credentials(
         _ sources: SettingSources, _ files: any FileSystem
     ) throws(SettingsError) -> FileClientOptions.Credentials {
@@ -55,13 +57,13 @@ package struct ClientSettings: Sendable {
         }
         let key = try sources.require("key").value
         guard !key.isEmpty, key.utf8.allSatisfy({ (0x21...0x7e) ~= $0 }) else {
-            throw .malformed("key", value: key, wanted: "an access key")
+            throw .malformed("key", value: key, expected: "an access key ID")
         }
         return .accessKey(key, secret: try Self.secret(sources, files))
     }
 
-    /// The settings file that `holdfast login` writes (XDG Base Directory Specification). Nil for a user
-    /// without a home.
+    /// Returns the path of the file that `holdfast login` writes (XDG Base Directory
+    /// Specification), or `nil` if there is no home directory.
     package static func sessionFile(_ variables: [String: String]) -> String? {
         if let folder = variables["XDG_CONFIG_HOME"], folder.hasBytePrefix("/") {
             return folder + "/holdfast/session"
@@ -75,10 +77,10 @@ package struct ClientSettings: Sendable {
             PartPlan.partBytesRange.lowerBound >> 20)...Int(
             PartPlan.partBytesRange.upperBound >> 20)
 
-    /// Where programs keep what should outlive them but matters to nobody else (XDG Base Directory
-    /// Specification); nil for a user without a home.
+    /// Returns the directory for the state of resumable uploads (XDG Base Directory Specification),
+    /// or `nil` if there is no home directory.
     package static func stateDirectory(_ variables: [String: String]) -> String? {
-        // A relative path is to be ignored, says the specification.
+        // The specification requires relative paths to be ignored.
         if let state = variables["XDG_STATE_HOME"], state.hasBytePrefix("/") {
             return state + "/holdfast"
         }
@@ -86,7 +88,9 @@ package struct ClientSettings: Sendable {
         return home + "/.local/state/holdfast"
     }
 
-    /// The admin ports of the nodes, for `status`, which needs no key.
+    /// Reads only the admin addresses, for commands that need no credentials. Blocks.
+    ///
+    /// - Throws: `SettingsError` if they are missing or malformed.
     package static func adminAddresses(
         _ options: ParsedOptions, variables: [String: String], files: any FileSystem
     ) throws(SettingsError) -> [SocketAddress] {
@@ -95,7 +99,7 @@ package struct ClientSettings: Sendable {
         var addresses: [SocketAddress] = []
         for item in SettingSources.list(found.value) {
             guard let address = EdgeAddress(item), !address.isSecure else {
-                throw .malformed(found.origin, value: item, wanted: "an address host:port")
+                throw .malformed(found.origin, value: item, expected: "host:port")
             }
             addresses.append(address.address)
         }
@@ -110,7 +114,7 @@ package struct ClientSettings: Sendable {
         if let config = withoutFile.find("config") {
             found = config
         } else if withoutFile.find("key") == nil, let path = Self.sessionFile(variables),
-            Self.isThere(path, files)
+            Self.exists(path, files)
         {
             found = SettingSources.Found(value: path, origin: "the session", strength: .file)
         } else {
@@ -125,7 +129,7 @@ package struct ClientSettings: Sendable {
         }
     }
 
-    private static func isThere(_ path: String, _ files: any FileSystem) -> Bool {
+    private static func exists(_ path: String, _ files: any FileSystem) -> Bool {
         do throws(FileError) { return try files.status(path) != nil } catch { return false }
     }
 
@@ -136,14 +140,14 @@ package struct ClientSettings: Sendable {
             guard let edge = EdgeAddress(item) else {
                 throw .malformed(
                     found.origin, value: item,
-                    wanted: "an edge: http://host:port, https://host:port or host:port")
+                    expected: "http://host:port, https://host:port or host:port")
             }
             if !edges.contains(edge) { edges.append(edge) }
         }
         guard edges.count <= FileClientOptions.maxEdges else {
             throw .malformed(
-                found.origin, value: "a list of \(edges.count)",
-                wanted: "a list of at most \(FileClientOptions.maxEdges) edges")
+                found.origin, value: "\(edges.count) edges",
+                expected: "at most \(FileClientOptions.maxEdges) edges")
         }
         return edges
     }
@@ -156,7 +160,9 @@ package struct ClientSettings: Sendable {
             let text = String(decoding: try Self.contents(file, files), as: UTF8.self)
             let line = text.split(whereSeparator: \.isNewline).first.map(String.init) ?? ""
             guard !line.isEmpty else {
-                throw .malformed(file.origin, value: file.value, wanted: "a file with a secret")
+                throw .malformed(
+                    file.origin, value: file.value,
+                    expected: "a file with the secret on its first line")
             }
             return Redacted(line)
         }

@@ -1,4 +1,4 @@
-/// What a shell needs to complete the words of a program, made from the table of its commands.
+/// Generates shell completion scripts from a program's table of commands.
 package struct CompletionScript: Sendable {
     package enum Shell: String, CaseIterable, Sendable {
         case bash
@@ -8,10 +8,10 @@ package struct CompletionScript: Sendable {
 
     package struct Command: Sendable {
         let name: String
-        /// Half a line.
+        /// A short description, at most half a line.
         let summary: String
         let parser: OptionParser
-        /// Words that may stand behind the name, where there is a choice of them.
+        /// The subcommands that can follow the name, if any.
         let verbs: [String]
 
         package init(name: String, summary: String, parser: OptionParser, verbs: [String]) {
@@ -38,7 +38,7 @@ package struct CompletionScript: Sendable {
         }
     }
 
-    /// Operands are files where nothing else is known of them (`-o default`).
+    /// Operands without other candidates complete as file names (`-o default`).
     private var bash: String {
         let cases = self.commands.map { command in
             let options = command.parser.options.map { "--\($0.name)" } + ["--help"]
@@ -76,7 +76,7 @@ package struct CompletionScript: Sendable {
         }
         let cases = self.commands.map { command in
             let options = command.parser.options.map { option in
-                // An option that may come again is offered again.
+                // The `*` lets zsh offer an option more than once.
                 "'*--\(option.name)\(option.takesValue ? ":value:_files" : "")'"
             }
             let operands =

@@ -1,26 +1,28 @@
 import Primitives
 
-/// What a command understands: long options (`--name value`, `--name=value`, flags) and operands.
+/// Parses long options (`--name value`, `--name=value`, flags) and positional operands.
 package struct OptionParser: Sendable {
     package enum Kind: Equatable, Sendable {
         case flag
         /// Takes one value.
         case value
-        /// Takes one value, and may be given again.
+        /// Takes one value, and can be repeated.
         case list
     }
 
     private let kinds: [String: Kind]
     private let operandCounts: ClosedRange<Int>
-    /// What operands are called in messages: `BUCKET/KEY`.
+    /// The name of the operands in error messages, such as `BUCKET/KEY`.
     private let operandName: String
 
+    /// Declares a command's options, by their names without dashes.
+    ///
     /// - Parameters:
-    ///   - flags: names of options without a value.
-    ///   - values: names of options with one.
-    ///   - lists: names of options with one that may be given more than once.
-    ///   - operands: how many words that are not options belong to the command.
-    ///   - operandName: what they are, for messages.
+    ///   - flags: Options without a value.
+    ///   - values: Options with a value.
+    ///   - lists: Options with a value that can be repeated.
+    ///   - operands: The allowed number of operands.
+    ///   - operandName: The name of the operands in error messages.
     package init(
         flags: [String] = [], values: [String] = [], lists: [String] = [],
         operands: ClosedRange<Int> = 0...0, operandName: String = ""
@@ -30,22 +32,22 @@ package struct OptionParser: Sendable {
         for name in values { kinds[name] = .value }
         for name in lists { kinds[name] = .list }
         invariant(
-            kinds.count == flags.count + values.count + lists.count, "an option is declared once")
+            kinds.count == flags.count + values.count + lists.count,
+            "each option is declared only once")
         self.kinds = kinds
         self.operandCounts = operands
         self.operandName = operandName
     }
 
-    /// All options in the order of their names, without their dashes, and whether a value follows.
+    /// All options, sorted by name.
     package var options: [(name: String, takesValue: Bool)] {
         self.kinds.keys.sorted().map { ($0, self.kinds[$0] != .flag) }
     }
 
-    /// Whether words belong to the command that are not options.
-    package var takesOperands: Bool { self.operandCounts.upperBound > 0 }
-
-    /// Reads the words behind the command's name. `--` makes operands of all that follows.
-    /// `--help` and `-h` anywhere before it throw `.helpWanted`.
+    /// Parses the arguments after the command's name. Everything after `--` is an operand.
+    ///
+    /// - Throws: `OptionError.helpRequested` for `--help` or `-h`, or another `OptionError` if the
+    ///   arguments don't match the declaration.
     package func parse(_ words: [String]) throws(OptionError) -> ParsedOptions {
         var parsed = ParsedOptions(declared: self.kinds)
         var rest = words[...]
@@ -54,7 +56,7 @@ package struct OptionParser: Sendable {
                 parsed.operands += rest
                 break
             }
-            if word == "--help" || word == "-h" { throw .helpWanted }
+            if word == "--help" || word == "-h" { throw .helpRequested }
             guard word.hasPrefix("-"), word != "-" else {
                 parsed.operands.append(word)
                 continue
@@ -101,13 +103,13 @@ package struct OptionParser: Sendable {
         }
     }
 
-    /// A declared name that differs by two letters at most, the first in the order of names.
+    /// Returns the closest declared name within an edit distance of two, breaking ties by name.
     private func nearest(to name: String) -> String? {
         let distances = self.kinds.keys.sorted().map { ($0, Self.distance($0, name)) }
         return distances.filter { $0.1 <= 2 }.min { $0.1 < $1.1 }?.0
     }
 
-    /// Letters to insert, remove or replace (Levenshtein 1966).
+    /// Returns the Levenshtein distance.
     private static func distance(_ a: String, _ b: String) -> Int {
         let b = Array(b)
         var row = Array(0...b.count)
@@ -124,12 +126,12 @@ package struct OptionParser: Sendable {
     }
 }
 
-/// The words of one command line, taken apart.
+/// A parsed command line.
 package struct ParsedOptions: Sendable {
     fileprivate let declared: [String: OptionParser.Kind]
     fileprivate var flags: Set<String> = []
     fileprivate var values: [String: String] = [:]
-    /// Options that may be given more than once, with their values, in the order of the words.
+    /// The repeatable options and their values, in command-line order.
     package fileprivate(set) var repeated: [(name: String, value: String)] = []
     package fileprivate(set) var operands: [String] = []
 
@@ -145,20 +147,20 @@ package struct ParsedOptions: Sendable {
         return self.flags.contains(name)
     }
 
-    /// Nil when the option was not given.
+    /// Returns an option's value, or `nil` if it wasn't given. The option must be declared.
     package func value(_ name: String) -> String? {
         invariant(self.declared[name] == .value, "--\(name) is declared with a value")
         return self.values[name]
     }
 
-    /// Whether the command has an option of this name at all.
+    /// Whether the command declares an option with this name.
     package func declares(_ name: String) -> Bool { self.declared[name] != nil }
 }
 
-/// Why a command line cannot be understood.
+/// An error in a command line.
 package enum OptionError: Error, Equatable, Sendable {
-    /// Not a mistake: the text of `--help` is wanted.
-    case helpWanted
+    /// `--help` or `-h` was given. The caller prints help and exits successfully.
+    case helpRequested
     case unknown(String, nearest: String?)
     case repeated(String)
     case missingValue(String)
@@ -170,14 +172,14 @@ package enum OptionError: Error, Equatable, Sendable {
 extension OptionError: CustomStringConvertible {
     package var description: String {
         switch self {
-        case .helpWanted: "help is wanted"
+        case .helpRequested: "help requested"
         case .unknown(let option, let nearest):
-            "unknown option \(option)" + (nearest.map { "; did you mean \($0)?" } ?? "")
-        case .repeated(let option): "\(option) is given twice"
-        case .missingValue(let option): "\(option) needs a value"
-        case .unexpectedValue(let option): "\(option) takes no value"
-        case .missingOperand(let name): "\(name) is missing"
-        case .unexpectedOperand(let word): "\(word) is one word too many"
+            "unknown option '\(option)'" + (nearest.map { "; did you mean '\($0)'?" } ?? "")
+        case .repeated(let option): "option '\(option)' cannot be used more than once"
+        case .missingValue(let option): "option '\(option)' requires a value"
+        case .unexpectedValue(let option): "option '\(option)' takes no value"
+        case .missingOperand(let name): "missing argument \(name)"
+        case .unexpectedOperand(let word): "unexpected argument '\(word)'"
         }
     }
 }

@@ -1,9 +1,13 @@
+// Settings turns command lines, environment variables and settings files into validated values.
+// `OptionParser` parses the arguments, and `SettingSources` looks a name up in all three sources.
+// `ClientSettings` uses them for the client commands; the node's settings are in the Node module.
+// `CompletionScript` generates shell completions from the parsers.
+
 import IORuntime
 import Primitives
 
-/// Where settings come from, the strongest first: an option on the command line, a variable of the
-/// environment, a line of a file. One name serves all three: `edges` is `--edges`,
-/// `HOLDFAST_EDGES` and `edges = …`.
+/// Looks up settings in the command line, then the environment, then a file. The same name is used
+/// for all three: `--edges`, `HOLDFAST_EDGES` and `edges = …`.
 package struct SettingSources: Sendable {
     private let options: ParsedOptions
     private let variables: [String: String]
@@ -17,14 +21,14 @@ package struct SettingSources: Sendable {
         self.file = file
     }
 
-    /// A setting that was found, and where, for messages.
+    /// A setting's value, and its origin for error messages.
     package struct Found: Equatable, Sendable {
         package let value: String
         package let origin: String
         package let strength: Strength
     }
 
-    /// The strongest is the largest.
+    /// The precedence of a source. A greater value wins.
     package enum Strength: Int, Comparable, Sendable {
         case file
         case variable
@@ -32,7 +36,7 @@ package struct SettingSources: Sendable {
         package static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
     }
 
-    /// Nil when no source has it. A variable that is set to nothing counts as not set.
+    /// Returns a setting, or `nil` if no source has it. An empty variable counts as unset.
     package func find(_ name: String) -> Found? {
         if self.options.declares(name), let value = self.options.value(name) {
             return Found(value: value, origin: "--\(name)", strength: .option)
@@ -47,6 +51,9 @@ package struct SettingSources: Sendable {
         return nil
     }
 
+    /// Returns a setting.
+    ///
+    /// - Throws: `SettingsError.missing` if no source has it.
     package func require(_ name: String) throws(SettingsError) -> Found {
         guard let found = self.find(name) else {
             throw .missing(
@@ -55,7 +62,9 @@ package struct SettingSources: Sendable {
         return found
     }
 
-    /// A whole number within bounds; nil when no source has it.
+    /// Returns an integer setting, or `nil` if it is unset.
+    ///
+    /// - Throws: `SettingsError.notANumber` unless the value is an integer in `range`.
     package func number(
         _ name: String, in range: ClosedRange<Int>
     ) throws(SettingsError) -> Int? {
@@ -66,32 +75,36 @@ package struct SettingSources: Sendable {
         return number
     }
 
-    /// `on` or `off`; nil when no source has it.
+    /// Returns a Boolean setting, or `nil` if it is unset.
+    ///
+    /// - Throws: `SettingsError.malformed` unless the value is `on` or `off`.
     package func isOn(_ name: String) throws(SettingsError) -> Bool? {
         guard let found = self.find(name) else { return nil }
         switch found.value {
         case "on": return true
         case "off": return false
         default:
-            throw .malformed(found.origin, value: found.value, wanted: "on or off")
+            throw .malformed(found.origin, value: found.value, expected: "on or off")
         }
     }
 
-    /// A span of time such as `90s`, `15m`, `1h`, `7d`; nil when no source has it.
+    /// Returns a duration such as `90s`, `15m`, `1h` or `7d` in seconds, or `nil` if it is unset.
+    ///
+    /// - Throws: `SettingsError.invalidDuration` or `.durationOutOfRange`.
     package func seconds(
         _ name: String, in range: ClosedRange<Int64>
     ) throws(SettingsError) -> Int64? {
         guard let found = self.find(name) else { return nil }
-        guard let seconds = Self.seconds(found.value) else {
-            throw .notASpan(found.origin, value: found.value)
+        guard let seconds = DurationText.parse(found.value) else {
+            throw .invalidDuration(found.origin, value: found.value)
         }
         guard range.contains(seconds) else {
-            throw .spanOutOfRange(found.origin, value: found.value, seconds: range)
+            throw .durationOutOfRange(found.origin, value: found.value, seconds: range)
         }
         return seconds
     }
 
-    /// Comma-separated items, blanks around them dropped; never empty when there is any text.
+    /// Splits a comma-separated list and trims the items. The result has at least one item.
     package static func list(_ text: String) -> [String] {
         text.split(separator: ",", omittingEmptySubsequences: false).map { item in
             String(
@@ -99,31 +112,26 @@ package struct SettingSources: Sendable {
         }
     }
 
+    /// Returns the environment variable of a setting: `HOLDFAST_PART_MIB` for `part-mib`.
     package static func variable(for name: String) -> String {
         "HOLDFAST_" + String(name.map { $0 == "-" ? "_" : $0 }).uppercased()
     }
 
-    private static func seconds(_ text: String) -> Int64? {
-        let units: [Character: Int64] = ["s": 1, "m": 60, "h": 3600, "d": 86_400]
-        guard let last = text.last, let unit = units[last], let count = Int64(text.dropLast()),
-            count > 0
-        else { return nil }
-        let (seconds, overflows) = count.multipliedReportingOverflow(by: unit)
-        return overflows ? nil : seconds
-    }
 }
 
-/// Why settings cannot be used. Never carries a secret.
+/// An invalid or missing setting. It never contains a secret.
 package enum SettingsError: Error, Equatable, Sendable {
     case missing(String, option: Bool, variable: String)
     case notANumber(String, value: String, range: ClosedRange<Int>)
-    case notASpan(String, value: String)
-    case spanOutOfRange(String, value: String, seconds: ClosedRange<Int64>)
-    /// The value is not of the form that the setting has.
-    case malformed(String, value: String, wanted: String)
-    /// A file that a setting names cannot be read.
+    case invalidDuration(String, value: String)
+    case durationOutOfRange(String, value: String, seconds: ClosedRange<Int64>)
+    /// The value doesn't have the expected form.
+    case malformed(String, value: String, expected: String)
+    /// A file that a setting refers to can't be read.
     case unreadable(String, path: String)
     case file(SettingsFile.Failure, path: String)
+    /// Settings that are valid by themselves contradict each other.
+    case conflict(String)
 }
 
 extension SettingsError: CustomStringConvertible {
@@ -131,18 +139,19 @@ extension SettingsError: CustomStringConvertible {
         switch self {
         case .missing(let name, let option, let variable):
             "\(name) is not set: "
-                + (option ? "give --\(name) or set \(variable)" : "set \(variable)")
+                + (option ? "pass --\(name) or set \(variable)" : "set \(variable)")
         case .notANumber(let origin, let value, let range):
-            "\(origin): \(value) is not a whole number from \(range.lowerBound) to "
-                + "\(range.upperBound)"
-        case .notASpan(let origin, let value):
-            "\(origin): \(value) is not a span of time such as 90s, 15m, 1h or 7d"
-        case .spanOutOfRange(let origin, let value, let range):
-            "\(origin): \(value) is not between \(range.lowerBound) and \(range.upperBound) seconds"
-        case .malformed(let origin, let value, let wanted):
-            "\(origin): \(value) is not \(wanted)"
-        case .unreadable(let origin, let path): "\(origin): \(path) cannot be read"
+            "\(origin): invalid value '\(value)': expected an integer from \(range.lowerBound) "
+                + "to \(range.upperBound)"
+        case .invalidDuration(let origin, let value):
+            "\(origin): invalid value '\(value)': expected a duration such as 90s, 15m, 1h or 7d"
+        case .durationOutOfRange(let origin, let value, let range):
+            "\(origin): invalid value '\(value)': expected \(DurationText.format(range))"
+        case .malformed(let origin, let value, let expected):
+            "\(origin): invalid value '\(value)': expected \(expected)"
+        case .unreadable(let origin, let path): "\(origin): cannot read \(path)"
         case .file(let error, let path): "\(path): \(error)"
+        case .conflict(let message): message
         }
     }
 }

@@ -1,24 +1,24 @@
 import Primitives
 
-/// A file of settings: `name = value` lines, empty lines, and comments that begin with `#`.
+/// A settings file: `name = value` lines, blank lines, and comments that start with `#`.
 package struct SettingsFile: Equatable, Sendable {
     package enum Failure: Error, Equatable, Sendable {
         case notText
         case malformed(line: Int)
         case repeated(String, line: Int)
-        /// A name that means nothing would otherwise be a setting that silently does not hold.
+        /// Unknown names are errors, so that a misspelled setting isn't silently ignored.
         case unknown(String, line: Int)
     }
 
     package let path: String
     private let values: [String: String]
 
-    /// The most that a file of settings may hold.
-    package static let limitBytes = 1 << 20
-
+    /// Parses a settings file.
+    ///
     /// - Parameters:
-    ///   - path: for messages.
-    ///   - known: the names that may stand in the file.
+    ///   - path: The file's path, for error messages.
+    ///   - known: The allowed names.
+    /// - Throws: `Failure` if the file isn't UTF-8, or a line is malformed, unknown or repeated.
     package init(_ bytes: [UInt8], path: String, known: [String]) throws(Failure) {
         guard let text = String(validating: bytes, as: UTF8.self) else { throw .notText }
         var values: [String: String] = [:]
@@ -53,10 +53,10 @@ package struct SettingsFile: Equatable, Sendable {
 extension SettingsFile.Failure: CustomStringConvertible {
     package var description: String {
         switch self {
-        case .notText: "is not UTF-8 text"
-        case .malformed(let line): "line \(line) is not of the form name = value"
-        case .repeated(let name, let line): "line \(line) sets \(name) a second time"
-        case .unknown(let name, let line): "line \(line) sets \(name), which is not a setting here"
+        case .notText: "not valid UTF-8"
+        case .malformed(let line): "line \(line): expected name = value"
+        case .repeated(let name, let line): "line \(line): '\(name)' is set more than once"
+        case .unknown(let name, let line): "line \(line): unknown setting '\(name)'"
         }
     }
 }

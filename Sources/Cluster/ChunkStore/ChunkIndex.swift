@@ -2,24 +2,24 @@ import ChunkProtocol
 import OrderedStorage
 import Primitives
 
-/// Where each chunk stands: a cache of what the segments say, in an ordered store.
+/// Maps chunk names to their records. The index can be rebuilt from the segments.
 ///
-/// | family     | key                        | row                                              |
-/// |------------|----------------------------|--------------------------------------------------|
-/// | `chunks`   | name                       | `Place` of the record that is read               |
-/// | `remains`  | name, segment, offset      | size of a record that stands there and is void   |
-/// | `segments` | segment                    | `SegmentUsage`                                   |
-/// | `facts`    | `watermark`, `totals`      | up to where segments are covered; sums           |
+/// | family     | key                   | value                                   |
+/// |------------|-----------------------|-----------------------------------------|
+/// | `chunks`   | name                  | `Location` of the live record           |
+/// | `dead`     | name, segment, offset | size of a dead record not yet reclaimed |
+/// | `segments` | segment               | `SegmentUsage`                          |
+/// | `metadata` | `watermark`, `totals` | end of the indexed records; `Totals`    |
 ///
-/// **Every record that can be read in a segment below the watermark has a row: in `chunks` or in
-/// `remains`.** So whoever finds neither knows that nothing of a chunk is left.
+/// **Every readable record before the watermark has a row in `chunks` or `dead`.** A chunk with
+/// neither has left nothing on disk.
 ///
-/// Its rows and the watermark change in one batch. After a crash a prefix of the batches is left,
-/// so the watermark that is read never passes the rows.
+/// Rows and watermark change in one batch. A crash leaves a prefix of the batches, so the watermark
+/// is never ahead of the rows.
 struct ChunkIndex: Sendable {
-    struct Place: Equatable, Sendable {
+    struct Location: Equatable, Sendable {
         var segment: UInt64
-        /// Of the record's header.
+        /// The offset of the record's header.
         var offset: UInt64
         var sealedBytes: UInt32
         var frameCount: UInt16
@@ -54,7 +54,7 @@ struct ChunkIndex: Sendable {
         var position: Position { Position(segment: self.segment, offset: self.offset) }
     }
 
-    /// A place in the order in which records were written.
+    /// A position in the segments, ordered as the records were written.
     struct Position: Equatable, Comparable, Sendable {
         var segment: UInt64
         var offset: UInt64
@@ -64,13 +64,13 @@ struct ChunkIndex: Sendable {
         }
     }
 
-    /// A record that stands in a segment and is void: its chunk was deleted, or has another record.
-    struct Remains: Equatable, Sendable {
+    /// A record that is still on disk although its chunk was deleted or has a newer record.
+    struct DeadRecord: Equatable, Sendable {
         var name: ChunkName
         var position: Position
         var recordBytes: UInt32
 
-        /// In its segment.
+        /// The record's byte range in its segment.
         var range: Range<UInt64> {
             self.position.offset..<self.position.offset + UInt64(self.recordBytes)
         }
@@ -82,23 +82,23 @@ struct ChunkIndex: Sendable {
     }
 
     static let chunks = Family(index: 0, name: "chunks")
-    static let facts = Family(index: 1, name: "facts")
+    static let metadata = Family(index: 1, name: "facts")  // A legacy name on disk.
     static let segments = Family(index: 2, name: "segments")
-    static let remains = Family(index: 3, name: "remains")
+    static let dead = Family(index: 3, name: "remains")  // A legacy name on disk.
     static let options = StoreOptions(
-        families: [chunks, facts, segments, remains], isLogged: false, cacheBytes: 8 << 20)
+        families: [chunks, metadata, segments, dead], isLogged: false, cacheBytes: 8 << 20)
     private static let watermarkKey = Array("watermark".utf8)
     private static let totalsKey = Array("totals".utf8)
 
     let store: any OrderedStore
 
-    func place(of name: ChunkName) throws(StoreError) -> Place? {
-        try self.store.get(Self.chunks, Self.key(name)).map(Self.place(from:))
+    func location(of name: ChunkName) throws(StoreError) -> Location? {
+        try self.store.get(Self.chunks, Self.key(name)).map(Self.location(from:))
     }
 
-    /// Every record below this position is in the index.
+    /// Returns the position before which every record is indexed.
     func watermark() throws(StoreError) -> Position {
-        guard let value = try self.store.get(Self.facts, Self.watermarkKey) else {
+        guard let value = try self.store.get(Self.metadata, Self.watermarkKey) else {
             return .start
         }
         return try Self.reading("watermark", value) { reader throws(FormatError) in
@@ -107,7 +107,7 @@ struct ChunkIndex: Sendable {
     }
 
     func totals() throws(StoreError) -> Totals {
-        guard let value = try self.store.get(Self.facts, Self.totalsKey) else { return Totals() }
+        guard let value = try self.store.get(Self.metadata, Self.totalsKey) else { return Totals() }
         return try Self.reading("totals", value) { reader throws(FormatError) in
             Totals(chunks: try reader.read(), sealedBytes: try reader.read())
         }
@@ -120,7 +120,7 @@ struct ChunkIndex: Sendable {
         }
     }
 
-    /// Of all segments with records, in the order of their numbers.
+    /// Returns the usage of every segment that has records, in segment order.
     func usages() throws(StoreError) -> [SegmentUsage] {
         var usages: [SegmentUsage] = []
         let cursor = self.store.scan(Self.segments, .all)
@@ -128,45 +128,45 @@ struct ChunkIndex: Sendable {
         return usages
     }
 
-    /// At most `limit` chunks behind a name, in the order of names.
-    func places(
-        behind name: ChunkName?, limit: Int
-    ) throws(StoreError) -> [(name: ChunkName, place: Place)] {
+    /// Returns up to `limit` chunks after `name`, in name order.
+    func locations(
+        after name: ChunkName?, limit: Int
+    ) throws(StoreError) -> [(name: ChunkName, location: Location)] {
         let start = name.map { Self.key($0) + [0] } ?? []
         let cursor = self.store.scan(Self.chunks, KeyRange(start: start, end: nil))
-        var places: [(ChunkName, Place)] = []
-        while places.count < limit, let row = try cursor.next() {
-            places.append((try Self.name(row.key), try Self.place(from: row.value)))
+        var locations: [(ChunkName, Location)] = []
+        while locations.count < limit, let row = try cursor.next() {
+            locations.append((try Self.name(row.key), try Self.location(from: row.value)))
         }
-        return places
+        return locations
     }
 
-    /// At most `limit` records that are void, from the first at or behind a name.
-    func remains(from name: ChunkName? = nil, limit: Int) throws(StoreError) -> [Remains] {
+    /// Returns up to `limit` dead records, starting at `name`.
+    func dead(from name: ChunkName? = nil, limit: Int) throws(StoreError) -> [DeadRecord] {
         let start = name.map(Self.key) ?? []
-        let cursor = self.store.scan(Self.remains, KeyRange(start: start, end: nil))
-        var remains: [Remains] = []
-        while remains.count < limit, let row = try cursor.next() {
-            remains.append(try Self.remains(row.key, row.value))
+        let cursor = self.store.scan(Self.dead, KeyRange(start: start, end: nil))
+        var dead: [DeadRecord] = []
+        while dead.count < limit, let row = try cursor.next() {
+            dead.append(try Self.dead(row.key, row.value))
         }
-        return remains
+        return dead
     }
 
-    func hasRemains(of name: ChunkName, at position: Position) throws(StoreError) -> Bool {
-        let remains = Remains(name: name, position: position, recordBytes: 0)
-        return try self.store.get(Self.remains, Self.key(remains)) != nil
+    func hasDeadRecord(of name: ChunkName, at position: Position) throws(StoreError) -> Bool {
+        let dead = DeadRecord(name: name, position: position, recordBytes: 0)
+        return try self.store.get(Self.dead, Self.key(dead)) != nil
     }
 
-    /// Whether a void record of the chunk stands in a segment other than this one.
-    func hasRemains(of name: ChunkName, besides segment: UInt64) throws(StoreError) -> Bool {
-        let cursor = self.store.scan(Self.remains, KeyRange(prefix: Self.key(name)))
+    /// Returns whether the chunk has a dead record outside `segment`.
+    func hasDeadRecord(of name: ChunkName, besides segment: UInt64) throws(StoreError) -> Bool {
+        let cursor = self.store.scan(Self.dead, KeyRange(prefix: Self.key(name)))
         while let row = try cursor.next() {
-            if try Self.remains(row.key, row.value).position.segment != segment { return true }
+            if try Self.dead(row.key, row.value).position.segment != segment { return true }
         }
         return false
     }
 
-    /// Makes the rows durable. False when the disk is full, so that it has to wait.
+    /// Makes the rows durable. Returns `false` if the disk is full.
     func flush() throws(StoreError) -> Bool {
         do throws(StoreError) { try self.store.flush() } catch {
             guard case .full = error else { throw error }
@@ -175,7 +175,6 @@ struct ChunkIndex: Sendable {
         return true
     }
 
-    /// Forgets everything.
     func removeAll() throws(StoreError) {
         var batch = WriteBatch()
         for family in Self.options.families { batch.delete(family, in: KeyRange.all) }
@@ -186,15 +185,15 @@ struct ChunkIndex: Sendable {
 // MARK: - Rows
 
 extension ChunkIndex {
-    static func put(_ place: Place, of name: ChunkName, into batch: inout WriteBatch) {
+    static func put(_ location: Location, of name: ChunkName, into batch: inout WriteBatch) {
         var writer = ByteWriter(capacity: 33)
         writer.write(UInt8(1))
-        writer.write(place.segment)
-        writer.write(place.offset)
-        writer.write(place.sealedBytes)
-        writer.write(place.frameCount)
-        writer.write(place.slot.rawValue)
-        writer.write(place.storedAt.milliseconds)
+        writer.write(location.segment)
+        writer.write(location.offset)
+        writer.write(location.sealedBytes)
+        writer.write(location.frameCount)
+        writer.write(location.slot.rawValue)
+        writer.write(location.storedAt.milliseconds)
         batch.put(Self.chunks, Self.key(name), writer.bytes)
     }
 
@@ -202,15 +201,15 @@ extension ChunkIndex {
         batch.delete(Self.chunks, Self.key(name))
     }
 
-    static func put(_ remains: Remains, into batch: inout WriteBatch) {
+    static func put(_ dead: DeadRecord, into batch: inout WriteBatch) {
         var writer = ByteWriter(capacity: 5)
         writer.write(UInt8(1))
-        writer.write(remains.recordBytes)
-        batch.put(Self.remains, Self.key(remains), writer.bytes)
+        writer.write(dead.recordBytes)
+        batch.put(Self.dead, Self.key(dead), writer.bytes)
     }
 
-    static func remove(_ remains: Remains, from batch: inout WriteBatch) {
-        batch.delete(Self.remains, Self.key(remains))
+    static func remove(_ dead: DeadRecord, from batch: inout WriteBatch) {
+        batch.delete(Self.dead, Self.key(dead))
     }
 
     static func put(_ usage: SegmentUsage, into batch: inout WriteBatch) {
@@ -220,7 +219,7 @@ extension ChunkIndex {
         writer.write(usage.liveBytes)
         writer.write(usage.deadBytes)
         writer.write(usage.tombstones)
-        writer.write(usage.isLeaving)
+        writer.write(usage.isRemoving)
         batch.put(Self.segments, Self.key(usage.segment), writer.bytes)
     }
 
@@ -233,7 +232,7 @@ extension ChunkIndex {
         writer.write(UInt8(1))
         writer.write(watermark.segment)
         writer.write(watermark.offset)
-        batch.put(Self.facts, Self.watermarkKey, writer.bytes)
+        batch.put(Self.metadata, Self.watermarkKey, writer.bytes)
     }
 
     static func set(_ totals: Totals, in batch: inout WriteBatch) {
@@ -241,7 +240,7 @@ extension ChunkIndex {
         writer.write(UInt8(1))
         writer.write(totals.chunks)
         writer.write(totals.sealedBytes)
-        batch.put(Self.facts, Self.totalsKey, writer.bytes)
+        batch.put(Self.metadata, Self.totalsKey, writer.bytes)
     }
 
     private static func key(_ name: ChunkName) -> [UInt8] {
@@ -257,11 +256,11 @@ extension ChunkIndex {
         return writer.bytes
     }
 
-    private static func key(_ remains: Remains) -> [UInt8] {
+    private static func key(_ dead: DeadRecord) -> [UInt8] {
         var writer = ByteWriter(capacity: 32)
-        writer.writeRaw(Self.key(remains.name))
-        writer.writeBigEndian(remains.position.segment)
-        writer.writeBigEndian(remains.position.offset)
+        writer.writeRaw(Self.key(dead.name))
+        writer.writeBigEndian(dead.position.segment)
+        writer.writeBigEndian(dead.position.offset)
         return writer.bytes
     }
 
@@ -272,9 +271,9 @@ extension ChunkIndex {
         }
     }
 
-    private static func place(from value: [UInt8]) throws(StoreError) -> Place {
+    private static func location(from value: [UInt8]) throws(StoreError) -> Location {
         try Self.reading("place", value) { reader throws(FormatError) in
-            Place(
+            Location(
                 segment: try reader.read(), offset: try reader.read(),
                 sealedBytes: try reader.read(), frameCount: try reader.read(),
                 slot: Slot(rawValue: try reader.read()),
@@ -290,16 +289,16 @@ extension ChunkIndex {
             SegmentUsage(
                 segment: segment, endBytes: try reader.read(), liveBytes: try reader.read(),
                 deadBytes: try reader.read(), tombstones: try reader.read(),
-                isLeaving: try reader.readBool())
+                isRemoving: try reader.readBool())
         }
     }
 
-    private static func remains(_ key: [UInt8], _ value: [UInt8]) throws(StoreError) -> Remains {
+    private static func dead(_ key: [UInt8], _ value: [UInt8]) throws(StoreError) -> DeadRecord {
         let recordBytes = try Self.reading("remains", value) {
             reader throws(FormatError) -> UInt32 in try reader.read()
         }
         return try Self.reading("remains", key, version: nil) { reader throws(FormatError) in
-            Remains(
+            DeadRecord(
                 name: ChunkName(
                     incarnation: try reader.readBigEndian(), counter: try reader.readBigEndian()),
                 position: Position(
@@ -308,7 +307,9 @@ extension ChunkIndex {
         }
     }
 
-    /// - Parameter version: that the bytes begin with; nil for keys, which have none.
+    /// Decodes a key or value.
+    ///
+    /// - Parameter version: The expected first byte, or `nil` for keys, which have no version.
     private static func reading<Value>(
         _ what: String, _ value: [UInt8], version: UInt8? = 1,
         _ read: (inout ByteReader) throws(FormatError) -> Value

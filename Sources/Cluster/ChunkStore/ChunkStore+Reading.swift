@@ -4,51 +4,52 @@ import OrderedStorage
 import Primitives
 import Telemetry
 
-/// One chunk of a store, as a walk over all of them shows it.
+/// One chunk in a listing of a store's contents.
 package struct InventoryRow: Equatable, Sendable {
     package let name: ChunkName
     package let slot: Slot
-    /// By the store's wall clock.
+    /// When the chunk was written, by the store's clock.
     package let storedAt: Timestamp
     package let sealedBytes: UInt32
 }
 
-/// What a re-read of a chunk's record found, by its checksums alone.
+/// The result of verifying a chunk's checksums.
 package enum ChunkCheck: Equatable, Sendable {
-    /// Every frame is what was written.
-    case sound(sealedBytes: UInt32)
-    /// These frames are not; all of them where the record's header is not.
+    case intact(sealedBytes: UInt32)
+    /// The listed frames are corrupt. If the header is corrupt, all frames are listed.
     case bad(frames: [Int])
     case missing
     case device(String)
 }
 
 extension ChunkStore {
-    /// How often a read looks the chunk up again, because its record was moved or deleted meanwhile.
+    /// The maximum number of index lookups for one read, whose record may move meanwhile.
     private static let maxLookups = 4
 
-    /// Reads a run of a chunk's sealed frames, each checked by its checksum at rest.
+    /// Reads a range of a chunk's encrypted frames and verifies their checksums.
+    ///
+    /// - Returns: The answer, in which a corrupt frame has length 0, and the intact frames.
     package nonisolated func read(
         _ request: ReadChunkRequest
     ) async -> (ReadChunkAnswer, [UInt8]) {
-        let (answer, frames) = await self.look(request.name) {
-            reader, place throws(SegmentReader.Failure) -> (ReadChunkAnswer, [UInt8]) in
-            guard request.frames.upperBound <= Int(place.frameCount) else {
-                return (.device("the chunk has \(place.frameCount) frames"), [])
+        let (answer, frames) = await self.withLocation(request.name) {
+            reader, location throws(SegmentReader.Failure) -> (ReadChunkAnswer, [UInt8]) in
+            guard request.frames.upperBound <= Int(location.frameCount) else {
+                return (.device("the chunk has \(location.frameCount) frames"), [])
             }
             let (lengths, frames) = try reader.frames(
-                request.frames, of: request.name, at: place)
-            return (.found(chunkSealedBytes: place.sealedBytes, frameLengths: lengths), frames)
+                request.frames, of: request.name, at: location)
+            return (.found(chunkSealedBytes: location.sealedBytes, frameLengths: lengths), frames)
         } isBad: {
             guard case .found(_, let lengths) = $0.0 else { return false }
             return lengths.contains(0)
         } onError: { error in
             switch error {
             case .none: (.missing, [])
-            case .unreadable(let place):
+            case .unreadable(let location):
                 (
                     .found(
-                        chunkSealedBytes: place.sealedBytes,
+                        chunkSealedBytes: location.sealedBytes,
                         frameLengths: [UInt32](repeating: 0, count: request.frames.count)), []
                 )
             case .device(let reason): (.device(reason), [])
@@ -64,66 +65,69 @@ extension ChunkStore {
         return (answer, frames)
     }
 
-    /// Re-reads a chunk's whole record by its checksums, from the device: what the system's cache holds
-    /// proves nothing.
+    /// Verifies all checksums of a chunk. Bypasses the page cache, which could hide corruption.
     package nonisolated func check(_ name: ChunkName) async -> ChunkCheck {
-        await self.look(name, fromDevice: true) {
-            reader, place throws(SegmentReader.Failure) -> ChunkCheck in
-            let frames = try reader.frames(0..<Int(place.frameCount), of: name, at: place)
+        await self.withLocation(name, fromDevice: true) {
+            reader, location throws(SegmentReader.Failure) -> ChunkCheck in
+            let frames = try reader.frames(0..<Int(location.frameCount), of: name, at: location)
             let bad = frames.lengths.indices.filter { frames.lengths[$0] == 0 }
-            return bad.isEmpty ? .sound(sealedBytes: place.sealedBytes) : .bad(frames: bad)
+            return bad.isEmpty ? .intact(sealedBytes: location.sealedBytes) : .bad(frames: bad)
         } isBad: {
             if case .bad = $0 { true } else { false }
         } onError: { error in
             switch error {
             case .none: .missing
-            case .unreadable(let place): .bad(frames: Array(0..<Int(place.frameCount)))
+            case .unreadable(let location): .bad(frames: Array(0..<Int(location.frameCount)))
             case .device(let reason): .device(reason)
             }
         }
     }
 
-    /// Reads a whole chunk as it rests, with what it was written as.
+    /// Reads a whole chunk with its frame table, so that it can be stored elsewhere.
     ///
-    /// - Parameter fromDevice: past the system's cache, so that a sound answer proves the copy.
+    /// - Parameter fromDevice: Whether to bypass the page cache, which verifies the copy on disk.
     package nonisolated func copy(
         of name: ChunkName, fromDevice: Bool = false
     ) async -> (CopyChunkAnswer, [UInt8]) {
-        await self.look(name, fromDevice: fromDevice) {
-            reader, place throws(SegmentReader.Failure) -> (CopyChunkAnswer, [UInt8]) in
-            let record = try reader.record(of: name, at: place)
+        await self.withLocation(name, fromDevice: fromDevice) {
+            reader, location throws(SegmentReader.Failure) -> (CopyChunkAnswer, [UInt8]) in
+            let record = try reader.record(of: name, at: location)
             let (lengths, sealed) = try reader.frames(
-                0..<record.frames.count, of: name, at: place)
+                0..<record.frames.count, of: name, at: location)
             let bad = lengths.indices.filter { lengths[$0] == 0 }.map { UInt16($0) }
             return (.found(frames: record.frames, bad: bad), sealed)
         } isBad: {
             if case .found(_, let bad) = $0.0 { !bad.isEmpty } else { false }
         } onError: { error in
             switch error {
-            // Without its header nobody knows what it was written as.
+            // Without the header there is no frame table.
             case .none, .unreadable: (.missing, [])
             case .device(let reason): (.device(reason), [])
             }
         }
     }
 
-    /// What the store holds behind a name, in the order of names, at most `limit`.
+    /// Returns up to `limit` chunks after `name`, in name order.
+    ///
+    /// - Throws: `ChunkStoreError.index` if the index cannot be read.
     package nonisolated func inventory(
         after name: ChunkName?, limit: Int
     ) async throws(ChunkStoreError) -> [InventoryRow] {
         let index = self.index
         do throws(StoreError) {
             return try await self.environment.blocking(.disk) { () throws(StoreError) in
-                try index.places(behind: name, limit: limit).map {
+                try index.locations(after: name, limit: limit).map {
                     InventoryRow(
-                        name: $0.name, slot: $0.place.slot, storedAt: $0.place.storedAt,
-                        sealedBytes: $0.place.sealedBytes)
+                        name: $0.name, slot: $0.location.slot, storedAt: $0.location.storedAt,
+                        sealedBytes: $0.location.sealedBytes)
                 }
             }
         } catch { throw .index("\(error)") }
     }
 
-    /// Those of some names that the store does not have.
+    /// Returns the chunks among `names` that the store does not have.
+    ///
+    /// - Throws: `ChunkStoreError.index` if the index cannot be read.
     package nonisolated func missing(
         among names: [ChunkName]
     ) async throws(ChunkStoreError) -> Set<ChunkName> {
@@ -131,13 +135,15 @@ extension ChunkStore {
         do throws(StoreError) {
             return try await self.environment.blocking(.disk) { () throws(StoreError) in
                 var missing: Set<ChunkName> = []
-                for name in names where try index.place(of: name) == nil { missing.insert(name) }
+                for name in names where try index.location(of: name) == nil { missing.insert(name) }
                 return missing
             }
         } catch { throw .index("\(error)") }
     }
 
-    /// What of each segment is wanted, in the order of their numbers.
+    /// Returns the usage of every segment, in segment order.
+    ///
+    /// - Throws: `ChunkStoreError.index` if the index cannot be read.
     package nonisolated func usages() async throws(ChunkStoreError) -> [SegmentUsage] {
         let index = self.index
         do throws(StoreError) {
@@ -147,45 +153,44 @@ extension ChunkStore {
         } catch { throw .index("\(error)") }
     }
 
-    private enum LookError {
+    private enum LookupError {
         case none
-        /// Its header is not what was written, or the segment is not there.
-        case unreadable(ChunkIndex.Place)
+        /// The header is corrupt or the segment is missing.
+        case unreadable(ChunkIndex.Location)
         case device(String)
     }
 
-    /// Reads at the place of a chunk. Where nothing of it stands there, or something bad, the chunk
-    /// is looked up again: between the two it may have been deleted, or moved out of a sparse
-    /// segment.
-    private nonisolated func look<Value: Sendable>(
+    /// Looks up a chunk and reads its record. If the record is missing or bad, looks it up again,
+    /// because the chunk may have been deleted or compacted in between.
+    private nonisolated func withLocation<Value: Sendable>(
         _ name: ChunkName, fromDevice: Bool = false,
         _ read:
-            @escaping @Sendable (SegmentReader, ChunkIndex.Place) throws(SegmentReader.Failure)
+            @escaping @Sendable (SegmentReader, ChunkIndex.Location) throws(SegmentReader.Failure)
             -> Value,
         isBad: @escaping @Sendable (Value) -> Bool,
-        onError: @escaping @Sendable (LookError) -> Value
+        onError: @escaping @Sendable (LookupError) -> Value
     ) async -> Value {
         let index = self.index
-        let reader = SegmentReader(files: self.files, readsDevice: fromDevice)
+        let reader = SegmentReader(files: self.files, bypassesPageCache: fromDevice)
         return await self.environment.blocking(.disk) {
             do throws(StoreError) {
-                var last: (place: ChunkIndex.Place, found: Value)?
+                var last: (location: ChunkIndex.Location, found: Value)?
                 for _ in 0..<Self.maxLookups {
-                    guard let place = try index.place(of: name) else { return onError(.none) }
-                    if let last, last.place == place { return last.found }
+                    guard let location = try index.location(of: name) else { return onError(.none) }
+                    if let last, last.location == location { return last.found }
                     do throws(SegmentReader.Failure) {
-                        let value = try read(reader, place)
+                        let value = try read(reader, location)
                         guard isBad(value) else { return value }
-                        last = (place, value)
+                        last = (location, value)
                     } catch {
                         switch error {
                         case .noRecord, .file(.notFound):
-                            last = (place, onError(.unreadable(place)))
+                            last = (location, onError(.unreadable(location)))
                         case .file(let failure): return onError(.device("\(failure)"))
                         }
                     }
                 }
-                return onError(.device("the chunk is moved faster than it can be read"))
+                return onError(.device("the chunk kept moving while it was being read"))
             } catch {
                 return onError(.device("\(error)"))
             }

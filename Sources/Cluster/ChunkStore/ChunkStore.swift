@@ -1,25 +1,31 @@
+// ChunkStore keeps a node's encrypted chunks in append-only segment files, with an index that can
+// be rebuilt from them. It knows nothing of the cluster; `StoreNode` connects it.
+//
+// Start with `ChunkStore`, the interface. `SegmentWriter` commits changes, `ChunkIndex` locates
+// records, `SegmentScan` recovers after a crash, and `StoreVerification` checks a store offline.
+
 import ChunkProtocol
 import IORuntime
 import OrderedStorage
 import Primitives
 import Telemetry
 
-/// The chunks of one node: sealed bytes in append-only segments, found through an index.
+/// Stores one node's encrypted chunks in append-only segment files.
 ///
-/// One writer appends records in offset order. Chunks that arrive while a sync is on its way share
-/// the next one, and each is answered only when the sync that covers it has returned. A failed sync
-/// ends the process: what the disk holds is then unknown, and nobody may be told otherwise.
+/// A single writer appends records. Chunks that arrive during a sync share the next one (group
+/// commit), and a put is acknowledged only after its sync. A failed sync ends the process, because
+/// the disk's contents are then unknown.
 package actor ChunkStore {
     nonisolated let loop: any EventLoop
     package nonisolated var unownedExecutor: UnownedSerialExecutor {
         self.loop.asUnownedSerialExecutor()
     }
 
-    /// The status a process ends with when its disk has failed it.
+    /// The process's exit status after a disk failure.
     package static let diskFailureStatus: Int32 = 70
 
-    /// What is to be done by the writer, and who waits for it.
-    private struct Intake {
+    /// A job for the writer and its waiting caller.
+    private struct QueuedJob {
         let job: SegmentWriter.Job
         let answer: UnsafeContinuation<SegmentWriter.Answer, Never>
     }
@@ -29,29 +35,29 @@ package actor ChunkStore {
     let files: SegmentFiles
     let index: ChunkIndex
     private let lock: any File
-    private let end: ProcessEnd
+    private let end: FatalExit
     private let clock: @Sendable () -> Timestamp
 
-    private var waiting: [Intake] = []
-    /// Of chunks that wait and of those being committed.
+    private var waiting: [QueuedJob] = []
+    /// The total size of the chunks that are queued or being committed.
     private var waitingBytes = 0
     private var isCommitting = false
     private(set) var isClosing = false
-    /// Who waits for the last commit to end.
+    /// The callers of `close` that wait for the last commit.
     private var closers: [UnsafeContinuation<Void, Never>] = []
     private(set) var writer: SegmentWriter
-    /// See `ChunkStore+Upkeep.swift`.
-    var upkeep = Upkeep()
+    var maintenance = Maintenance()
 
     package nonisolated let counters: Counters
 
-    /// Opens the store of a directory, making it when nothing is there, and brings the index up to
-    /// the segments.
+    /// Opens or creates a store, and indexes any records that the index lacks.
     ///
-    /// - Parameter clock: what the age of a chunk is measured by; the machine's own when nil.
+    /// - Parameter clock: The source of chunk timestamps. Defaults to the wall clock.
+    /// - Throws: `ChunkStoreError.inUse` if another process holds the lock; `.file` or `.index`
+    ///   after an I/O error.
     package static func open(
         _ settings: ChunkStoreSettings, in environment: any Environment, loop: any EventLoop,
-        stores: any StoreFactory, end: @escaping ProcessEnd,
+        stores: any StoreFactory, end: @escaping FatalExit,
         registry: MetricsRegistry = MetricsRegistry(), clock: (@Sendable () -> Timestamp)? = nil
     ) async throws(ChunkStoreError) -> ChunkStore {
         let opened = try await environment.blocking(.disk) {
@@ -61,14 +67,14 @@ package actor ChunkStore {
         let store = ChunkStore(
             opened, settings, environment, loop, end, registry,
             clock ?? { environment.wallClock })
-        // What deaths and full disks have left undone.
-        await store.needUpkeep()
+        // Finish work that a crash or a full disk interrupted.
+        await store.scheduleMaintenance()
         return store
     }
 
     private init(
         _ opened: OpenedStore, _ settings: ChunkStoreSettings, _ environment: any Environment,
-        _ loop: any EventLoop, _ end: @escaping ProcessEnd, _ registry: MetricsRegistry,
+        _ loop: any EventLoop, _ end: @escaping FatalExit, _ registry: MetricsRegistry,
         _ clock: @escaping @Sendable () -> Timestamp
     ) {
         self.clock = clock
@@ -90,11 +96,11 @@ package actor ChunkStore {
         if opened.findings.isRebuild { self.counters.indexRebuilds.add() }
     }
 
-    /// Stores a sealed chunk; `.stored` is said only when it is durable. The name is never reused,
-    /// so a chunk that is there already is the same chunk.
+    /// Stores an encrypted chunk, and returns `.stored` once it is durable. Idempotent, since chunk
+    /// names are never reused.
     package func put(_ request: PutChunkRequest, _ body: [[UInt8]]) async -> PutChunkAnswer {
         let bytes = request.sealedBytes
-        // One chunk is always taken, however small the budget.
+        // Always accept one chunk, however small the budget.
         let isWithin =
             self.waitingBytes == 0
             || self.waitingBytes + bytes <= self.settings.intakeBudgetBytes
@@ -106,7 +112,7 @@ package actor ChunkStore {
             chunk: request.name, slot: request.slot, storedAt: self.clock(),
             frames: request.frames)
         self.waitingBytes += bytes
-        let answer = await self.hand(in: .put(SegmentWriter.Piece(record: record, body: body)))
+        let answer = await self.submit(.put(SegmentWriter.NewRecord(record: record, body: body)))
         self.waitingBytes -= bytes
         switch answer {
         case .done:
@@ -118,42 +124,45 @@ package actor ChunkStore {
             return .full
         case .checksumMismatch(let frame): return .checksumMismatch(frame: frame)
         case .device(let reason): return .device(reason)
-        case .refused: brokenInvariant("chunks are not refused")
+        case .refused: brokenInvariant("the writer never refuses a put")
         }
     }
 
-    /// Names that one record of the writer's queue takes together.
+    /// The maximum number of names in one delete job.
     private static let namesPerJob = 1000
 
-    /// Deletes chunks; when it returns they are gone for good, whatever happens to the machine.
-    /// Names that are not there are fine. Their room on the disk comes back a little later.
+    /// Deletes chunks durably, ignoring unknown names. Disk space is reclaimed in the background.
+    ///
+    /// - Throws: `ChunkStoreError.full` if no tombstone fits, `.closing` during shutdown, or
+    ///   `.file` after an I/O error. Some chunks may have been deleted by then.
     package func delete(_ names: [ChunkName]) async throws(ChunkStoreError) {
         var rest = names[...]
         while !rest.isEmpty {
             guard !self.isClosing else { throw .closing }
             let part = Array(rest.prefix(Self.namesPerJob))
             rest = rest.dropFirst(part.count)
-            switch await self.hand(in: .delete(part, at: self.clock())) {
+            switch await self.submit(.delete(part, at: self.clock())) {
             case .done: break
             case .full: throw .full
             case .device(let reason): throw .file(reason)
-            case .checksumMismatch, .refused: brokenInvariant("a delete has no frames")
+            case .checksumMismatch, .refused:
+                brokenInvariant("a delete is never refused or checksummed")
             }
-            self.needUpkeep()
+            self.scheduleMaintenance()
         }
     }
 
-    /// Queues a job for the writer and waits for its answer.
-    func hand(in job: SegmentWriter.Job) async -> SegmentWriter.Answer {
+    /// Queues a job for the writer and waits for its result.
+    func submit(_ job: SegmentWriter.Job) async -> SegmentWriter.Answer {
         await withUnsafeContinuation { answer in
-            self.waiting.append(Intake(job: job, answer: answer))
+            self.waiting.append(QueuedJob(job: job, answer: answer))
             guard !self.isCommitting else { return }
             self.isCommitting = true
             self.loop.spawn { await self.commitWaiting() }
         }
     }
 
-    /// Writes what waits, one group after the other, until nothing does.
+    /// Commits queued jobs in groups until the queue is empty.
     private func commitWaiting() async {
         while !self.waiting.isEmpty {
             let group = self.waiting
@@ -170,7 +179,7 @@ package actor ChunkStore {
                 for (intake, answer) in zip(group, result.answers) {
                     intake.answer.resume(returning: answer)
                 }
-                if hasEnded { self.needUpkeep() }
+                if hasEnded { self.scheduleMaintenance() }
             }
         }
         self.isCommitting = false
@@ -182,11 +191,11 @@ package actor ChunkStore {
         await self.end(
             Self.diskFailureStatus,
             "chunk store \(self.settings.directory): \(reason); "
-                + "what the disk holds is unknown: the next start reads it anew")
+                + "the disk's contents are uncertain and will be verified at the next start")
     }
 
-    /// Whether the disk has room for so much beside the reserve. A put may still find none.
-    package nonisolated func hasRoom(forBytes bytes: UInt64) async -> Bool {
+    /// Returns whether `bytes` fit outside the reserve. A later put may still find the disk full.
+    package nonisolated func hasFreeSpace(forBytes bytes: UInt64) async -> Bool {
         let (files, reserve) = (self.files, self.settings.reserveBytes)
         return await self.environment.blocking(.disk) {
             do throws(FileError) { return try files.freeBytes() >= reserve + bytes } catch {
@@ -195,6 +204,7 @@ package actor ChunkStore {
         }
     }
 
+    /// Returns the store's totals and disk space. The disk figures are 0 if they cannot be read.
     package func status() async -> StoreStatus {
         let fileSystem = self.environment.files
         let directory = self.settings.directory
@@ -211,11 +221,11 @@ package actor ChunkStore {
             freeBytes: disk.freeBytes, diskBytes: disk.totalBytes)
     }
 
-    /// Ends use of the store: refuses new chunks, finishes those that wait, ends the segment being
-    /// written at its true size, lets the lock go.
+    /// Refuses new chunks, commits the queued ones, truncates the current segment to its content
+    /// and releases the lock.
     package func close() async {
         self.isClosing = true
-        await self.endUpkeep()
+        await self.stopMaintenance()
         if self.isCommitting { await withUnsafeContinuation { self.closers.append($0) } }
         let (writer, index, lock) = (self.writer, self.index, self.lock)
         let failure = await self.environment.blocking(.disk) { () -> String? in

@@ -1,50 +1,60 @@
 import ChunkProtocol
 
-/// How a chunk store is kept. All sizes in bytes.
+/// The configuration of a chunk store.
 package struct ChunkStoreSettings: Sendable, Equatable {
-    /// The store's directory: `segments/`, `index/` and the lock lie in it.
+    /// The directory that contains `segments/`, `index/` and the lock file.
     package var directory: String
-    /// Chunks being taken in together; over it the store says `.overloaded`.
+    /// The maximum total size of queued chunks. Further puts get `.overloaded`.
     package var intakeBudgetBytes: Int
-    /// Free space that writes of chunks leave to the Raft log and to deletes.
+    /// The free space that chunks must leave for the Raft log and for deletes.
     package var reserveBytes: UInt64
-    /// How large a segment grows before the next is begun.
+    /// The size at which a new segment is started.
     package var segmentBytes: UInt64
-    /// The disk has failed a sync since the store was last open: what the system's cache holds for
-    /// clean may never have reached the device, so the start believes the device alone.
-    package var mustReadDevice: Bool
-    /// Room kept for tombstones, for when the disk has none at all: one block for 200 chunks.
+    /// Whether recovery bypasses the page cache. Set it after a failed sync, when pages that count
+    /// as clean may never have reached the device.
+    package var bypassesPageCache: Bool
+    /// The size of the file reserved for tombstones on a full disk. One block holds 200.
     package var spareBytes: Int
-    /// How long deletes are gathered before the room they freed is given back.
-    package var upkeepDelay: Duration
-    /// What the compaction of sparse segments may copy, in bytes a second.
-    package var upkeepBytesPerSecond: Int
+    /// How long deletes accumulate before their space is reclaimed.
+    package var maintenanceDelay: Duration
+    package var compactionBytesPerSecond: Int
 
     package init(
         directory: String, intakeBudgetBytes: Int = 64 << 20, reserveBytes: UInt64 = 2 << 30,
         segmentBytes: UInt64 = SegmentFormat.segmentBytes, spareBytes: Int = 256 << 10,
-        upkeepDelay: Duration = .milliseconds(200), upkeepBytesPerSecond: Int = 16 << 20,
-        mustReadDevice: Bool = false
+        maintenanceDelay: Duration = .milliseconds(200), compactionBytesPerSecond: Int = 16 << 20,
+        bypassesPageCache: Bool = false
     ) {
-        self.mustReadDevice = mustReadDevice
+        self.bypassesPageCache = bypassesPageCache
         self.directory = directory
         self.intakeBudgetBytes = intakeBudgetBytes
         self.reserveBytes = reserveBytes
         self.segmentBytes = segmentBytes
         self.spareBytes = spareBytes
-        self.upkeepDelay = upkeepDelay
-        self.upkeepBytesPerSecond = upkeepBytesPerSecond
+        self.maintenanceDelay = maintenanceDelay
+        self.compactionBytesPerSecond = compactionBytesPerSecond
     }
 }
 
-/// Why a store cannot be opened or go on.
+/// An error from opening or using a chunk store.
 package enum ChunkStoreError: Error, Equatable, Sendable {
     /// Another process holds the directory's lock.
     case inUse(directory: String)
     case file(String)
     case index(String)
-    /// Not even tombstones have room.
+    /// The disk is too full even for tombstones.
     case full
-    /// The store is being closed.
     case closing
+}
+
+extension ChunkStoreError: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .inUse(let directory): "\(directory) is in use by another process"
+        case .file(let reason): reason
+        case .index(let reason): "chunk index: \(reason)"
+        case .full: "the disk is full"
+        case .closing: "the chunk store is shutting down"
+        }
+    }
 }

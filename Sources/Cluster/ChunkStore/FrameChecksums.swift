@@ -1,23 +1,23 @@
 import ChunkProtocol
 import Primitives
 
-/// The checksums of sealed frames that lie across pieces of a body.
+/// Computes the checksums of encrypted frames, which may span the buffers of a body.
 package enum FrameChecksums {
-    /// The first frame that is not what its checksum says; nil when all are, and the body holds
-    /// nothing else.
+    /// Returns the index of the first frame with a wrong checksum, `frames.count` if the body has
+    /// extra bytes, or `nil` if the body matches.
     package static func firstMismatch(in pieces: [[UInt8]], _ frames: [SealedFrame]) -> Int? {
         if let bad = Self.check(pieces, frames).firstIndex(of: false) { return bad }
         let isExact = pieces.reduce(0) { $0 + $1.count } == frames.sealedBytes
         return isExact ? nil : frames.count
     }
 
-    /// For each frame whether it is what its checksum says; one that is not all there is not.
+    /// Returns whether each frame matches its checksum. An incomplete frame does not.
     package static func check(_ pieces: [[UInt8]], _ frames: [SealedFrame]) -> [Bool] {
         let computed = Self.of(pieces, lengths: frames.map { Int($0.sealedBytes) })
         return frames.indices.map { $0 < computed.count && computed[$0] == frames[$0] }
     }
 
-    /// The frames that a body holds: as many as are all there.
+    /// Returns the length and checksum of each complete frame in the body.
     package static func of(_ pieces: [[UInt8]], lengths: [Int]) -> [SealedFrame] {
         var frames: [SealedFrame] = []
         frames.reserveCapacity(lengths.count)

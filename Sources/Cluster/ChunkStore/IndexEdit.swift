@@ -2,17 +2,17 @@ import ChunkProtocol
 import OrderedStorage
 import Primitives
 
-/// Changes of the index that become visible together. What was changed is seen by what is decided
-/// next. The one place where rows, sums and the usage of segments are kept in step.
+/// An atomic set of index changes that reads its own writes. It keeps rows, totals and segment
+/// usage consistent.
 struct IndexEdit {
     private let index: ChunkIndex
     private var batch = WriteBatch()
     private(set) var totals: ChunkIndex.Totals
-    /// Records that these changes make void.
-    private(set) var buried: [ChunkIndex.Remains] = []
-    /// Of chunks that were changed; nil inside where one was removed.
-    private var places: [ChunkName: ChunkIndex.Place?] = [:]
-    /// Of segments that were changed.
+    /// The records that this edit makes dead.
+    private(set) var newlyDead: [ChunkIndex.DeadRecord] = []
+    /// The changed chunks. A `nil` value marks a removal.
+    private var locations: [ChunkName: ChunkIndex.Location?] = [:]
+    /// The changed segments.
     private var usages: [UInt64: SegmentUsage] = [:]
 
     init(_ index: ChunkIndex, totals: ChunkIndex.Totals) {
@@ -22,73 +22,72 @@ struct IndexEdit {
 
     var isEmpty: Bool { self.batch.isEmpty && self.usages.isEmpty }
 
-    func place(of name: ChunkName) throws(StoreError) -> ChunkIndex.Place? {
-        if let changed = self.places[name] { return changed }
-        return try self.index.place(of: name)
+    func location(of name: ChunkName) throws(StoreError) -> ChunkIndex.Location? {
+        if let changed = self.locations[name] { return changed }
+        return try self.index.location(of: name)
     }
 
-    /// A record becomes the one that is read; the one before it is void.
-    mutating func enter(_ name: ChunkName, at place: ChunkIndex.Place) throws(StoreError) {
-        if let known = try self.place(of: name) {
+    /// Makes a record the chunk's live one. Any previous record becomes dead.
+    mutating func insert(_ name: ChunkName, at location: ChunkIndex.Location) throws(StoreError) {
+        if let known = try self.location(of: name) {
             try self.abandon(name, known)
         } else {
             self.totals.chunks += 1
         }
-        self.totals.sealedBytes += UInt64(place.sealedBytes)
-        ChunkIndex.put(place, of: name, into: &self.batch)
-        self.places[name] = .some(place)
-        let recordBytes = place.recordBytes
-        try self.change(place.segment) {
-            $0.endBytes = max($0.endBytes, place.offset + recordBytes)
+        self.totals.sealedBytes += UInt64(location.sealedBytes)
+        ChunkIndex.put(location, of: name, into: &self.batch)
+        self.locations[name] = .some(location)
+        let recordBytes = location.recordBytes
+        try self.change(location.segment) {
+            $0.endBytes = max($0.endBytes, location.offset + recordBytes)
             $0.liveBytes += recordBytes
         }
     }
 
-    /// The chunk is gone; its record is void.
+    /// Removes a chunk. Its record becomes dead.
     mutating func remove(_ name: ChunkName) throws(StoreError) {
-        guard let known = try self.place(of: name) else { return }
+        guard let known = try self.location(of: name) else { return }
         try self.abandon(name, known)
         self.totals.chunks -= 1
         ChunkIndex.remove(name, from: &self.batch)
-        self.places[name] = .some(nil)
+        self.locations[name] = .some(nil)
     }
 
     private mutating func abandon(
-        _ name: ChunkName, _ known: ChunkIndex.Place
+        _ name: ChunkName, _ known: ChunkIndex.Location
     ) throws(StoreError) {
         self.totals.sealedBytes -= UInt64(known.sealedBytes)
         let recordBytes = known.recordBytes
         try self.change(known.segment) { $0.liveBytes -= min($0.liveBytes, recordBytes) }
-        try self.bury(name, known.position, recordBytes: recordBytes)
+        try self.markDead(name, known.position, recordBytes: recordBytes)
     }
 
-    /// A record stands there and is void.
-    mutating func bury(
+    mutating func markDead(
         _ name: ChunkName, _ position: ChunkIndex.Position, recordBytes: UInt64
     ) throws(StoreError) {
-        let remains = ChunkIndex.Remains(
+        let dead = ChunkIndex.DeadRecord(
             name: name, position: position, recordBytes: UInt32(recordBytes))
-        ChunkIndex.put(remains, into: &self.batch)
-        self.buried.append(remains)
+        ChunkIndex.put(dead, into: &self.batch)
+        self.newlyDead.append(dead)
         try self.change(position.segment) {
             $0.endBytes = max($0.endBytes, position.offset + recordBytes)
             $0.deadBytes += recordBytes
         }
     }
 
-    /// The room of void records was given back for good: nothing of them can be read again.
-    mutating func gaveBack(_ all: [ChunkIndex.Remains]) throws(StoreError) {
-        for remains in all {
-            ChunkIndex.remove(remains, from: &self.batch)
-            // A segment that has left took its sums along.
-            guard try self.usage(of: remains.position.segment) != nil else { continue }
-            try self.change(remains.position.segment) {
-                $0.deadBytes -= min($0.deadBytes, UInt64(remains.recordBytes))
+    /// Forgets dead records whose holes are durable.
+    mutating func reclaimed(_ all: [ChunkIndex.DeadRecord]) throws(StoreError) {
+        for dead in all {
+            ChunkIndex.remove(dead, from: &self.batch)
+            // A removed segment has no usage row.
+            guard try self.usage(of: dead.position.segment) != nil else { continue }
+            try self.change(dead.position.segment) {
+                $0.deadBytes -= min($0.deadBytes, UInt64(dead.recordBytes))
             }
         }
     }
 
-    /// A record of tombstones stands at this position.
+    /// Accounts for a tombstone record.
     mutating func wroteTombstones(at position: ChunkIndex.Position) throws(StoreError) {
         try self.change(position.segment) {
             $0.endBytes = max($0.endBytes, position.offset + UInt64(SegmentFormat.alignment))
@@ -96,14 +95,14 @@ struct IndexEdit {
         }
     }
 
-    /// The segment's file may go from here on.
-    mutating func leave(_ segment: UInt64) throws(StoreError) {
-        try self.change(segment) { $0.isLeaving = true }
+    /// Marks a segment's file as safe to remove.
+    mutating func beginRemoval(_ segment: UInt64) throws(StoreError) {
+        try self.change(segment) { $0.isRemoving = true }
     }
 
-    /// The segment's file is gone for good, and with it the records that are named.
-    mutating func left(_ segment: UInt64, _ gone: [ChunkIndex.Remains]) {
-        for remains in gone { ChunkIndex.remove(remains, from: &self.batch) }
+    /// Forgets a segment whose file was durably removed, and the records in it.
+    mutating func finishRemoval(_ segment: UInt64, _ gone: [ChunkIndex.DeadRecord]) {
+        for dead in gone { ChunkIndex.remove(dead, from: &self.batch) }
         self.usages[segment] = nil
         ChunkIndex.removeUsage(of: segment, from: &self.batch)
     }
@@ -121,7 +120,7 @@ struct IndexEdit {
         self.usages[segment] = usage
     }
 
-    /// Everything together, with the position that the index covers then.
+    /// Returns all changes and the new watermark as one batch.
     func finished(_ watermark: ChunkIndex.Position) -> WriteBatch {
         var batch = self.batch
         for segment in self.usages.keys.sorted() {

@@ -2,7 +2,7 @@ import IORuntime
 import OrderedStorage
 import Primitives
 
-/// The directory of a store, locked, with its index brought up to its segments. Blocking.
+/// A locked store directory whose index is up to date. Opening blocks.
 struct OpenedStore: Sendable {
     let files: SegmentFiles
     let index: ChunkIndex
@@ -33,7 +33,7 @@ struct OpenedStore: Sendable {
                     directory, settings, stores, self.files)
             } catch {
                 guard case .index(.corrupt) = error else { throw error }
-                // Everything in it stands in the segments as well.
+                // The index can be rebuilt from the segments.
                 do throws(FileError) { try fileSystem.removeTree(directory) } catch {
                     throw .file(error)
                 }
@@ -48,7 +48,7 @@ struct OpenedStore: Sendable {
         }
     }
 
-    /// The index, brought up to the segments.
+    /// Opens the index and brings it up to date.
     private static func index(
         _ directory: String, _ settings: ChunkStoreSettings, _ stores: any StoreFactory,
         _ files: SegmentFiles
@@ -60,7 +60,7 @@ struct OpenedStore: Sendable {
         let index = ChunkIndex(store: store)
         do throws(SegmentScan.Failure) {
             let scan = SegmentScan(
-                files: files, index: index, readsDevice: settings.mustReadDevice)
+                files: files, index: index, bypassesPageCache: settings.bypassesPageCache)
             return (index, try scan.run())
         } catch {
             store.close()

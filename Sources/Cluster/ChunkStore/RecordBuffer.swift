@@ -3,28 +3,27 @@ import IORuntime
 import Primitives
 import Synchronization
 
-/// Where one record is laid out as it will stand in its segment, so that the device takes it from
-/// here in one piece, past the system's cache. The sealed frames are copied once, out of the pieces
-/// that they arrived in, and summed up while they are at hand.
+/// An aligned buffer in which one record is assembled for a single direct write. Frames are copied
+/// once and checksummed along the way.
 ///
-/// A store has one, because it has one writer; the lock is never waited for.
+/// Only the store's single writer uses it, so the lock is never contended.
 final class RecordBuffer: Sendable {
-    /// Smaller records are written through the system's cache, which gathers them up to the sync.
+    /// Smaller records go through the page cache, which coalesces them until the sync.
     static let minRecordBytes = 128 << 10
 
     private struct Layout {
-        /// As large as the largest record so far.
+        /// Grows to the largest record so far.
         var blocks: BlockBuffer?
         var record: SegmentFormat.Record?
     }
 
     private let layout = Mutex(Layout())
 
-    /// Lays out everything of a record but its header.
+    /// Copies a record's frames and padding into the buffer.
     ///
-    /// - Returns: the first frame that is not what its checksum says, or the number of frames where
-    ///   the body holds something else beside them; nil when all is well.
-    func lay(_ record: SegmentFormat.Record, _ body: [[UInt8]]) -> Int? {
+    /// - Returns: The index of the first frame with a wrong checksum, the frame count if the body
+    ///   has extra bytes, or `nil` on success.
+    func stage(_ record: SegmentFormat.Record, _ body: [[UInt8]]) -> Int? {
         self.layout.withLock { layout in
             layout.record = nil
             let space = Self.space(&layout, of: record)
@@ -52,7 +51,7 @@ final class RecordBuffer: Sendable {
         return blocks.bytes
     }
 
-    /// Copies frame by frame, so that each is summed up while the processor's cache still has it.
+    /// Copies frame by frame, so that each is checksummed while it is in the CPU cache.
     private static func firstMismatch(
         gathering body: [[UInt8]], into sealed: UnsafeMutableRawBufferPointer,
         _ frames: [SealedFrame]
@@ -60,19 +59,19 @@ final class RecordBuffer: Sendable {
         var source = GatheredBytes(body)
         var start = 0
         for (number, frame) in frames.enumerated() {
-            let room = UnsafeMutableRawBufferPointer(
+            let target = UnsafeMutableRawBufferPointer(
                 rebasing: sealed[start..<start + Int(frame.sealedBytes)])
-            guard source.copyNext(into: room),
-                CRC32C.of(UnsafeRawBufferPointer(room)) == frame.checksum
+            guard source.copyNext(into: target),
+                CRC32C.of(UnsafeRawBufferPointer(target)) == frame.checksum
             else {
                 return number
             }
-            start += room.count
+            start += target.count
         }
         return source.remainingBytes == 0 ? nil : frames.count
     }
 
-    /// Writes the record with its header in front; false when it was not the one laid out last.
+    /// Writes the staged record with its header. Returns `false` if `record` is not the staged one.
     func write(
         _ record: SegmentFormat.Record, _ header: [UInt8], to file: any File, at offset: UInt64
     ) throws(FileError) -> Bool {
@@ -92,7 +91,7 @@ final class RecordBuffer: Sendable {
     }
 }
 
-/// Reads pieces one behind the other as if they were one.
+/// Reads a list of buffers as one byte stream.
 private struct GatheredBytes {
     private let pieces: [[UInt8]]
     private var piece = 0
@@ -104,15 +103,15 @@ private struct GatheredBytes {
         self.remainingBytes = pieces.reduce(0) { $0 + $1.count }
     }
 
-    /// Fills `room` with the next bytes; false when there are fewer.
-    mutating func copyNext(into room: UnsafeMutableRawBufferPointer) -> Bool {
-        guard self.remainingBytes >= room.count else { return false }
-        self.remainingBytes -= room.count
+    /// Fills `target` with the next bytes. Returns `false` if too few remain.
+    mutating func copyNext(into target: UnsafeMutableRawBufferPointer) -> Bool {
+        guard self.remainingBytes >= target.count else { return false }
+        self.remainingBytes -= target.count
         var filled = 0
-        while filled < room.count {
-            let count = min(self.pieces[self.piece].count - self.offset, room.count - filled)
+        while filled < target.count {
+            let count = min(self.pieces[self.piece].count - self.offset, target.count - filled)
             self.pieces[self.piece].withUnsafeBytes { bytes in
-                UnsafeMutableRawBufferPointer(rebasing: room[filled..<filled + count])
+                UnsafeMutableRawBufferPointer(rebasing: target[filled..<filled + count])
                     .copyMemory(
                         from: UnsafeRawBufferPointer(
                             rebasing: bytes[self.offset..<self.offset + count]))

@@ -1,35 +1,35 @@
 import ChunkProtocol
 import Primitives
 
-/// What a start does with what it finds at a boundary of a segment: a table, and nothing but.
+/// The decision table for records that recovery finds in a segment.
 ///
-/// | what stands there | what the index says of the chunk | decision    | because                       |
-/// |-------------------|----------------------------------|-------------|-------------------------------|
-/// | whole record      | unknown                          | enter       | written, perhaps acknowledged |
-/// | whole record      | stands here                      | keep        | known                         |
-/// | whole record      | stands earlier                   | supersede   | written anew or moved here    |
-/// | whole record      | stands later                     | bury        | moved from here               |
-/// | bad record        | unknown                          | enter       | a loss must not be silent     |
-/// | bad record        | stands here                      | keep        | known                         |
-/// | bad record        | stands earlier                   | bury        | torn on its way here          |
-/// | bad record        | stands later                     | bury        | was bad, and written anew     |
-/// | tombstone         | unknown                          | keep        | the chunk is gone already     |
-/// | tombstone         | stands here                      | remove      | no chunk stands at a tombstone |
-/// | tombstone         | stands earlier                   | remove      | deleted                       |
-/// | tombstone         | stands later                     | keep        | stored again behind it        |
+/// | found         | indexed at | action    | reason                         |
+/// |---------------|------------|-----------|--------------------------------|
+/// | intact record | unknown    | insert    | written, perhaps acknowledged  |
+/// | intact record | here       | keep      | already indexed                |
+/// | intact record | earlier    | supersede | rewritten or moved here        |
+/// | intact record | later      | mark dead | moved away                     |
+/// | bad record    | unknown    | insert    | a loss must not be silent      |
+/// | bad record    | here       | keep      | already indexed                |
+/// | bad record    | earlier    | mark dead | torn while being moved here    |
+/// | bad record    | later      | mark dead | rewritten because it was bad   |
+/// | tombstone     | unknown    | keep      | already deleted                |
+/// | tombstone     | here       | remove    | a tombstone holds no chunk     |
+/// | tombstone     | earlier    | remove    | deleted                        |
+/// | tombstone     | later      | keep      | stored again after the delete  |
 ///
-/// A *bad* record has a header that holds and a frame that does not. It was torn before its sync, and
-/// never acknowledged; or it has rotted since, and was. Nobody can tell the two apart, so it is
-/// entered where no other record of the chunk is known: a read says which frames are bad and is
-/// answered from another copy, and a put of the chunk writes it anew.
+/// A *bad* record has a valid header and a corrupt frame. Either it was torn before its sync and
+/// never acknowledged, or it was acknowledged and corrupted later. The two look the same, so it is
+/// indexed unless the chunk has another record. A read then reports the bad frames and falls back
+/// to another copy, and a put rewrites the chunk.
 ///
-/// Where no header holds nothing was ever written, or a hole was punched, or a header was torn: the
-/// scan goes on at the next boundary, as it does behind the header of a bad record, whose length is
-/// not to be trusted. Behind a whole record it goes on where that ends.
+/// A boundary without a valid header is unwritten space, a hole or a torn header, and the scan
+/// moves to the next boundary. It does the same after a bad record, whose length cannot be trusted.
+/// It skips an intact record entirely.
 package struct ScanDecision: Equatable, Sendable {
-    package enum Standing: CaseIterable, Sendable { case wholeRecord, badRecord, tombstone }
+    package enum Found: CaseIterable, Sendable { case intactRecord, badRecord, tombstone }
 
-    /// Where the index says that the chunk stands, beside the boundary.
+    /// Where the index locates the chunk, relative to the scanned position.
     package enum Known: CaseIterable, Sendable {
         case unknown, here, earlier, later
 
@@ -43,47 +43,45 @@ package struct ScanDecision: Equatable, Sendable {
     }
 
     package enum Action: CaseIterable, Sendable {
-        /// The record becomes the one that is read.
-        case enter
-        /// The same, and the one before it is void.
+        /// The record becomes the live one.
+        case insert
+        /// The record becomes the live one, and the previous one dead.
         case supersede
-        /// This record is void.
-        case bury
-        /// The chunk is gone, and its record void.
+        case markDead
+        /// The chunk is deleted, and its record becomes dead.
         case remove
-        /// Nothing changes.
         case keep
     }
 
-    package let standing: Standing
+    package let found: Found
     package let known: Known
     package let action: Action
 
     package static let table: [ScanDecision] = [
-        row(.wholeRecord, .unknown, .enter),
-        row(.wholeRecord, .here, .keep),
-        row(.wholeRecord, .earlier, .supersede),
-        row(.wholeRecord, .later, .bury),
-        row(.badRecord, .unknown, .enter),
+        row(.intactRecord, .unknown, .insert),
+        row(.intactRecord, .here, .keep),
+        row(.intactRecord, .earlier, .supersede),
+        row(.intactRecord, .later, .markDead),
+        row(.badRecord, .unknown, .insert),
         row(.badRecord, .here, .keep),
-        row(.badRecord, .earlier, .bury),
-        row(.badRecord, .later, .bury),
+        row(.badRecord, .earlier, .markDead),
+        row(.badRecord, .later, .markDead),
         row(.tombstone, .unknown, .keep),
         row(.tombstone, .here, .remove),
         row(.tombstone, .earlier, .remove),
         row(.tombstone, .later, .keep),
     ]
 
-    static func action(for standing: Standing, _ known: Known) -> Action {
-        for row in Self.table where row.standing == standing && row.known == known {
+    static func action(for found: Found, _ known: Known) -> Action {
+        for row in Self.table where row.found == found && row.known == known {
             return row.action
         }
-        brokenInvariant("the table has no row for \(standing), \(known)")
+        brokenInvariant("the decision table covers every combination")
     }
 
     private static func row(
-        _ standing: Standing, _ known: Known, _ action: Action
+        _ found: Found, _ known: Known, _ action: Action
     ) -> ScanDecision {
-        ScanDecision(standing: standing, known: known, action: action)
+        ScanDecision(found: found, known: known, action: action)
     }
 }

@@ -3,20 +3,19 @@ import IORuntime
 import OrderedStorage
 import Primitives
 
-/// Reads what of a sparse segment is to be copied, load by load, while the writer goes on with its
-/// own work. Blocking; a value that travels into the pool and back.
+/// Reads the live records and tombstones of a sparse segment in batches, concurrently with the
+/// writer. Blocking; the value is passed to the pool and back.
 struct SegmentCompaction: Sendable {
-    /// What one group of the writer carries at most, beside one record: so much longer does a put
-    /// that shares the group wait.
-    static let loadBytes = 1 << 20
-    /// Records of which one load remembers that they were there.
-    static let loadRecords = 1024
+    /// The size at which a batch ends. It bounds the delay of a put that shares the commit.
+    static let batchBytes = 1 << 20
+    /// The maximum number of records that one batch examines.
+    static let batchRecords = 1024
 
-    /// What is copied by one group of the writer.
-    struct Load: Sendable {
+    /// The records that one commit rewrites.
+    struct Batch: Sendable {
         let segment: UInt64
-        /// Live records with where they stand.
-        var pieces: [(piece: SegmentWriter.Piece, position: ChunkIndex.Position)] = []
+        /// The live records and their current positions.
+        var pieces: [(piece: SegmentWriter.NewRecord, position: ChunkIndex.Position)] = []
         var tombstones: [SegmentFormat.Tombstones] = []
         var sizeBytes = 0
         var isLast = false
@@ -27,72 +26,72 @@ struct SegmentCompaction: Sendable {
     let segment: UInt64
     private let files: SegmentFiles
     private let index: ChunkIndex
-    private var walk: SegmentWalk
-    /// Every record that was met: void when the segment goes, and gone with it.
-    private(set) var met: [ChunkIndex.Remains] = []
+    private var iterator: SegmentIterator
+    /// Every chunk record so far. They all disappear with the segment.
+    private(set) var seen: [ChunkIndex.DeadRecord] = []
 
     init(_ segment: UInt64, files: SegmentFiles, index: ChunkIndex) throws(FileError) {
         self.segment = segment
         self.files = files
         self.index = index
-        self.walk = try SegmentWalk(segment, in: files)
+        self.iterator = try SegmentIterator(segment, in: files)
     }
 
-    mutating func next() throws(Failure) -> Load {
-        var load = Load(segment: self.segment)
+    mutating func next() throws(Failure) -> Batch {
+        var batch = Batch(segment: self.segment)
         var records = 0
-        while load.sizeBytes < Self.loadBytes, records < Self.loadRecords {
+        while batch.sizeBytes < Self.batchBytes, records < Self.batchRecords {
             guard let (offset, header) = try self.step() else {
-                load.isLast = true
-                return load
+                batch.isLast = true
+                return batch
             }
             records += 1
             switch header {
             case .tombstones(let tombstones):
-                load.tombstones.append(tombstones)
-                load.sizeBytes += SegmentFormat.alignment
+                batch.tombstones.append(tombstones)
+                batch.sizeBytes += SegmentFormat.alignment
             case .chunk(let record):
-                try self.take(record, at: offset, into: &load)
+                try self.take(record, at: offset, into: &batch)
             }
         }
-        return load
+        return batch
     }
 
-    private mutating func step() throws(Failure) -> (offset: UInt64, header: SegmentFormat.Header)? {
-        do throws(FileError) { return try self.walk.next() } catch { throw .file(error) }
+    private mutating func step() throws(Failure) -> (offset: UInt64, header: SegmentFormat.Header)?
+    {
+        do throws(FileError) { return try self.iterator.next() } catch { throw .file(error) }
     }
 
     private mutating func take(
-        _ record: SegmentFormat.Record, at offset: UInt64, into load: inout Load
+        _ record: SegmentFormat.Record, at offset: UInt64, into batch: inout Batch
     ) throws(Failure) {
         let position = ChunkIndex.Position(segment: self.segment, offset: offset)
-        let place: ChunkIndex.Place?
-        do throws(StoreError) { place = try self.index.place(of: record.name) } catch {
+        let location: ChunkIndex.Location?
+        do throws(StoreError) { location = try self.index.location(of: record.name) } catch {
             throw .index(error)
         }
-        self.met.append(
-            ChunkIndex.Remains(
+        self.seen.append(
+            ChunkIndex.DeadRecord(
                 name: record.name, position: position, recordBytes: UInt32(record.recordBytes)))
-        guard place?.position == position else { return }
+        guard location?.position == position else { return }
         let sealed: [UInt8]
         do throws(FileError) { sealed = try self.sealed(record, at: offset) } catch {
             throw .file(error)
         }
-        self.walk.pass(.chunk(record), at: offset)
-        load.pieces.append((SegmentWriter.Piece(record: record, body: [sealed]), position))
-        load.sizeBytes += record.recordBytes
+        self.iterator.pass(.chunk(record), at: offset)
+        batch.pieces.append((SegmentWriter.NewRecord(record: record, body: [sealed]), position))
+        batch.sizeBytes += record.recordBytes
     }
 
-    /// The sealed bytes of a record. Where a frame is bad they are read again, from the device: the
-    /// system's cache would only say the same once more. A frame that stays bad is copied as it is,
-    /// under the checksum that gives it away.
+    /// Reads a record's frames. If one is corrupt, retries without the page cache. A frame that is
+    /// still corrupt is copied with its original checksum, so that it stays detectable.
     private func sealed(
         _ record: SegmentFormat.Record, at offset: UInt64
     ) throws(FileError) -> [UInt8] {
         let start = offset + UInt64(record.headerBytes)
-        let first = try self.walk.file.read(record.sealedBytes, at: start)
+        let first = try self.iterator.file.read(record.sealedBytes, at: start)
         if FrameChecksums.firstMismatch(in: [first], record.frames) == nil { return first }
-        var again = try self.walk.file.readDirectly(record.sealedBytes, at: start)
+        var again = try self.iterator.file.readDirectly(record.sealedBytes, at: start)
         again += [UInt8](repeating: 0, count: record.sealedBytes - again.count)
         return again
     }

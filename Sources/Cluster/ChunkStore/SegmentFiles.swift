@@ -3,14 +3,14 @@ import IORuntime
 import Primitives
 import Synchronization
 
-/// The segments of a store as files, and the few of them that are held open. Every call may block.
+/// A store's segment files, with a cache of open ones. Every call may block.
 final class SegmentFiles: Sendable {
-    /// Files held open together, beside those a call is using.
+    /// The maximum number of cached files, not counting evicted ones still in use.
     private static let maxOpen = 64
 
     private struct Open {
         var files: [UInt64: any File] = [:]
-        /// In the order they were opened: the first is closed first.
+        /// Eviction order: oldest first.
         var order: [UInt64] = []
     }
 
@@ -19,7 +19,7 @@ final class SegmentFiles: Sendable {
     private let mode: FileMode
     private let open = Mutex(Open())
 
-    /// - Parameter mode: `.read` where nothing is to be changed.
+    /// - Parameter mode: `.read` for read-only access.
     init(files: any FileSystem, directory: String, mode: FileMode = .update) {
         self.mode = mode
         self.files = files
@@ -28,7 +28,7 @@ final class SegmentFiles: Sendable {
 
     func freeBytes() throws(FileError) -> UInt64 { try self.files.space(self.directory).freeBytes }
 
-    /// The numbers of all segments, ascending.
+    /// Returns the segment numbers in ascending order.
     func numbers() throws(FileError) -> [UInt64] {
         try self.files.list(self.directory).compactMap { name in
             guard name.hasSuffix(Self.suffix) else { return nil }
@@ -36,7 +36,7 @@ final class SegmentFiles: Sendable {
         }.sorted()
     }
 
-    /// Makes the file of a new segment, durable by name, with its first space reserved.
+    /// Creates a segment file, preallocates `bytes` and syncs the directory.
     func create(_ number: UInt64, bytes: UInt64) throws(FileError) -> any File {
         let file = try self.files.open(self.path(number), .create)
         do throws(FileError) {
@@ -44,7 +44,7 @@ final class SegmentFiles: Sendable {
             try self.files.syncDirectory(self.directory)
         } catch {
             file.close()
-            // The first fault is the one to tell; a file that stays is empty, and does no harm.
+            // Report the first error. A leftover file is empty and harmless.
             do throws(FileError) { try self.files.remove(self.path(number)) } catch {}
             throw error
         }
@@ -52,7 +52,6 @@ final class SegmentFiles: Sendable {
         return file
     }
 
-    /// The open file of a segment.
     func file(_ number: UInt64) throws(FileError) -> any File {
         if let file = self.open.withLock({ $0.files[number] }) { return file }
         let file = try self.files.open(self.path(number), self.mode)
@@ -60,7 +59,7 @@ final class SegmentFiles: Sendable {
         return file
     }
 
-    /// Removes a segment for good. Fine when it is gone already.
+    /// Removes a segment durably. Succeeds if it is already gone.
     func remove(_ number: UInt64) throws(FileError) {
         self.open.withLock { open in
             open.files[number] = nil
@@ -73,9 +72,9 @@ final class SegmentFiles: Sendable {
     }
 
     private func keep(_ file: any File, _ number: UInt64) {
-        // A file that falls out is closed by its last user, which may be reading it right now.
+        // An evicted file may still be in use; its last user closes it.
         self.open.withLock { open in
-            // Two who open a file at once leave one of the two here.
+            // If two callers open a file at once, only one handle is cached.
             if open.files.updateValue(file, forKey: number) == nil { open.order.append(number) }
             if open.order.count > Self.maxOpen {
                 open.files[open.order.removeFirst()] = nil
@@ -96,15 +95,16 @@ final class SegmentFiles: Sendable {
 // MARK: - The spare
 
 extension SegmentFiles {
-    /// Makes the spare: a file with room for tombstones, for a time when the disk has none. Its bytes
-    /// are written, so that they are there whatever the file system does with reserved ones.
-    func makeSpare(bytes: Int) throws(FileError) {
+    /// Creates the spare file, which holds tombstones when the disk is full. It is filled with
+    /// zeros, because file systems differ in whether preallocation guarantees space.
+    func createSpare(bytes: Int) throws(FileError) {
         let path = self.directory + "/" + Self.spare
         if try self.files.status(path) != nil { return }
         try self.files.replace(path, with: [UInt8](repeating: 0, count: bytes))
     }
 
-    /// Makes a segment of the spare, without a need for any room; nil when there is none.
+    /// Renames the spare file to a segment, which needs no space. Returns `nil` if there is no
+    /// spare.
     func adoptSpare(_ number: UInt64) throws(FileError) -> (file: any File, bytes: UInt64)? {
         let path = self.directory + "/" + Self.spare
         guard let status = try self.files.status(path) else { return nil }

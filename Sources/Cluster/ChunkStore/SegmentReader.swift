@@ -2,64 +2,65 @@ import ChunkProtocol
 import IORuntime
 import Primitives
 
-/// Reads and checks the records of segments.
+/// Reads records from segments and verifies their checksums.
 struct SegmentReader {
     let files: SegmentFiles
-    /// Past the system's cache.
-    var readsDevice = false
+    var bypassesPageCache = false
 
     enum Failure: Error, Equatable {
         case file(FileError)
-        /// No valid record of this chunk stands there.
+        /// The location holds no valid record of the chunk.
         case noRecord
     }
 
-    /// Reads a run of a record's sealed frames: the length of each, 0 where its checksum does not
-    /// hold, and the bytes of the others one behind the other.
+    /// Reads a range of a record's frames. Returns each frame's length, or 0 if it is corrupt, and
+    /// the concatenated intact frames.
     func frames(
-        _ run: Range<Int>, of name: ChunkName, at place: ChunkIndex.Place
+        _ run: Range<Int>, of name: ChunkName, at location: ChunkIndex.Location
     ) throws(Failure) -> (lengths: [UInt32], sealed: [UInt8]) {
-        let file = try Self.reading { () throws(FileError) in try self.files.file(place.segment) }
-        let record = try self.record(of: name, at: place)
+        let file = try Self.reading { () throws(FileError) in try self.files.file(location.segment)
+        }
+        let record = try self.record(of: name, at: location)
         guard run.upperBound <= record.frames.count else { throw .noRecord }
         let headerBytes = SegmentFormat.headerBytes(frameCount: record.frames.count)
         let range = record.frames.sealedRange(ofFrames: run)
         let sealed = try Self.reading { () throws(FileError) in
             try file.read(
-                range.count, at: place.offset + UInt64(headerBytes + range.lowerBound),
-                fromDevice: self.readsDevice)
+                range.count, at: location.offset + UInt64(headerBytes + range.lowerBound),
+                fromDevice: self.bypassesPageCache)
         }
         let frames = Array(record.frames[run])
-        let sound = FrameChecksums.check([sealed], frames)
-        guard sound.contains(false) else { return (frames.map(\.sealedBytes), sealed) }
+        let intact = FrameChecksums.check([sealed], frames)
+        guard intact.contains(false) else { return (frames.map(\.sealedBytes), sealed) }
         var lengths: [UInt32] = []
         var good: [UInt8] = []
         var position = 0
-        for (frame, isSound) in zip(frames, sound) {
+        for (frame, isIntact) in zip(frames, intact) {
             let end = min(position + Int(frame.sealedBytes), sealed.count)
-            if isSound { good.append(contentsOf: sealed[position..<end]) }
-            lengths.append(isSound ? frame.sealedBytes : 0)
+            if isIntact { good.append(contentsOf: sealed[position..<end]) }
+            lengths.append(isIntact ? frame.sealedBytes : 0)
             position = end
         }
         return (lengths, good)
     }
 
-    /// Whether every frame of a chunk is as its checksum says.
-    func isWhole(_ name: ChunkName, at place: ChunkIndex.Place) throws(Failure) -> Bool {
-        let frames = try self.frames(0..<Int(place.frameCount), of: name, at: place)
+    /// Returns whether every frame of a chunk matches its checksum.
+    func isIntact(_ name: ChunkName, at location: ChunkIndex.Location) throws(Failure) -> Bool {
+        let frames = try self.frames(0..<Int(location.frameCount), of: name, at: location)
         return !frames.lengths.contains(0)
     }
 
-    /// The record of a chunk that stands somewhere.
+    /// Reads the header of a chunk's record.
     func record(
-        of name: ChunkName, at place: ChunkIndex.Place
+        of name: ChunkName, at location: ChunkIndex.Location
     ) throws(Failure) -> SegmentFormat.Record {
-        let file = try Self.reading { () throws(FileError) in try self.files.file(place.segment) }
-        let headerBytes = SegmentFormat.headerBytes(frameCount: Int(place.frameCount))
-        let header = try Self.reading { () throws(FileError) in
-            try file.read(headerBytes, at: place.offset, fromDevice: self.readsDevice)
+        let file = try Self.reading { () throws(FileError) in try self.files.file(location.segment)
         }
-        guard case .chunk(let record)? = Self.header(header, place.segment, place.offset),
+        let headerBytes = SegmentFormat.headerBytes(frameCount: Int(location.frameCount))
+        let header = try Self.reading { () throws(FileError) in
+            try file.read(headerBytes, at: location.offset, fromDevice: self.bypassesPageCache)
+        }
+        guard case .chunk(let record)? = Self.header(header, location.segment, location.offset),
             record.name == name
         else { throw .noRecord }
         return record
@@ -71,7 +72,7 @@ struct SegmentReader {
         do throws(FileError) { return try read() } catch { throw .file(error) }
     }
 
-    /// What these bytes, read at that place, are the header of; nil when of nothing.
+    /// Parses a header that was read at the given position. Returns `nil` if it is invalid.
     static func header(
         _ bytes: [UInt8], _ segment: UInt64, _ offset: UInt64
     ) -> SegmentFormat.Header? {
@@ -83,32 +84,32 @@ struct SegmentReader {
     }
 }
 
-/// Goes through what stands at the boundaries of a segment, one header after the other. Blocking.
+/// Iterates over the headers at a segment's block boundaries. Blocking.
 ///
-/// It never looks into a record that its caller has passed, so no content can pose as a header
-/// there; what it meets inside others is as good as its checksum, which covers the very place.
-struct SegmentWalk: Sendable {
+/// It never looks inside a record that the caller has passed, so content there cannot pose as a
+/// header. Elsewhere it relies on the header's checksum, which covers the position.
+struct SegmentIterator: Sendable {
     let segment: UInt64
     let file: any File
-    /// Past the system's cache; what a device cannot give is no header.
-    private let readsDevice: Bool
-    /// Where the file ended when the walk began.
+    /// If set, a block that the device cannot read counts as having no header.
+    private let bypassesPageCache: Bool
+    /// The file's size when the iteration began.
     let sizeBytes: UInt64
-    /// The next boundary to look at.
+    /// The next boundary to examine.
     private(set) var offset: UInt64
 
     init(
         _ segment: UInt64, in files: SegmentFiles, from offset: UInt64 = 0,
-        readsDevice: Bool = false
+        bypassesPageCache: Bool = false
     ) throws(FileError) {
         self.segment = segment
-        self.readsDevice = readsDevice
+        self.bypassesPageCache = bypassesPageCache
         self.file = try files.file(segment)
         self.sizeBytes = try self.file.sizeBytes()
         self.offset = offset
     }
 
-    /// The next boundary where a header stands, and the header; nil at the end.
+    /// Returns the next valid header and its offset, or `nil` at the end.
     mutating func next() throws(FileError) -> (offset: UInt64, header: SegmentFormat.Header)? {
         while self.offset < self.sizeBytes {
             let offset = self.offset
@@ -124,14 +125,14 @@ struct SegmentWalk: Sendable {
     private func bytes(at offset: UInt64) throws(FileError) -> [UInt8] {
         do throws(FileError) {
             return try self.file.read(
-                SegmentFormat.maxHeaderBytes, at: offset, fromDevice: self.readsDevice)
+                SegmentFormat.maxHeaderBytes, at: offset, fromDevice: self.bypassesPageCache)
         } catch {
-            guard self.readsDevice, case .system = error else { throw error }
+            guard self.bypassesPageCache, case .system = error else { throw error }
             return []
         }
     }
 
-    /// Goes on behind a record that was met.
+    /// Skips to the end of the record at `offset`.
     mutating func pass(_ header: SegmentFormat.Header, at offset: UInt64) {
         self.offset = max(self.offset, offset + UInt64(header.recordBytes))
     }

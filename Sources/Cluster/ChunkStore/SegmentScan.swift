@@ -3,42 +3,40 @@ import IORuntime
 import OrderedStorage
 import Primitives
 
-/// Brings the index up to what the segments hold, after a start. Blocking.
+/// Brings the index up to date with the segments at startup. Blocking.
 ///
-/// From the index's watermark on, what stands at each 4 KiB boundary is taken as `ScanDecision`'s
-/// table says.
+/// It examines each 4 KiB boundary from the index's watermark on, and applies `ScanDecision`.
 ///
-/// A whole record may be in the system's memory only (the process was killed before the sync), so a
-/// segment is synced before it is looked at: what the index names survives a power cut from then on.
+/// An intact record may exist only in the page cache if the process was killed before its sync. So
+/// each segment is synced before it is scanned, and whatever is indexed survives a power failure.
 ///
-/// Of segments that are not there the index forgets the chunks, and other stores make them good: a check
-/// of the file system may have put one aside. Where the one that was written last is shorter than it was,
-/// the disk has lost what it had synced; then the index is emptied, and everything is looked at.
+/// Chunks in missing segments (fsck may have moved one) are dropped from the index and repaired
+/// from other stores. If the last segment is shorter than the watermark, the disk has lost synced
+/// data, and the index is rebuilt from scratch.
 ///
-/// After a failed sync, a sync that succeeds says nothing of what was written before, and the
-/// system's cache shows what the disk may never have (Rebello et al., "Can Applications Recover from
-/// fsync Failures?", ATC '20). The scan then believes the device alone: what it cannot give back is
-/// not entered, and reads go to other copies. From the watermark on is far enough: the index names
-/// nothing that was not synced before, and never says so before its own sync.
+/// After a failed sync, later syncs prove nothing about earlier writes, and the page cache may hold
+/// data that never reached the disk (Rebello et al., "Can Applications Recover from fsync
+/// Failures?", ATC '20). The scan then bypasses the cache, and reads of chunks that it cannot
+/// recover go to other copies. Starting at the watermark is still enough, because a record is
+/// indexed only after its sync has succeeded.
 struct SegmentScan {
     let files: SegmentFiles
     let index: ChunkIndex
-    /// The disk has failed a sync since the last start.
-    var readsDevice = false
+    /// Set if a sync has failed since the last start.
+    var bypassesPageCache = false
 
-    /// Records whose rows are written together.
+    /// The number of records per index batch.
     private static let recordsPerBatch = 256
 
     struct Findings: Equatable, Sendable {
         var records = 0
         var tombstones = 0
         var torn = 0
-        /// The index held nothing, or nothing of use, and was made anew from the segments.
+        /// Whether the index was empty or unusable and was rebuilt.
         var isRebuild = false
-        /// The number for the segment that is begun next.
         var nextSegment: UInt64 = 1
         var totals = ChunkIndex.Totals()
-        /// Behind the last record.
+        /// The end of the last record.
         var watermark = ChunkIndex.Position.start
     }
 
@@ -66,17 +64,17 @@ struct SegmentScan {
             try self.index.watermark()
         }
         findings.nextSegment = max(numbers.last ?? 0, findings.watermark.segment) + 1
-        if try self.isCutShort(findings.watermark, of: numbers) {
+        if try self.isTruncated(findings.watermark, of: numbers) {
             try Failure.onIndex { () throws(StoreError) in try self.index.removeAll() }
             findings.watermark = .start
             usages = []
         }
         findings.isRebuild = findings.watermark == .start && !numbers.isEmpty
         findings.totals = try Failure.onIndex { () throws(StoreError) in try self.index.totals() }
-        let lost = Set(usages.filter { !$0.isLeaving }.map(\.segment)).subtracting(numbers)
+        let lost = Set(usages.filter { !$0.isRemoving }.map(\.segment)).subtracting(numbers)
         if !lost.isEmpty { try self.forget(lost, &findings) }
-        for usage in usages where usage.isLeaving {
-            try self.finishLeaving(usage.segment, &findings)
+        for usage in usages where usage.isRemoving {
+            try self.finishRemoving(usage.segment, &findings)
             numbers.removeAll { $0 == usage.segment }
         }
         let known = Set(usages.map(\.segment))
@@ -91,8 +89,8 @@ struct SegmentScan {
         return findings
     }
 
-    /// Whether the segment that was written last ends before the watermark.
-    private func isCutShort(
+    /// Returns whether the last written segment ends before the watermark.
+    private func isTruncated(
         _ watermark: ChunkIndex.Position, of numbers: [UInt64]
     ) throws(Failure) -> Bool {
         guard numbers.contains(watermark.segment) else { return false }
@@ -102,32 +100,32 @@ struct SegmentScan {
         }
     }
 
-    /// Forgets the chunks whose records stood in segments that are gone.
+    /// Drops the chunks of missing segments from the index.
     private func forget(_ lost: Set<UInt64>, _ findings: inout Findings) throws(Failure) {
         var last: ChunkName?
         repeat {
             var edit = IndexEdit(self.index, totals: findings.totals)
             last = try Failure.onIndex { () throws(StoreError) in
-                let places = try self.index.places(behind: last, limit: Self.recordsPerBatch)
-                for (name, place) in places where lost.contains(place.segment) {
+                let locations = try self.index.locations(after: last, limit: Self.recordsPerBatch)
+                for (name, location) in locations where lost.contains(location.segment) {
                     try edit.remove(name)
                 }
-                return places.last?.name
+                return locations.last?.name
             }
             try self.write(&edit, &findings)
         } while last != nil
-        for segment in lost.sorted() { try self.finishLeaving(segment, &findings) }
+        for segment in lost.sorted() { try self.finishRemoving(segment, &findings) }
     }
 
-    /// A death came between the row that lets a segment go and the one that says it is gone.
-    private func finishLeaving(
+    /// Completes the removal of a segment that a crash interrupted.
+    private func finishRemoving(
         _ segment: UInt64, _ findings: inout Findings
     ) throws(Failure) {
         try Failure.onFiles { () throws(FileError) in try self.files.remove(segment) }
         try Failure.onIndex { () throws(StoreError) in
             var edit = IndexEdit(self.index, totals: findings.totals)
-            // Rows of its remains, which nobody has read, go when their turn comes.
-            edit.left(segment, [])
+            // Maintenance removes the rows of its dead records later.
+            edit.finishRemoval(segment, [])
             try self.index.store.write(edit.finished(findings.watermark), .unlogged)
         }
     }
@@ -135,24 +133,25 @@ struct SegmentScan {
     private func scan(
         _ segment: UInt64, from start: UInt64, into findings: inout Findings
     ) throws(Failure) {
-        var walk = try Failure.onFiles { () throws(FileError) in
-            let walk = try SegmentWalk(
-                segment, in: self.files, from: start, readsDevice: self.readsDevice)
-            // Nothing is appended here again: what was reserved behind the end goes back.
-            try walk.file.truncate(to: SegmentFormat.alignedUp(walk.sizeBytes))
-            try walk.file.sync()
-            return walk
+        var iterator = try Failure.onFiles { () throws(FileError) in
+            let iterator = try SegmentIterator(
+                segment, in: self.files, from: start, bypassesPageCache: self.bypassesPageCache)
+            // The segment is never appended to again, so release its preallocated space.
+            try iterator.file.truncate(to: SegmentFormat.alignedUp(iterator.sizeBytes))
+            try iterator.file.sync()
+            return iterator
         }
         var edit = IndexEdit(self.index, totals: findings.totals)
         var records = 0
-        while let (offset, header) = try Failure.onFiles({ () throws(FileError) in try walk.next() })
-        {
+        while let (offset, header) = try Failure.onFiles({ () throws(FileError) in
+            try iterator.next()
+        }) {
             let position = ChunkIndex.Position(segment: segment, offset: offset)
             switch header {
             case .chunk(let record):
-                let isWhole = try self.isWhole(record, position)
-                if isWhole { walk.pass(header, at: offset) }
-                try self.take(record, at: position, isWhole: isWhole, &edit, &findings)
+                let isIntact = try self.isIntact(record, position)
+                if isIntact { iterator.pass(header, at: offset) }
+                try self.take(record, at: position, isIntact: isIntact, &edit, &findings)
             case .tombstones(let tombstones):
                 try Failure.onIndex { () throws(StoreError) in
                     try self.take(tombstones, at: position, &edit)
@@ -161,7 +160,7 @@ struct SegmentScan {
             }
             records += 1
             findings.watermark = max(
-                findings.watermark, ChunkIndex.Position(segment: segment, offset: walk.offset))
+                findings.watermark, ChunkIndex.Position(segment: segment, offset: iterator.offset))
             if records % Self.recordsPerBatch == 0 { try self.write(&edit, &findings) }
         }
         try self.write(&edit, &findings)
@@ -177,37 +176,38 @@ struct SegmentScan {
         edit = IndexEdit(self.index, totals: edit.totals)
     }
 
-    /// Whether every frame is as its checksum says.
-    private func isWhole(
+    /// Returns whether every frame matches its checksum.
+    private func isIntact(
         _ record: SegmentFormat.Record, _ position: ChunkIndex.Position
     ) throws(Failure) -> Bool {
         do throws(SegmentReader.Failure) {
-            return try SegmentReader(files: self.files, readsDevice: self.readsDevice).isWhole(
-                record.name, at: ChunkIndex.Place(record, position.segment, position.offset))
+            return try SegmentReader(files: self.files, bypassesPageCache: self.bypassesPageCache)
+                .isIntact(
+                    record.name, at: ChunkIndex.Location(record, position.segment, position.offset))
         } catch {
             switch error {
             case .noRecord: return false
-            case .file(.system) where self.readsDevice: return false
+            case .file(.system) where self.bypassesPageCache: return false
             case .file(let failure): throw .file(failure)
             }
         }
     }
 
     private func take(
-        _ record: SegmentFormat.Record, at position: ChunkIndex.Position, isWhole: Bool,
+        _ record: SegmentFormat.Record, at position: ChunkIndex.Position, isIntact: Bool,
         _ edit: inout IndexEdit, _ findings: inout Findings
     ) throws(Failure) {
-        findings.records += isWhole ? 1 : 0
-        findings.torn += isWhole ? 0 : 1
+        findings.records += isIntact ? 1 : 0
+        findings.torn += isIntact ? 0 : 1
         try Failure.onIndex { () throws(StoreError) in
             let known = ScanDecision.Known(
-                try edit.place(of: record.name)?.position, beside: position)
-            switch ScanDecision.action(for: isWhole ? .wholeRecord : .badRecord, known) {
-            case .enter, .supersede:
-                let place = ChunkIndex.Place(record, position.segment, position.offset)
-                try edit.enter(record.name, at: place)
-            case .bury:
-                try edit.bury(record.name, position, recordBytes: UInt64(record.recordBytes))
+                try edit.location(of: record.name)?.position, beside: position)
+            switch ScanDecision.action(for: isIntact ? .intactRecord : .badRecord, known) {
+            case .insert, .supersede:
+                let location = ChunkIndex.Location(record, position.segment, position.offset)
+                try edit.insert(record.name, at: location)
+            case .markDead:
+                try edit.markDead(record.name, position, recordBytes: UInt64(record.recordBytes))
             case .remove: try edit.remove(record.name)
             case .keep: break
             }
@@ -221,12 +221,12 @@ struct SegmentScan {
         try edit.wroteTombstones(at: position)
         for chunk in tombstones.chunks {
             let known = ScanDecision.Known(
-                try edit.place(of: chunk.name)?.position, beside: position)
+                try edit.location(of: chunk.name)?.position, beside: position)
             switch ScanDecision.action(for: .tombstone, known) {
             case .remove: try edit.remove(chunk.name)
             case .keep: break
-            case .enter, .supersede, .bury:
-                brokenInvariant("a tombstone is nothing that could be entered or buried")
+            case .insert, .supersede, .markDead:
+                brokenInvariant("a tombstone never adds a record to the index")
             }
         }
     }

@@ -1,26 +1,25 @@
-/// What of a segment is still wanted. All sizes in bytes.
+/// How much of a segment is still in use.
 package struct SegmentUsage: Equatable, Sendable {
     package let segment: UInt64
-    /// Where the last record ends.
+    /// The end offset of the last record.
     package var endBytes: UInt64 = 0
-    /// Records that the index names, with their padding.
+    /// The size of the live records, including padding.
     package var liveBytes: UInt64 = 0
-    /// Void records whose room on the disk was not given back yet.
+    /// The size of the dead records that have not been reclaimed yet.
     package var deadBytes: UInt64 = 0
-    /// Records of tombstones.
+    /// The number of tombstone records.
     package var tombstones: UInt32 = 0
-    /// Nothing in it is wanted: its file goes, or has gone.
-    package var isLeaving = false
+    /// Whether the segment is empty and its file is being removed.
+    package var isRemoving = false
 
-    /// A segment of which no more than this part is live is copied together with others, in
-    /// percent. Its holes have given their room back before, so what is won is the room of
-    /// tombstones, and files and extents that the file system keeps track of: that can wait.
+    /// The live share at or below which a segment is compacted. It is low because holes have
+    /// already freed most space; compaction saves only tombstones, files and extents.
     package static let sparsePercent: UInt64 = 25
 
     package var isSparse: Bool { self.liveBytes * 100 <= self.endBytes * Self.sparsePercent }
 
-    /// Whether this one is emptied before the other: the smaller part live first, then the older.
-    func goesBefore(_ other: SegmentUsage) -> Bool {
+    /// Orders segments for compaction: by live share, then by age.
+    func isSparser(_ other: SegmentUsage) -> Bool {
         let mine = self.liveBytes.multipliedFullWidth(by: max(other.endBytes, 1))
         let theirs = other.liveBytes.multipliedFullWidth(by: max(self.endBytes, 1))
         if mine == theirs { return self.segment < other.segment }

@@ -3,61 +3,58 @@ import IORuntime
 import OrderedStorage
 import Primitives
 
-/// The one writer of a store: where the next record goes, and how a group of changes becomes durable
-/// under one sync. A value that travels into the blocking pool and back.
+/// A store's single writer, which commits a group of jobs with one sync. The value is passed to the
+/// blocking pool and back.
 struct SegmentWriter: Sendable {
     let files: SegmentFiles
     let index: ChunkIndex
     let limits: Limits
     let buffer = RecordBuffer()
-    /// The number for the segment that is begun next.
     var nextSegment: UInt64
-    /// The segment being written; a fresh one is begun after every start.
+    /// The segment being written. Every process starts a new one.
     var current: Current?
-    /// Behind the last record that was written.
+    /// The end of the last written record.
     var end: ChunkIndex.Position
     var totals: ChunkIndex.Totals
-    /// Rows of records that are durable, which a full disk kept out of the index. They are written
-    /// before anything else is taken, so index and segments never part.
+    /// Index rows of durable records that did not fit on the disk. They are written before any new
+    /// job, so that the index never skips a record.
     private var unwritten: (rows: WriteBatch, totals: ChunkIndex.Totals)?
 
     struct Limits: Sendable {
-        /// How large a segment grows.
         var segmentBytes: UInt64
-        /// Free space that chunks leave to others.
+        /// The free space that chunks may not use.
         var reserveBytes: UInt64
     }
 
     struct Current: Sendable {
         let number: UInt64
         let file: any File
-        /// Where the next record goes.
+        /// The offset of the next record.
         var offset: UInt64 = 0
-        /// Up to where the disk has given room.
+        /// The end of the preallocated space.
         var allocatedBytes: UInt64
     }
 
     /// A chunk to be written.
-    struct Piece: Sendable {
+    struct NewRecord: Sendable {
         let record: SegmentFormat.Record
         let body: [[UInt8]]
 
-        /// Whether it is written from the buffer, past the system's cache.
-        var isLaidOut: Bool { self.record.recordBytes >= RecordBuffer.minRecordBytes }
+        /// Whether the record is large enough to be written through `RecordBuffer`.
+        var usesDirectIO: Bool { self.record.recordBytes >= RecordBuffer.minRecordBytes }
     }
 
     enum Job: Sendable {
-        case put(Piece)
+        case put(NewRecord)
         case delete([ChunkName], at: Timestamp)
-        /// Copies of records that are live, and tombstones that may still be needed, out of a
-        /// segment that is being emptied.
-        case move(SegmentCompaction.Load)
-        /// Void records are holes now.
-        case gaveBack([ChunkIndex.Remains])
-        /// An emptied segment is to go; `.refused` when something in it is wanted.
-        case leave(UInt64)
-        /// Its file is gone, and the records with it.
-        case left(UInt64, [ChunkIndex.Remains])
+        /// Rewrites the live records and needed tombstones of a segment under compaction.
+        case move(SegmentCompaction.Batch)
+        /// Records that holes were punched over dead records.
+        case reclaimed([ChunkIndex.DeadRecord])
+        /// Marks a compacted segment for removal. Refused if it still has live records.
+        case beginRemoval(UInt64)
+        /// Records that a segment's file was removed.
+        case finishRemoval(UInt64, [ChunkIndex.DeadRecord])
     }
 
     enum Answer: Equatable, Sendable {
@@ -70,7 +67,7 @@ struct SegmentWriter: Sendable {
 
     struct Result: Sendable {
         var writer: SegmentWriter
-        /// In the order of the group.
+        /// One answer per job, in order.
         var answers: [Answer] = []
         var syncs: UInt64 = 0
         var tombstones: UInt64 = 0
@@ -78,11 +75,11 @@ struct SegmentWriter: Sendable {
 
     enum Outcome: Sendable {
         case done(Result)
-        /// What is on the disk is unknown from here on.
+        /// The disk's contents are now uncertain.
         case failed(String)
     }
 
-    /// A fault after which the disk's content is unknown.
+    /// An error that leaves the disk's contents uncertain.
     enum WriteError: Error {
         case final(String)
 
@@ -110,7 +107,7 @@ struct SegmentWriter: Sendable {
         self.totals = findings.totals
     }
 
-    /// Carries out a group of changes: writes, one sync, the index. Blocking.
+    /// Writes a group of jobs, syncs once and updates the index. Blocking.
     func commit(_ group: [Job]) -> Outcome {
         var result = Result(writer: self)
         do throws(WriteError) {
@@ -119,21 +116,22 @@ struct SegmentWriter: Sendable {
                 return .done(result)
             }
             var edit = IndexEdit(self.index, totals: result.writer.totals)
-            var room = Room(files: self.files, reserveBytes: self.limits.reserveBytes)
+            var space = FreeSpace(files: self.files, reserveBytes: self.limits.reserveBytes)
             for job in group {
-                result.answers.append(try result.carryOut(job, &edit, &room))
+                result.answers.append(try result.perform(job, &edit, &space))
             }
             guard !edit.isEmpty else { return .done(result) }
-            // Without a current segment all that was written is in one that was ended, and synced.
+            // Without a current segment, all writes went to one that is already closed and synced.
             if let current = result.writer.current, result.writer.end != self.end {
                 try WriteError.onFiles { () throws(FileError) in try current.file.sync() }
                 result.syncs += 1
             }
             result.writer.unwritten = (edit.finished(result.writer.end), edit.totals)
             if try !result.writer.writeUnwritten(),
-                try !result.writer.writeUnwritten(behindRoomOf: edit.buried)
+                try !result.writer.writeUnwritten(afterReclaiming: edit.newlyDead)
             {
-                // What is durable will be in the index; nobody was promised that it is by now.
+                // The records are durable and will be indexed later, but must not be acknowledged
+                // yet.
                 result.answers = result.answers.map { $0 == .done ? .full : $0 }
             }
             return .done(result)
@@ -144,7 +142,7 @@ struct SegmentWriter: Sendable {
         }
     }
 
-    /// False when the disk has no room for the rows.
+    /// Writes the pending index rows. Returns `false` if the disk is full.
     private mutating func writeUnwritten() throws(WriteError) -> Bool {
         guard let (rows, totals) = self.unwritten else { return true }
         do throws(StoreError) { try self.index.store.write(rows, .unlogged) } catch {
@@ -156,21 +154,21 @@ struct SegmentWriter: Sendable {
         return true
     }
 
-    /// The rows of deletes have no room: the records that they are about make some, for their
-    /// tombstones are durable. The holes become durable in their turn.
+    /// Frees space for the index rows of deletes by punching holes over the deleted records. This
+    /// is safe because their tombstones are durable. Maintenance syncs the holes later.
     private mutating func writeUnwritten(
-        behindRoomOf void: [ChunkIndex.Remains]
+        afterReclaiming dead: [ChunkIndex.DeadRecord]
     ) throws(WriteError) -> Bool {
-        guard !void.isEmpty else { return false }
+        guard !dead.isEmpty else { return false }
         try WriteError.onFiles { () throws(FileError) in
-            for one in void {
+            for one in dead {
                 try self.files.file(one.position.segment).punchHole(one.range)
             }
         }
         return try self.writeUnwritten()
     }
 
-    /// Ends the segment being written: all of it is synced and given its true size.
+    /// Truncates the current segment to its content, syncs it and flushes the index.
     mutating func endSegment() throws(WriteError) {
         if let current = self.current {
             try WriteError.onFiles { () throws(FileError) in
@@ -182,7 +180,7 @@ struct SegmentWriter: Sendable {
         self.current = nil
     }
 
-    /// Ends use of the writer in good order; says what went wrong when something did.
+    /// Shuts the writer down. Returns a description of the error, if there was one.
     mutating func close() -> String? {
         do throws(WriteError) {
             _ = try self.writeUnwritten()
@@ -201,42 +199,45 @@ struct SegmentWriter: Sendable {
 extension SegmentWriter.Result {
     fileprivate typealias Failure = SegmentWriter.WriteError
 
-    fileprivate mutating func carryOut(
-        _ job: SegmentWriter.Job, _ edit: inout IndexEdit, _ room: inout SegmentWriter.Room
+    fileprivate mutating func perform(
+        _ job: SegmentWriter.Job, _ edit: inout IndexEdit, _ space: inout SegmentWriter.FreeSpace
     ) throws(Failure) -> SegmentWriter.Answer {
         switch job {
-        case .put(let piece): return try self.put(piece, &edit, &room)
-        case .delete(let names, let time): return try self.delete(names, time, &edit, &room)
-        case .move(let load): return try self.move(load, &edit, &room)
-        case .gaveBack, .leave, .left:
+        case .put(let piece): return try self.put(piece, &edit, &space)
+        case .delete(let names, let time): return try self.delete(names, time, &edit, &space)
+        case .move(let batch): return try self.move(batch, &edit, &space)
+        case .reclaimed, .beginRemoval, .finishRemoval:
             return try Failure.onIndex { () throws(StoreError) in try self.note(job, in: &edit) }
         }
     }
 
     private mutating func put(
-        _ piece: SegmentWriter.Piece, _ edit: inout IndexEdit, _ room: inout SegmentWriter.Room
+        _ piece: SegmentWriter.NewRecord, _ edit: inout IndexEdit,
+        _ space: inout SegmentWriter.FreeSpace
     ) throws(Failure) -> SegmentWriter.Answer {
         let record = piece.record
         if let bad = self.writer.firstMismatch(in: piece) {
             return .checksumMismatch(frame: UInt16(bad))
         }
-        let known = try Failure.onIndex { () throws(StoreError) in try edit.place(of: record.name) }
+        let known = try Failure.onIndex { () throws(StoreError) in
+            try edit.location(of: record.name)
+        }
         if let known, let answer = self.answer(again: record, at: known) { return answer }
-        return try self.write(piece, &edit, &room)
+        return try self.write(piece, &edit, &space)
     }
 
-    /// The answer for a chunk that the index has; nil when its copy here is not whole, and another
-    /// must be written. Only what reads back is called stored, and only the very same frames: names
-    /// are given once, unless a machine was set back to an earlier state of its memory.
+    /// Answers a put of a chunk that is already indexed, or returns `nil` if the existing copy is
+    /// corrupt and must be rewritten. The frames must match: a name can be reused if a machine was
+    /// restored from a memory snapshot.
     private func answer(
-        again record: SegmentFormat.Record, at place: ChunkIndex.Place
+        again record: SegmentFormat.Record, at location: ChunkIndex.Location
     ) -> SegmentWriter.Answer? {
         do throws(SegmentReader.Failure) {
-            // From the device: what only the system's cache has would be called durable here.
-            let reader = SegmentReader(files: self.writer.files, readsDevice: true)
-            guard try reader.isWhole(record.name, at: place) else { return nil }
-            guard try reader.record(of: record.name, at: place).frames == record.frames else {
-                return .device("chunk \(record.name) is here already, with other bytes")
+            // Bypass the page cache, since the answer promises durability.
+            let reader = SegmentReader(files: self.writer.files, bypassesPageCache: true)
+            guard try reader.isIntact(record.name, at: location) else { return nil }
+            guard try reader.record(of: record.name, at: location).frames == record.frames else {
+                return .device("chunk \(record.name) already exists with different content")
             }
             return .done
         } catch {
@@ -247,49 +248,52 @@ extension SegmentWriter.Result {
         }
     }
 
-    /// Writes a chunk's record and makes it the one that is read.
+    /// Appends a chunk's record and makes it the live one.
     private mutating func write(
-        _ piece: SegmentWriter.Piece, _ edit: inout IndexEdit, _ room: inout SegmentWriter.Room
+        _ piece: SegmentWriter.NewRecord, _ edit: inout IndexEdit,
+        _ space: inout SegmentWriter.FreeSpace
     ) throws(Failure) -> SegmentWriter.Answer {
         let bytes = UInt64(piece.record.recordBytes)
-        guard try self.writer.makeRoom(bytes, for: .chunk, &room, &self.syncs) else {
+        guard try self.writer.allocate(bytes, for: .chunk, &space, &self.syncs) else {
             return .full
         }
-        let place: ChunkIndex.Place
-        do throws(FileError) { place = try self.writer.append(piece) } catch {
+        let location: ChunkIndex.Location
+        do throws(FileError) { location = try self.writer.append(piece) } catch {
             if case .full = error { return .full }
             return .device("\(error)")
         }
-        try Failure.onIndex { () throws(StoreError) in try edit.enter(piece.record.name, at: place) }
+        try Failure.onIndex { () throws(StoreError) in
+            try edit.insert(piece.record.name, at: location)
+        }
         return .done
     }
 
-    /// Names that the index does not hold need no tombstone: no record of theirs can be read.
+    /// Deletes chunks. Unindexed names need no tombstone, since none of their records is readable.
     private mutating func delete(
         _ names: [ChunkName], _ time: Timestamp, _ edit: inout IndexEdit,
-        _ room: inout SegmentWriter.Room
+        _ space: inout SegmentWriter.FreeSpace
     ) throws(Failure) -> SegmentWriter.Answer {
-        var unreferenced: [SegmentFormat.Tombstones.Chunk] = []
+        var deleted: [SegmentFormat.Tombstones.Chunk] = []
         try Failure.onIndex { () throws(StoreError) in
             for name in names {
-                guard let place = try edit.place(of: name) else { continue }
-                unreferenced.append(.init(name: name, slot: place.slot))
+                guard let location = try edit.location(of: name) else { continue }
+                deleted.append(.init(name: name, slot: location.slot))
             }
         }
-        return try self.bury(unreferenced, time, &edit, &room)
+        return try self.writeTombstones(deleted, time, &edit, &space)
     }
 
-    /// Writes tombstones, as many to a record as it holds.
-    private mutating func bury(
+    /// Writes tombstones, packing as many as possible into each record.
+    private mutating func writeTombstones(
         _ chunks: [SegmentFormat.Tombstones.Chunk], _ time: Timestamp, _ edit: inout IndexEdit,
-        _ room: inout SegmentWriter.Room
+        _ space: inout SegmentWriter.FreeSpace
     ) throws(Failure) -> SegmentWriter.Answer {
         var rest = chunks[...]
         while !rest.isEmpty {
             let part = Array(rest.prefix(SegmentFormat.maxTombstones))
             rest = rest.dropFirst(part.count)
             let bytes = UInt64(SegmentFormat.alignment)
-            guard try self.writer.makeRoom(bytes, for: .tombstones, &room, &self.syncs) else {
+            guard try self.writer.allocate(bytes, for: .tombstones, &space, &self.syncs) else {
                 return .full
             }
             let position: ChunkIndex.Position
@@ -308,54 +312,57 @@ extension SegmentWriter.Result {
         return .done
     }
 
-    /// **A tombstone outlives every record that it makes void.** One that stands in a segment that
-    /// is emptied is written anew, unless no such record is left outside the segment, which goes as
-    /// a whole; or the chunk was stored again, and its later record makes the earlier ones void.
+    /// Rewrites a compaction batch.
+    ///
+    /// **A tombstone must outlive every record that it deletes.** It is dropped only if no such
+    /// record exists outside the compacted segment, or if the chunk was stored again, which
+    /// supersedes the earlier records anyway.
     private mutating func move(
-        _ load: SegmentCompaction.Load, _ edit: inout IndexEdit, _ room: inout SegmentWriter.Room
+        _ batch: SegmentCompaction.Batch, _ edit: inout IndexEdit,
+        _ space: inout SegmentWriter.FreeSpace
     ) throws(Failure) -> SegmentWriter.Answer {
-        for (piece, position) in load.pieces {
-            let place = try Failure.onIndex { () throws(StoreError) in
-                try edit.place(of: piece.record.name)
+        for (piece, position) in batch.pieces {
+            let location = try Failure.onIndex { () throws(StoreError) in
+                try edit.location(of: piece.record.name)
             }
-            // Deleted or written anew since it was read.
-            guard place?.position == position else { continue }
-            if piece.isLaidOut { _ = self.writer.buffer.lay(piece.record, piece.body) }
-            let answer = try self.write(piece, &edit, &room)
+            // Skip a chunk that was deleted or rewritten since it was read.
+            guard location?.position == position else { continue }
+            if piece.usesDirectIO { _ = self.writer.buffer.stage(piece.record, piece.body) }
+            let answer = try self.write(piece, &edit, &space)
             guard answer == .done else { return answer }
         }
-        for tombstones in load.tombstones {
+        for tombstones in batch.tombstones {
             var needed: [SegmentFormat.Tombstones.Chunk] = []
             try Failure.onIndex { () throws(StoreError) in
                 for chunk in tombstones.chunks {
                     guard
-                        try edit.place(of: chunk.name) == nil,
-                        try self.writer.index.hasRemains(of: chunk.name, besides: load.segment)
+                        try edit.location(of: chunk.name) == nil,
+                        try self.writer.index.hasDeadRecord(of: chunk.name, besides: batch.segment)
                     else { continue }
                     needed.append(chunk)
                 }
             }
-            let answer = try self.bury(needed, tombstones.deletedAt, &edit, &room)
+            let answer = try self.writeTombstones(needed, tombstones.deletedAt, &edit, &space)
             guard answer == .done else { return answer }
         }
         return .done
     }
 
-    /// What changes the index alone.
+    /// Performs a job that changes only the index.
     private func note(
         _ job: SegmentWriter.Job, in edit: inout IndexEdit
     ) throws(StoreError) -> SegmentWriter.Answer {
         switch job {
-        case .gaveBack(let remains): try edit.gaveBack(remains)
-        case .leave(let segment):
-            // What the sums do not know to be empty stays, whatever was found in it; and so does
-            // what is being written, which has become sparse before it has grown.
+        case .reclaimed(let dead): try edit.reclaimed(dead)
+        case .beginRemoval(let segment):
+            // Trust the usage row over what compaction saw. Also keep the current segment, which
+            // can look sparse while it is small.
             guard segment != self.writer.current?.number,
                 try edit.usage(of: segment)?.liveBytes ?? 0 == 0
             else { return .refused }
-            try edit.leave(segment)
-        case .left(let segment, let gone): edit.left(segment, gone)
-        case .put, .delete, .move: brokenInvariant("these write records")
+            try edit.beginRemoval(segment)
+        case .finishRemoval(let segment, let gone): edit.finishRemoval(segment, gone)
+        case .put, .delete, .move: brokenInvariant("the job changes only the index")
         }
         return .done
     }

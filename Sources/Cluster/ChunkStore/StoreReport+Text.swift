@@ -1,33 +1,34 @@
 import Formats
 import Primitives
 
-/// What a user and a program read of a report.
 extension StoreReport {
-    /// A line for each count, then one for each bad chunk that is named.
+    /// The report as text: one line per count, then one per listed bad chunk.
     package var table: String {
         let width = self.counts.map(\.title.count).max() ?? 0
         var lines = self.counts.map { count in
             count.title + String(repeating: " ", count: width - count.title.count + 2)
                 + "\(count.value)"
         }
-        if !self.hasIndex { lines.append("no index: the next start makes it from the segments") }
+        if !self.hasIndex {
+            lines.append("no index: the next start will rebuild it from the segments")
+        }
         for chunk in self.bad {
-            let place = "segment \(String(chunk.segment, radix: 16)), offset \(chunk.offset)"
+            let location = "segment \(String(chunk.segment, radix: 16)), offset \(chunk.offset)"
             lines.append(
                 chunk.frames.isEmpty
-                    ? "bad: chunk \(chunk.name): no record of it stands at \(place)"
-                    : "bad: chunk \(chunk.name) at \(place): "
+                    ? "bad: chunk \(chunk.name): no record at \(location)"
+                    : "bad: chunk \(chunk.name) at \(location): "
                         + (chunk.frames.count == 1 ? "frame " : "frames ")
                         + chunk.frames.map(String.init).joined(separator: ", "))
         }
         if self.bad.count < self.badChunks {
             lines.append("and \(self.badChunks - self.bad.count) more bad chunks")
         }
-        lines.append(self.isSound ? "sound" : "damaged")
+        lines.append(self.isIntact ? "intact" : "damaged")
         return lines.joined(separator: "\n") + "\n"
     }
 
-    /// One object on a line (RFC 8259).
+    /// The report as one line of JSON.
     package var json: String {
         let bad = self.bad.map { chunk -> JSONValue in
             [
@@ -37,7 +38,7 @@ extension StoreReport {
             ]
         }
         var members: [JSONValue.Member] = [
-            .init("sound", .bool(self.isSound)), .init("hasIndex", .bool(self.hasIndex)),
+            .init("intact", .bool(self.isIntact)), .init("hasIndex", .bool(self.hasIndex)),
         ]
         members += self.counts.map { .init($0.key, .integer($0.value)) }
         members.append(.init("bad", .array(bad)))
@@ -49,7 +50,7 @@ extension StoreReport {
             ("segments", "segments", self.segments),
             ("records", "records", self.records),
             ("live chunks", "live", self.live),
-            ("deleted or replaced, not yet given back", "void", self.void),
+            ("deleted or replaced, not yet reclaimed", "dead", self.dead),
             ("tombstones", "tombstones", self.tombstones),
             ("torn", "torn", self.torn),
             ("bad chunks", "badChunks", self.badChunks),

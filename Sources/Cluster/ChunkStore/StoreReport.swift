@@ -1,13 +1,13 @@
 import Primitives
 
-/// What a store's directory holds, and what of it is not as it should be.
+/// The result of verifying a store's directory.
 package struct StoreReport: Equatable, Sendable {
-    /// A chunk whose record is not what was written.
+    /// A chunk whose record is corrupt or missing.
     package struct BadChunk: Equatable, Sendable {
         package let name: ChunkName
         package let segment: UInt64
         package let offset: UInt64
-        /// Frames whose checksum does not hold; empty where no record of the chunk stands there.
+        /// The corrupt frames. Empty if the record is missing.
         package let frames: [Int]
 
         package init(name: ChunkName, segment: UInt64, offset: UInt64, frames: [Int]) {
@@ -18,47 +18,47 @@ package struct StoreReport: Equatable, Sendable {
         }
     }
 
-    /// Bad chunks that are named; all are counted.
-    package static let maxNamed = 1000
+    /// The maximum length of `bad`. `badChunks` counts all of them.
+    package static let maxListed = 1000
 
     package var segments = 0
-    /// Chunk records whose header holds.
+    /// Chunk records with a valid header.
     package var records = 0
-    /// Of those: that are read.
+    /// Records that serve reads.
     package var live = 0
-    /// Of those: deleted or replaced, and not yet given back.
-    package var void = 0
-    /// Of those: the last of its segment, behind the index, and a frame does not hold. So a process
-    /// that dies leaves what it was writing, which nobody was promised: no damage.
+    /// Records that were deleted or replaced but not reclaimed yet.
+    package var dead = 0
+    /// Unindexed records with a bad frame at the end of a segment. A crash leaves these; they were
+    /// never acknowledged and are not damage.
     package var torn = 0
-    /// Chunks that stand in tombstones.
+    /// Chunks listed in tombstones.
     package var tombstones = 0
     /// Live chunks with a bad frame or without a record.
     package var badChunks = 0
     package var badFrames = 0
-    /// Records that should have a row of the index and have none.
+    /// Records that lack an index row.
     package var rowsMissing = 0
-    /// Rows of the index for chunks that no record, or a tombstone, stands for.
+    /// Index rows whose record is missing or deleted.
     package var rowsSurplus = 0
-    /// Records and tombstones that the next start will enter into the index.
+    /// Records and tombstones that the next start will index.
     package var notYetIndexed = 0
-    /// False where there is none: the next start makes it anew.
+    /// Whether an index exists. If not, the next start rebuilds it.
     package var hasIndex = true
-    /// In the order they were found.
+    /// The first bad chunks found.
     package var bad: [BadChunk] = []
 
     package init() {}
 
-    package var isSound: Bool {
+    package var isIntact: Bool {
         self.badChunks == 0 && self.rowsMissing == 0 && self.rowsSurplus == 0
     }
 
-    mutating func isBad(
+    mutating func addBad(
         _ name: ChunkName, _ position: ChunkIndex.Position, frames: [Int]
     ) {
         self.badChunks += 1
         self.badFrames += frames.count
-        guard self.bad.count < Self.maxNamed else { return }
+        guard self.bad.count < Self.maxListed else { return }
         self.bad.append(
             BadChunk(
                 name: name, segment: position.segment, offset: position.offset, frames: frames))

@@ -3,15 +3,15 @@ import IORuntime
 import OrderedStorage
 import Primitives
 
-/// Checks a store's directory while no node uses it, and changes nothing in it. Blocking.
+/// Verifies a store offline, without modifying it.
 ///
-/// Every header and every frame of live records is checked, and the index is compared with the
-/// segments in both directions. Memory is bounded by what stands behind the index's watermark;
-/// without an index, by the number of chunks.
+/// It checks every header and every frame of the live records, and compares the index with the
+/// segments in both directions. Memory use grows with the number of records after the watermark, or
+/// of all chunks if there is no index.
 package struct StoreVerification {
     package enum Failure: Error, Equatable, Sendable {
         case notAStore(directory: String)
-        /// A node is running on it.
+        /// A running node holds the lock.
         case inUse(directory: String)
         case file(FileError)
         case index(StoreError)
@@ -21,18 +21,19 @@ package struct StoreVerification {
     private let index: ChunkIndex
     private let watermark: ChunkIndex.Position
     private var report = StoreReport()
-    /// Chunks that records and tombstones behind the watermark speak of, with where they stand in
-    /// the end; nil inside for those deleted.
+    /// The final position of each chunk that appears after the watermark; `nil` if it is deleted.
     private var later: [ChunkName: ChunkIndex.Position?] = [:]
-    /// Rows of the index whose record was met.
-    private var rowsMet = 0
+    /// The number of index rows whose record was found.
+    private var rowsSeen = 0
 
-    /// Checks everything.
+    /// Verifies a store. Blocking.
     ///
     /// - Parameters:
-    ///   - directory: of a store, or of a node with a store in `chunks`.
-    ///   - openIndex: opens an ordered store without changing it.
-    ///   - progress: called before each segment, with its position among so many.
+    ///   - directory: A store's directory, or a node's with a store in `chunks`.
+    ///   - openIndex: Opens an ordered store read-only.
+    ///   - progress: Called before each segment with its position and the total.
+    /// - Throws: `Failure` if the store cannot be locked or read. Corruption is reported, not
+    ///   thrown.
     package static func run(
         _ directory: String, _ fileSystem: any FileSystem,
         openIndex: (String, StoreOptions) throws(StoreError) -> any OrderedStore,
@@ -57,8 +58,8 @@ package struct StoreVerification {
                 files: fileSystem, directory: directory + "/segments", mode: .read),
             ChunkIndex(store: store))
         verification.report.hasIndex = hasIndex
-        try verification.walkAll(progress)
-        try verification.lookForSurplus()
+        try verification.checkSegments(progress)
+        try verification.findSurplusRows()
         return verification.report
     }
 
@@ -74,7 +75,7 @@ package struct StoreVerification {
         throw .notAStore(directory: directory)
     }
 
-    /// The lock that a node on this store would hold; nil where no node has been yet.
+    /// Takes the store's lock. Returns `nil` if no node has created the lock file.
     private static func lock(
         _ directory: String, _ files: any FileSystem
     ) throws(Failure) -> (any File)? {
@@ -95,24 +96,24 @@ package struct StoreVerification {
         self.watermark = try Failure.onIndex { () throws(StoreError) in try index.watermark() }
     }
 
-    /// First what stands behind the watermark: it decides over rows of what stands before.
-    private mutating func walkAll(_ progress: (Int, Int) -> Void) throws(Failure) {
+    /// Checks the records after the watermark first, because they override index rows.
+    private mutating func checkSegments(_ progress: (Int, Int) -> Void) throws(Failure) {
         let numbers = try Failure.onFiles { () throws(FileError) in try self.files.numbers() }
         let (index, watermark) = (self.index, self.watermark)
         let known = try Failure.onIndex { () throws(StoreError) in
-            Set(try index.usages().filter { !$0.isLeaving }.map(\.segment))
+            Set(try index.usages().filter { !$0.isRemoving }.map(\.segment))
         }
-        let behind = numbers.filter { !known.contains($0) || $0 >= watermark.segment }
-        let below = numbers.filter { known.contains($0) && $0 <= watermark.segment }
+        let after = numbers.filter { !known.contains($0) || $0 >= watermark.segment }
+        let before = numbers.filter { known.contains($0) && $0 <= watermark.segment }
         self.report.segments = numbers.count
-        for (position, segment) in behind.enumerated() {
-            progress(position, behind.count + below.count)
+        for (position, segment) in after.enumerated() {
+            progress(position, after.count + before.count)
             let isCovered = known.contains(segment) && segment == watermark.segment
-            try self.walkBehind(segment, from: isCovered ? watermark.offset : 0)
+            try self.checkAfterWatermark(segment, from: isCovered ? watermark.offset : 0)
         }
-        for (position, segment) in below.enumerated() {
-            progress(behind.count + position, behind.count + below.count)
-            try self.walkBelow(
+        for (position, segment) in before.enumerated() {
+            progress(after.count + position, after.count + before.count)
+            try self.checkBeforeWatermark(
                 segment, upTo: segment == watermark.segment ? watermark.offset : UInt64.max)
         }
     }
@@ -132,19 +133,21 @@ extension StoreVerification.Failure {
     }
 }
 
-// MARK: - Behind the watermark
+// MARK: - After the watermark
 
 extension StoreVerification {
-    /// Takes what stands there as the next start will, by the same table.
-    private mutating func walkBehind(_ segment: UInt64, from start: UInt64) throws(Failure) {
+    /// Treats unindexed records as recovery will.
+    private mutating func checkAfterWatermark(_ segment: UInt64, from start: UInt64) throws(Failure)
+    {
         let files = self.files
-        var walk = try Failure.onFiles { () throws(FileError) in
-            try SegmentWalk(segment, in: files, from: start)
+        var iterator = try Failure.onFiles { () throws(FileError) in
+            try SegmentIterator(segment, in: files, from: start)
         }
         var torn: (name: ChunkName, position: ChunkIndex.Position, frames: [Int])?
-        while let (offset, header) = try Failure.onFiles({ () throws(FileError) in try walk.next() })
-        {
-            if let bad = torn { self.report.isBad(bad.name, bad.position, frames: bad.frames) }
+        while let (offset, header) = try Failure.onFiles({ () throws(FileError) in
+            try iterator.next()
+        }) {
+            if let bad = torn { self.report.addBad(bad.name, bad.position, frames: bad.frames) }
             torn = nil
             let position = ChunkIndex.Position(segment: segment, offset: offset)
             self.report.notYetIndexed += 1
@@ -160,15 +163,15 @@ extension StoreVerification {
             case .chunk(let record):
                 self.report.records += 1
                 let bad = try self.badFrames(of: record, at: position)
-                if bad.isEmpty { walk.pass(header, at: offset) }
+                if bad.isEmpty { iterator.pass(header, at: offset) }
                 let known = try self.known(record.name, beside: position)
                 switch ScanDecision.action(
-                    for: bad.isEmpty ? .wholeRecord : .badRecord, known)
+                    for: bad.isEmpty ? .intactRecord : .badRecord, known)
                 {
-                case .enter, .supersede:
+                case .insert, .supersede:
                     self.forget(record.name, for: position)
                     if !bad.isEmpty { torn = (record.name, position, bad) }
-                case .bury, .remove, .keep: self.report.void += 1
+                case .markDead, .remove, .keep: self.report.dead += 1
                 }
             }
         }
@@ -183,15 +186,15 @@ extension StoreVerification {
     ) throws(Failure) -> ScanDecision.Known {
         if let later = self.later[name] { return ScanDecision.Known(later, beside: position) }
         let index = self.index
-        let place = try Failure.onIndex { () throws(StoreError) in try index.place(of: name) }
-        return ScanDecision.Known(place?.position, beside: position)
+        let location = try Failure.onIndex { () throws(StoreError) in try index.location(of: name) }
+        return ScanDecision.Known(location?.position, beside: position)
     }
 
-    /// The chunk stands at another position from here on, or nowhere.
+    /// Records a chunk's new position, or its deletion.
     private mutating func forget(_ name: ChunkName, for position: ChunkIndex.Position?) {
         if case .some(.some) = self.later[name] {
             self.report.live -= 1
-            self.report.void += 1
+            self.report.dead += 1
         }
         self.later[name] = .some(position)
         if position != nil { self.report.live += 1 }
@@ -200,10 +203,10 @@ extension StoreVerification {
     private func badFrames(
         of record: SegmentFormat.Record, at position: ChunkIndex.Position
     ) throws(Failure) -> [Int] {
-        let place = ChunkIndex.Place(record, position.segment, position.offset)
+        let location = ChunkIndex.Location(record, position.segment, position.offset)
         do throws(SegmentReader.Failure) {
             let lengths = try SegmentReader(files: self.files)
-                .frames(0..<record.frames.count, of: record.name, at: place).lengths
+                .frames(0..<record.frames.count, of: record.name, at: location).lengths
             return lengths.indices.filter { lengths[$0] == 0 }
         } catch {
             switch error {
@@ -214,29 +217,32 @@ extension StoreVerification {
     }
 }
 
-// MARK: - Below the watermark
+// MARK: - Before the watermark
 
 extension StoreVerification {
-    /// Every record has a row: the one it is read by, or that of its remains.
-    private mutating func walkBelow(_ segment: UInt64, upTo end: UInt64) throws(Failure) {
+    /// Checks that every indexed record has a row, live or dead.
+    private mutating func checkBeforeWatermark(_ segment: UInt64, upTo end: UInt64) throws(Failure)
+    {
         let (files, index) = (self.files, self.index)
-        var walk = try Failure.onFiles { () throws(FileError) in
-            try SegmentWalk(segment, in: files)
+        var iterator = try Failure.onFiles { () throws(FileError) in
+            try SegmentIterator(segment, in: files)
         }
-        while let (offset, header) = try Failure.onFiles({ () throws(FileError) in try walk.next() }),
+        while let (offset, header) = try Failure.onFiles({ () throws(FileError) in
+            try iterator.next()
+        }),
             offset < end
         {
-            walk.pass(header, at: offset)
+            iterator.pass(header, at: offset)
             let position = ChunkIndex.Position(segment: segment, offset: offset)
             switch header {
             case .tombstones(let tombstones):
                 self.report.tombstones += tombstones.chunks.count
                 for chunk in tombstones.chunks {
-                    let place = try Failure.onIndex { () throws(StoreError) in
-                        try index.place(of: chunk.name)
+                    let location = try Failure.onIndex { () throws(StoreError) in
+                        try index.location(of: chunk.name)
                     }
-                    // Deleted here, and still in the index.
-                    if let place, place.position < position { self.report.rowsSurplus += 1 }
+                    // The chunk was deleted but is still indexed.
+                    if let location, location.position < position { self.report.rowsSurplus += 1 }
                 }
             case .chunk(let record):
                 self.report.records += 1
@@ -249,54 +255,56 @@ extension StoreVerification {
         _ record: SegmentFormat.Record, at position: ChunkIndex.Position
     ) throws(Failure) {
         let index = self.index
-        let place = try Failure.onIndex { () throws(StoreError) in try index.place(of: record.name) }
-        if place?.position == position {
-            self.rowsMet += 1
+        let location = try Failure.onIndex { () throws(StoreError) in
+            try index.location(of: record.name)
+        }
+        if location?.position == position {
+            self.rowsSeen += 1
             guard self.later[record.name] == nil else {
-                self.report.void += 1
+                self.report.dead += 1
                 return
             }
             self.report.live += 1
             let bad = try self.badFrames(of: record, at: position)
-            if !bad.isEmpty { self.report.isBad(record.name, position, frames: bad) }
+            if !bad.isEmpty { self.report.addBad(record.name, position, frames: bad) }
             return
         }
         let isKnown = try Failure.onIndex { () throws(StoreError) in
-            try index.hasRemains(of: record.name, at: position)
+            try index.hasDeadRecord(of: record.name, at: position)
         }
-        if isKnown { self.report.void += 1 } else { self.report.rowsMissing += 1 }
+        if isKnown { self.report.dead += 1 } else { self.report.rowsMissing += 1 }
     }
 
-    /// Rows whose record was not met, if there are any.
-    private mutating func lookForSurplus() throws(Failure) {
+    /// Counts the index rows, and lists those without a record if the count is off.
+    private mutating func findSurplusRows() throws(Failure) {
         let (index, reader) = (self.index, SegmentReader(files: self.files))
         let page = 1000
         for isNaming in [false, true] {
             var last: ChunkName?
             var rows = 0
             repeat {
-                let behind = last
-                let places = try Failure.onIndex { () throws(StoreError) in
-                    try index.places(behind: behind, limit: page)
+                let after = last
+                let locations = try Failure.onIndex { () throws(StoreError) in
+                    try index.locations(after: after, limit: page)
                 }
-                rows += places.count
-                last = places.count == page ? places.last?.name : nil
+                rows += locations.count
+                last = locations.count == page ? locations.last?.name : nil
                 guard isNaming else { continue }
-                for (name, place) in places where self.later[name] == nil {
-                    guard try !Self.stands(name, place, reader) else { continue }
+                for (name, location) in locations where self.later[name] == nil {
+                    guard try !Self.recordExists(name, location, reader) else { continue }
                     self.report.rowsSurplus += 1
-                    self.report.isBad(name, place.position, frames: [])
+                    self.report.addBad(name, location.position, frames: [])
                 }
             } while last != nil
-            if rows == self.rowsMet { return }
+            if rows == self.rowsSeen { return }
         }
     }
 
-    private static func stands(
-        _ name: ChunkName, _ place: ChunkIndex.Place, _ reader: SegmentReader
+    private static func recordExists(
+        _ name: ChunkName, _ location: ChunkIndex.Location, _ reader: SegmentReader
     ) throws(Failure) -> Bool {
         do throws(SegmentReader.Failure) {
-            _ = try reader.frames(0..<0, of: name, at: place)
+            _ = try reader.frames(0..<0, of: name, at: location)
             return true
         } catch {
             switch error {

@@ -3,14 +3,14 @@ import PeerTransport
 import Primitives
 import Wire
 
-/// Tells a process that takes no part in group 0 what time it is: asks the voters for their clocks,
-/// one call each, every two seconds. Who takes part hears the same with the heartbeats.
+/// Polls the voters' clocks on a node that is not a member of group 0. Members get the same
+/// readings from heartbeats.
 package struct ClockFollower: Sendable {
     package static let period: Duration = .seconds(2)
     private static let callTimeout: Duration = .seconds(1)
 
     private let clock: ClockView
-    /// Who votes now; nobody where heartbeats tell the time.
+    /// Returns the current voters, or none if heartbeats supply the readings.
     private let voters: @Sendable () -> [NodeID]
     private let environment: any Environment
     private let loop: any EventLoop
@@ -27,16 +27,16 @@ package struct ClockFollower: Sendable {
         self.peers = peers
     }
 
-    /// Follows until the loop refuses to wait.
+    /// Polls every `period` until cancelled.
     package func run() async {
         while true {
-            await self.look()
+            await self.poll()
             do { try await self.loop.sleep(for: Self.period) } catch { return }
         }
     }
 
-    /// Asks every voter once, all at a time; who does not answer is left out.
-    package func look() async {
+    /// Queries all voters concurrently, ignoring those that fail.
+    package func poll() async {
         let voters = self.voters()
         guard !voters.isEmpty else { return }
         self.clock.setVoters(voters)
@@ -57,14 +57,14 @@ package struct ClockFollower: Sendable {
                 self.clock.heard(
                     from: voter, wall: answer.wall, roundTrip: answered - asked, at: answered)
             } catch {
-                // A clock that cannot be read is one that is not known.
+                // Ignore a malformed reading.
                 return
             }
         } catch { return }
     }
 }
 
-/// What a meta node's wall clock shows.
+/// A meta node's wall clock reading.
 package struct ClockAnswer: WireMessage, Equatable, Sendable {
     package let wall: Timestamp
 

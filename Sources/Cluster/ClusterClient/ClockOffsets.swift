@@ -1,25 +1,23 @@
 import Primitives
 
-/// What is known of the wall clocks of a cluster's voters, and what that says of one's own: readings
-/// in, a verdict out. A pure value.
+/// Estimates how far the local wall clock is from cluster time. A pure value.
 ///
-/// Every reading is kept as what that wall clock shows above the own monotonic clock. So a jump of
-/// the own wall clock shows at once, and spoils no reading; a jump of another's shows with the next
-/// thing heard from it. Nobody is believed alone: the time of the cluster is the median of the
-/// voters' clocks, the own one among them where its node votes, and it is not known before a majority
-/// of them is.
+/// Readings are stored relative to the local monotonic clock. So a jump of the local wall clock is
+/// detected at once and spoils no reading, and a remote jump is detected with that node's next
+/// message. Cluster time is the median of the voters' clocks, including the local one if this node
+/// votes. It is unknown until a majority has been read.
 package struct ClockOffsets: Equatable, Sendable {
-    /// A leader further from the median hands over, and stamps no entry further from it.
+    /// The maximum skew of a leader, and of the timestamps that it assigns.
     package static let leaderLimit: Duration = .milliseconds(500)
-    /// An edge further from the median answers nothing that depends on the time.
+    /// The maximum skew at which an edge still serves time-dependent requests.
     package static let edgeLimit: Duration = .seconds(5)
-    /// A reading is off by half of its round trip at most, so one that took longer says nothing.
-    package static let longestRoundTrip = leaderLimit
-    /// A reading older than this is forgotten: crystals drift by some milliseconds in so long.
+    /// Slower readings are discarded, since the error can be half the round trip.
+    package static let maxRoundTrip = leaderLimit
+    /// How long a reading is used. Clocks drift by a few milliseconds in this time.
     package static let readingLifetime: Duration = .seconds(600)
 
     private struct Reading: Equatable {
-        /// Milliseconds of the wall clock above the own monotonic clock.
+        /// The remote wall clock minus the local monotonic clock, in milliseconds.
         let base: Int64
         let taken: Instant
     }
@@ -28,32 +26,32 @@ package struct ClockOffsets: Equatable, Sendable {
     private var voters: [NodeID]
     private var readings: [NodeID: Reading] = [:]
 
-    /// - Parameter voters: whose clocks count; with or without `node`.
+    /// - Parameter voters: The nodes whose clocks count. They need not include `node`.
     package init(node: NodeID, voters: [NodeID]) {
         self.node = node
         self.voters = voters.sorted()
     }
 
-    /// Counts other clocks from now on.
+    /// Replaces the voters, and drops the readings of other nodes.
     package mutating func setVoters(_ voters: [NodeID]) {
         guard voters.sorted() != self.voters else { return }
         self.voters = voters.sorted()
         self.readings = self.readings.filter { voters.contains($0.key) }
     }
 
-    /// The wall clock of another voter showed `wall` half a round trip ago, as far as one can know
-    /// (Cristian, "Probabilistic clock synchronization", 1989).
+    /// Records a voter's wall clock, assuming that it was read half a round trip ago (Cristian,
+    /// "Probabilistic clock synchronization", 1989).
     package mutating func heard(
         from other: NodeID, wall: Timestamp, roundTrip: Duration, at now: Instant
     ) {
-        guard self.voters.contains(other), Self.believable.contains(wall.milliseconds),
-            (.zero...Self.longestRoundTrip).contains(roundTrip)
+        guard self.voters.contains(other), Self.plausible.contains(wall.milliseconds),
+            (.zero...Self.maxRoundTrip).contains(roundTrip)
         else { return }
         self.readings[other] = Reading(
             base: Self.base(of: wall + roundTrip / 2, at: now), taken: now)
     }
 
-    /// How the own wall clock, which shows `wall` now, stands to the others.
+    /// Compares the local wall clock with cluster time.
     package func verdict(on wall: Timestamp, at now: Instant) -> ClockVerdict {
         let own = Self.base(of: wall, at: now)
         guard let median = self.median(own: own, at: now) else {
@@ -62,7 +60,7 @@ package struct ClockOffsets: Equatable, Sendable {
         return ClockVerdict(wall: wall, offset: .milliseconds(own - median))
     }
 
-    /// Whether another voter's clock is near enough to the median to lead, as far as is known.
+    /// Returns whether another voter's clock is known to be within `leaderLimit`.
     package func mayLead(_ other: NodeID, ownWall wall: Timestamp, at now: Instant) -> Bool {
         guard let median = self.median(own: Self.base(of: wall, at: now), at: now),
             let base = self.base(of: other, at: now)
@@ -70,13 +68,13 @@ package struct ClockOffsets: Equatable, Sendable {
         return abs(base - median) <= Self.leaderLimit.wholeNanoseconds / 1_000_000
     }
 
-    /// How many of the voters' clocks are known now, the own one among them.
+    /// Returns the number of voters with a current reading, including this node.
     package func knownClocks(at now: Instant) -> Int {
         self.voters.count { $0 == self.node || self.base(of: $0, at: now) != nil }
     }
 
-    /// The median of what is known, of two the lower one: a time that stands still for a while does
-    /// no harm, while one that has run ahead never comes back.
+    /// Returns the median, or the lower of two: time may pause harmlessly, but can never go back
+    /// once it has run ahead.
     private func median(own: Int64, at now: Instant) -> Int64? {
         let known = self.voters.compactMap { $0 == self.node ? own : self.base(of: $0, at: now) }
         guard known.count > self.voters.count / 2 else { return nil }
@@ -91,19 +89,18 @@ package struct ClockOffsets: Equatable, Sendable {
 
     private static func base(of wall: Timestamp, at now: Instant) -> Int64 {
         let shown = min(
-            max(wall.milliseconds, Self.believable.lowerBound), Self.believable.upperBound)
+            max(wall.milliseconds, Self.plausible.lowerBound), Self.plausible.upperBound)
         return shown - Int64(now.nanoseconds / 1_000_000)
     }
 
-    /// Years from 1970 to about 10,000, so that no sum overflows whatever another node claims.
-    private static let believable: ClosedRange<Int64> = 0...253_402_300_799_999
+    /// The years 1970 to 9999, so that no remote value can cause an overflow.
+    private static let plausible: ClosedRange<Int64> = 0...253_402_300_799_999
 }
 
-/// How a wall clock stands to the time of its cluster.
+/// A wall clock reading and its offset from cluster time.
 package struct ClockVerdict: Equatable, Sendable {
-    /// What the clock showed.
     package let wall: Timestamp
-    /// How far it is ahead of the median; nil while too few clocks are known.
+    /// How far the clock is ahead of the median, or `nil` if too few clocks are known.
     package let offset: Duration?
 
     package init(wall: Timestamp, offset: Duration?) {
@@ -111,14 +108,14 @@ package struct ClockVerdict: Equatable, Sendable {
         self.offset = offset
     }
 
-    /// Whether the clock is known to be too far off to lead by.
+    /// Whether the skew is known to exceed `ClockOffsets.leaderLimit`.
     package var mustNotLead: Bool { self.isOff(by: ClockOffsets.leaderLimit) }
 
-    /// Whether the clock is known to be too far off for answers that depend on the time.
-    package var isUnfitForEdges: Bool { self.isOff(by: ClockOffsets.edgeLimit) }
+    /// Whether the skew is known to exceed `ClockOffsets.edgeLimit`.
+    package var exceedsEdgeLimit: Bool { self.isOff(by: ClockOffsets.edgeLimit) }
 
-    /// The wall clock, brought to within the leader's limit of the median: what may become the time
-    /// of an entry, and what spans of hours are measured with. Nil while the median is not known.
+    /// The wall clock clamped to within `leaderLimit` of the median, or `nil` if the median is
+    /// unknown. Used for log timestamps and for periods of hours.
     package var boundedTime: Timestamp? {
         guard let offset else { return nil }
         let limit = ClockOffsets.leaderLimit

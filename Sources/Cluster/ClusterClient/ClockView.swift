@@ -3,8 +3,8 @@ import Primitives
 import Synchronization
 import Telemetry
 
-/// The process's clock as its cluster sees it, for every role: fed by the meta role with what comes
-/// with heartbeats, or, where there is none, by `ClockFollower`.
+/// The process's thread-safe view of cluster time. Heartbeats feed it on meta nodes, and
+/// `ClockFollower` elsewhere.
 package final class ClockView: Sendable {
     private let environment: any Environment
     private let offsets: Mutex<ClockOffsets>
@@ -17,42 +17,41 @@ package final class ClockView: Sendable {
         self.offsets = Mutex(ClockOffsets(node: node, voters: voters))
         self.gauge = registry.gauge(
             "holdfast_clock_offset_seconds", decimals: 3,
-            help: "How far this node's wall clock is ahead of the median of the voters'.")
+            help: "How far this node's wall clock is ahead of the voters' median.")
     }
 
-    /// How the wall clock stands now.
+    /// The wall clock and its current offset.
     package var verdict: ClockVerdict {
         let (wall, now) = (self.environment.wallClock, self.environment.now)
         return self.offsets.withLock { $0.verdict(on: wall, at: now) }
     }
 
-    /// The wall clock, brought to within half a second of the median: what spans of hours that the
-    /// log's time takes part in are measured with. The plain wall clock while too few are known.
+    /// `ClockVerdict.boundedTime`, or the plain wall clock while that is unknown. Use it for long
+    /// periods that are compared with log time.
     package var time: Timestamp {
         let verdict = self.verdict
         return verdict.boundedTime ?? verdict.wall
     }
 
-    /// Whether what depends on the time of day may be answered: the clock is known to be right, or
-    /// to be wrong by less than matters to signatures and links.
-    package var isFitForEdges: Bool {
+    /// Whether the clock is known to be accurate enough to check signatures and links.
+    package var isSynchronized: Bool {
         let verdict = self.verdict
-        return verdict.offset != nil && !verdict.isUnfitForEdges
+        return verdict.offset != nil && !verdict.exceedsEdgeLimit
     }
 
-    /// Whether another voter's clock is near enough to the median to lead.
+    /// Returns whether another voter's clock is accurate enough for it to lead.
     package func mayLead(_ other: NodeID) -> Bool {
         let (wall, now) = (self.environment.wallClock, self.environment.now)
         return self.offsets.withLock { $0.mayLead(other, ownWall: wall, at: now) }
     }
 
-    /// How many of the voters' clocks are known.
+    /// The number of voters with a current reading.
     package var knownClocks: Int {
         let now = self.environment.now
         return self.offsets.withLock { $0.knownClocks(at: now) }
     }
 
-    /// Another voter's wall clock showed `wall` half a round trip before `now`.
+    /// Records a voter's wall clock, read half a round trip before `now`.
     package func heard(
         from other: NodeID, wall: Timestamp, roundTrip: Duration, at now: Instant
     ) {

@@ -2,9 +2,9 @@ import Catalog
 import IORuntime
 import Primitives
 
-/// What is spread over all data groups.
+/// Account lookups, and listings across all data groups. They throw as `query` does.
 extension ClusterClient {
-    /// Every bucket of an owner, in the order of their names.
+    /// Returns an owner's buckets, sorted by name.
     package func buckets(
         of owner: OwnerID, deadline: Instant
     ) async throws(ClusterError) -> [Bucket] {
@@ -14,7 +14,7 @@ extension ClusterClient {
             let answer = try await self.query(
                 BucketsQuery(list), in: group, freshness: .linearizable, deadline: deadline)
             guard let page = answer.found else {
-                throw .malformed("listing buckets gave \(answer)")
+                throw .malformed("no bucket list from group \(group)")
             }
             return GroupPage(
                 rows: page.buckets, slots: page.slots, isLast: page.buckets.count < list.limit)
@@ -22,15 +22,15 @@ extension ClusterClient {
         return buckets.sorted { $0.name < $1.name }
     }
 
-    /// The drive whose quota an owner's buckets count against, or `nil` if the owner has none.
+    /// Returns the drive whose quota covers an owner's buckets, or `nil` if there is none.
     package func ownDrive(
         of owner: UserName, deadline: Instant
-    ) async throws(ClusterError) -> DriveUse? {
+    ) async throws(ClusterError) -> DriveUsage? {
         guard !UserName.reserved.contains(owner.text) else { return nil }
         return try await self.query(DriveQuery(owner.drive, for: owner), deadline: deadline).found
     }
 
-    /// Every access key, without its secret, in the order of owners and identities.
+    /// Returns all access keys without their secrets, sorted by owner and ID.
     package func accessKeys(deadline: Instant) async throws(ClusterError) -> [AccessKey] {
         let keys = try await self.gather(deadline: deadline) {
             (group, last: AccessKey?) async throws(ClusterError) in
@@ -38,7 +38,7 @@ extension ClusterClient {
             let answer = try await self.query(
                 AccessKeysQuery(list), in: group, freshness: .linearizable, deadline: deadline)
             guard let page = answer.found else {
-                throw .malformed("listing access keys gave \(answer)")
+                throw .malformed("no access key list from group \(group)")
             }
             return GroupPage(
                 rows: page.keys, slots: page.slots, isLast: page.keys.count < list.limit)
@@ -46,16 +46,16 @@ extension ClusterClient {
         return keys.sorted { ($0.owner, $0.id) < ($1.owner, $1.id) }
     }
 
-    /// The user who is this owner, or `nil` if the owner is no user.
+    /// Returns the user for an owner, or `nil` if the owner is not a user.
     package func user(_ owner: OwnerID, deadline: Instant) async throws(ClusterError) -> User? {
-        // Nobody can be called by a reserved name, such as that of the first key's owner.
+        // No user has a reserved name, such as that of the first key's owner.
         guard !UserName.reserved.contains(owner.text), let name = UserName(owner.text) else {
             return nil
         }
         return try await self.query(UserQuery(name), deadline: deadline).found
     }
 
-    /// Every user, in the order of their names, without what proves their passwords.
+    /// Returns all users without their password hashes, sorted by name.
     package func users(deadline: Instant) async throws(ClusterError) -> [User] {
         let users = try await self.gather(deadline: deadline) {
             (group, last: User?) async throws(ClusterError) in
@@ -63,7 +63,7 @@ extension ClusterClient {
             let answer = try await self.query(
                 query, in: group, freshness: .linearizable, deadline: deadline)
             guard let page = answer.found else {
-                throw .malformed("listing users gave \(answer)")
+                throw .malformed("no user list from group \(group)")
             }
             return GroupPage(
                 rows: page.users, slots: page.slots, isLast: page.users.count < query.limit)
@@ -71,7 +71,7 @@ extension ClusterClient {
         return users.sorted { $0.name < $1.name }
     }
 
-    /// Every team, in the order of their names.
+    /// Returns all teams, sorted by name.
     package func teams(deadline: Instant) async throws(ClusterError) -> [Team] {
         let teams = try await self.gather(deadline: deadline) {
             (group, last: Team?) async throws(ClusterError) in
@@ -79,7 +79,7 @@ extension ClusterClient {
             let answer = try await self.query(
                 query, in: group, freshness: .linearizable, deadline: deadline)
             guard let page = answer.found else {
-                throw .malformed("listing teams gave \(answer)")
+                throw .malformed("no team list from group \(group)")
             }
             return GroupPage(
                 rows: page.teams, slots: page.slots, isLast: page.teams.count < query.limit)
@@ -89,15 +89,15 @@ extension ClusterClient {
 
     private struct GroupPage<Row> {
         let rows: [Row]
-        /// The slots that the group answered for.
+        /// The slots that the group owned when it answered.
         let slots: SlotTally
         let isLast: Bool
     }
 
-    /// Asks each data group for all that it has, page by page; `ask` is told the last row so far.
+    /// Collects all pages from every data group. `ask` receives the group's last row so far.
     ///
-    /// A slot that moves between two answers would be missing in both, or in none. So each group says
-    /// which slots it answered for, and the whole is asked again unless they are all slots, each once.
+    /// A slot that moves between two answers could be listed twice or not at all. So each group
+    /// reports its slots, and the listing restarts unless they cover every slot exactly once.
     private func gather<Row>(
         deadline: Instant,
         _ ask: (GroupID, Row?) async throws(ClusterError) -> GroupPage<Row>
@@ -108,7 +108,7 @@ extension ClusterClient {
         }
     }
 
-    /// Nil where slots moved meanwhile.
+    /// Returns `nil` if slots moved during the listing.
     private func gatherOnce<Row>(
         _ ask: (GroupID, Row?) async throws(ClusterError) -> GroupPage<Row>
     ) async throws(ClusterError) -> [Row]? {

@@ -6,9 +6,9 @@ import Primitives
 import Telemetry
 import Wire
 
-/// The life of chunks, as stores and readers take part in it.
+/// Chunk state, store status and group-wide commands.
 extension ClusterClient {
-    /// What the group that owns a chunk's slot knows of the chunk.
+    /// Returns a chunk's state from the group that owns its slot. Throws as `query` does.
     package func state(
         of chunk: ChunkKey, deadline: Instant
     ) async throws(ClusterError) -> ChunkState {
@@ -18,14 +18,14 @@ extension ClusterClient {
                 ChunkStatesQuery([chunk]), in: group, freshness: .linearizable, deadline: deadline)
             guard let states = answer.found, let state = states.first
             else {
-                throw .malformed("asking for a chunk gave \(answer)")
+                throw .malformed("no chunk state from group \(group)")
             }
             guard case .slotNotOwned = state else { return state }
             try await self.slotMoved(deadline: deadline)
         }
     }
 
-    /// What a store says of itself; nil where it does not answer.
+    /// Returns a store's status, or `nil` if it does not answer by the deadline.
     package func storeStatus(of node: NodeID, by deadline: Instant) async -> StoreStatus? {
         let response: PeerResponse
         do throws(CallError) {
@@ -37,7 +37,7 @@ extension ClusterClient {
         }
     }
 
-    /// Whether a node's process responds to a call by the deadline, whatever its roles.
+    /// Returns whether a node responds by the deadline, whatever its roles.
     package func responds(_ node: NodeID, by deadline: Instant) async -> Bool {
         do throws(CallError) {
             _ = try await self.peers.call(
@@ -49,22 +49,25 @@ extension ClusterClient {
         }
     }
 
-    /// Has a command decided in one group that may be repeated without harm: one that concerns the whole
-    /// group, or chunks of many slots.
-    package func propose<Asked: Command>(
-        _ command: Asked, in group: GroupID, deadline: Instant
-    ) async throws(ClusterError) -> Result<Asked.Outcome, CommandRefusal> {
+    /// Submits an idempotent command to a given group, without a session. Use it for commands that
+    /// concern a whole group or chunks of several slots.
+    ///
+    /// - Throws: `ClusterError.unavailable` at the deadline, even if the command was applied;
+    ///   `.diskFull` if the group has no space.
+    package func propose<C: Command>(
+        _ command: C, in group: GroupID, deadline: Instant
+    ) async throws(ClusterError) -> Result<C.Outcome, CommandRefusal> {
         let result = try await self.propose(AnyCommand(command), in: group, deadline: deadline)
-        do throws(CommandRefusal) { return .success(try result.outcome(of: Asked.self)) } catch {
+        do throws(CommandRefusal) { return .success(try result.outcome(of: C.self)) } catch {
             return .failure(error)
         }
     }
 
-    /// The same for a command whose type is not known here.
+    /// Submits a type-erased idempotent command to a given group.
     package func propose(
         _ command: AnyCommand, in group: GroupID, deadline: Instant
     ) async throws(ClusterError) -> CommandResult {
-        invariant(command.mayRepeat, "without an identity only what may be repeated is sent")
+        invariant(command.isIdempotent, "only idempotent commands are sent without an identity")
         self.counters.commands.add()
         return try await self.decide(
             CatalogCommand(operation: command), in: group, deadline: deadline

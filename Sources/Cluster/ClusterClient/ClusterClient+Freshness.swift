@@ -7,16 +7,17 @@ import Synchronization
 import Telemetry
 import Wire
 
-/// What lets an edge answer from what it remembers: how far a group has come, what its entries
-/// invalidated, and the states of replicas that are not leaders.
+/// Calls that keep an edge's caches valid: read indexes, invalidations and local reads.
 extension ClusterClient {
-    /// How far a group had committed, confirmed after this call began.
+    /// Returns the group's commit index, confirmed after this call began.
+    ///
+    /// - Throws: `ClusterError.unavailable` if no leader answers by the deadline.
     package func readIndex(
         of group: GroupID, deadline: Instant
     ) async throws(ClusterError) -> LogIndex {
         self.counters.readIndexes.add()
         let head = ReadIndexRequest(group: group).encoded
-        return try await self.askLeader(
+        return try await self.callLeader(
             of: group, PeerRequest(kind: MetaCallKind.readIndex, head: head), deadline: deadline
         ) { (answer: ReadIndexAnswer) in
             switch answer {
@@ -26,7 +27,9 @@ extension ClusterClient {
         }
     }
 
-    /// What a replica says of the entries behind `after`.
+    /// Long-polls a replica for the invalidations of the entries after `after`.
+    ///
+    /// - Throws: `CallError` if the call fails. It is not retried.
     package func follow(
         _ group: GroupID, after: LogIndex, at node: NodeID, deadline: Instant
     ) async throws(CallError) -> FollowAnswer {
@@ -38,30 +41,30 @@ extension ClusterClient {
         }
     }
 
-    /// What this node's own replica has in memory, and the index that its state had applied, or
-    /// more. It may lag. Nil when it would have to ask its disk, or there is none.
-    package func ownReplicaNow(
+    /// Answers a possibly stale query from the local replica's memory, with a lower bound of its
+    /// applied index. Returns `nil` if there is no replica or it would need the disk.
+    package func queryLocalReplica(
         _ query: AnyQuery, in group: GroupID
     ) -> (answer: CatalogAnswer, applied: LogIndex)? {
-        self.state.withLock { $0.ownReplicas }?.answerNow(query, in: group)
+        self.state.withLock { $0.localReplicas }?.answerFromMemory(query, in: group)
     }
 
-    /// Lets this node's own replicas be read without a call.
-    package func use(_ replicas: any OwnReplicas) {
-        self.state.withLock { $0.ownReplicas = replicas }
+    /// Enables reads from this node's replicas without a call.
+    package func use(_ replicas: any LocalReplicas) {
+        self.state.withLock { $0.localReplicas = replicas }
     }
 
-    /// Asks whoever leads the group, and says which index the state had applied, or more.
+    /// Runs a linearizable query, and also returns a lower bound of the leader's applied index.
     package func queryLeader(
         _ query: AnyQuery, in group: GroupID, deadline: Instant
     ) async throws(ClusterError) -> (answer: CatalogAnswer, applied: LogIndex) {
         try await self.answer(to: query, in: group, freshness: .linearizable, deadline: deadline)
     }
 
-    /// The replicas of a group that can be followed, by the latest group table: this node's own
-    /// first, then the others, each node beginning elsewhere, so that no replica is followed by
-    /// all. Before there is a table, those that this process was told of at its start.
-    package func followable(in group: GroupID) -> [NodeID] {
+    /// Returns the replicas that can be followed, in order of preference: the local one, then the
+    /// others, rotated by node ID to spread the load. Uses the configured meta nodes until a group
+    /// table is known.
+    package func replicasToFollow(in group: GroupID) -> [NodeID] {
         let voters = self.groupTable?.descriptor(of: group)?.voters ?? []
         let nodes = (voters.isEmpty ? self.settings.metaNodes : voters).sorted()
         let others = nodes.filter { $0 != self.node }
@@ -70,15 +73,13 @@ extension ClusterClient {
     }
 }
 
-/// The replicas of the same process.
+/// Direct access to the replicas in this process.
 ///
-/// A look at rows that are in memory takes less time than a call to oneself, so it is the one thing
-/// that an edge has of its own node's meta role without one. What is told is no more than any edge
-/// hears by a query.
-package protocol OwnReplicas: Sendable {
-    /// What the group's replica has in memory, and the index that its state had applied, or more;
-    /// never blocks.
-    func answerNow(
+/// Reading cached rows is faster than a loopback call, so this is an edge's only shortcut to the
+/// local meta role. It reveals nothing that a query would not.
+package protocol LocalReplicas: Sendable {
+    /// Answers from memory, with a lower bound of the applied index. Never blocks.
+    func answerFromMemory(
         _ query: AnyQuery, in group: GroupID
     ) -> (answer: CatalogAnswer, applied: LogIndex)?
 }

@@ -8,45 +8,48 @@ import Wire
 
 /// Commands and queries.
 extension ClusterClient {
-    /// How many nodes the cluster may lose at any moment; nil while this node doesn't know.
+    /// The number of node failures that the cluster tolerates, or `nil` if it is not known yet.
     package var toleratedLosses: Int? {
         guard let table = self.groupTable, let layout = self.layout else { return nil }
         return ClusterOverview.toleratedLosses(table, layout)
     }
 
-    /// Has a command decided in the group that owns its slot, exactly once: every retry carries the
-    /// identity of the first attempt.
+    /// Submits a command to the group that owns its slot and returns its outcome. Retries carry the
+    /// same identity, so the command is applied at most once.
     ///
-    /// - Throws: `.outcomeUnknown` when the command may have been applied and no node could say.
-    package func submit<Asked: Command>(
-        _ command: Asked, deadline: Instant
-    ) async throws(ClusterError) -> Asked.Outcome {
+    /// - Throws: `ClusterError.unavailable` or `.diskFull` if the command was not applied,
+    ///   `.outcomeUnknown` if it may have been, or `.malformed` if the result is a refusal.
+    package func submit<C: Command>(
+        _ command: C, deadline: Instant
+    ) async throws(ClusterError) -> C.Outcome {
         let result = try await self.submit(AnyCommand(command), deadline: deadline)
-        do throws(CommandRefusal) { return try result.outcome(of: Asked.self) } catch {
+        do throws(CommandRefusal) { return try result.outcome(of: C.self) } catch {
             throw .malformed("a command was refused: \(error)")
         }
     }
 
-    /// The same for a command whose type is not known here.
+    /// Submits a type-erased command. A refusal is returned as the result.
     package func submit(
         _ command: AnyCommand, deadline: Instant
     ) async throws(ClusterError) -> CommandResult {
-        invariant(command.slot != nil, "a command for a whole group names the group")
+        invariant(command.slot != nil, "the command belongs to a slot")
         let slot = command.slot ?? Slot(rawValue: 0)
         self.counters.commands.add()
         while true {
             let group = try await self.owner(of: slot, deadline: deadline)
             let result = try await self.submit(command, in: group, deadline: deadline)
             guard case .slotNotOwned = result.read(as: CommandRefusal.self) else { return result }
-            // Certainly not applied: the group's own rows decide who owns a slot.
+            // The group does not own the slot, so the command was not applied.
             try await self.slotMoved(deadline: deadline)
         }
     }
 
-    /// Has a command decided that may be repeated. Processes without a role have no session.
-    package func submitWithoutSession<Asked: Command>(
-        _ command: Asked, deadline: Instant
-    ) async throws(ClusterError) -> Asked.Outcome {
+    /// Submits an idempotent command from a process that has no role and thus no session.
+    ///
+    /// - Throws: As `propose` does, and `ClusterError.malformed` if the result is a refusal.
+    package func submitWithoutSession<C: Command>(
+        _ command: C, deadline: Instant
+    ) async throws(ClusterError) -> C.Outcome {
         while true {
             var group = GroupID.system
             if let slot = command.slot {
@@ -75,7 +78,7 @@ extension ClusterClient {
                 self.counters.outcomesUnknown.add()
                 throw .outcomeUnknown("group \(group) no longer knows this node's session")
             }
-            // Only this attempt reached the group, and it was not applied: a new session will do.
+            // No earlier attempt reached the group, so it is safe to retry in a new session.
         }
     }
 
@@ -106,30 +109,30 @@ extension ClusterClient {
         switch decision.result.read(as: OpenSession.Outcome.self) {
         case .sessionOpened(let first):
             self.state.withLock { $0.windows[group]?.opened(firstSequence: first) }
-        case nil: throw .unavailable("group \(group) opened no session: \(decision.result)")
+        case nil: throw .unavailable("group \(group) did not open a session: \(decision.result)")
         }
     }
 
     struct Decision {
         let result: CommandResult
-        /// An attempt before the one that was answered may have reached the group.
+        /// Whether an earlier attempt may have reached the group.
         let mayHaveRunBefore: Bool
     }
 
-    /// Sends one command to whoever leads, until it is decided.
+    /// Sends a command to the group's leader, retrying until it has a result.
     ///
-    /// - Throws: `.outcomeUnknown` only for a command with an identity. Another may be repeated, so
-    ///   it does not matter whether it ran, and the fault says why nothing was heard.
+    /// - Throws: `.outcomeUnknown` only for a command with an identity. Other commands are
+    ///   idempotent, so they get the underlying error.
     func decide(
         _ command: CatalogCommand, in group: GroupID, deadline: Instant
     ) async throws(ClusterError) -> Decision {
         let head = ProposeRequest(group: group, commands: [command.encoded]).encoded
         let request = PeerRequest(kind: MetaCallKind.propose, head: head)
-        let isRepeatable = command.identity != nil || command.operation.mayRepeat
-        invariant(isRepeatable, "a command without an identity may be applied twice")
+        let isRepeatable = command.identity != nil || command.operation.isIdempotent
+        invariant(isRepeatable, "a command has an identity or is idempotent")
         var mayHaveRun = false
         do throws(ClusterError) {
-            let result = try await self.askLeader(of: group, request, deadline: deadline) {
+            let result = try await self.callLeader(of: group, request, deadline: deadline) {
                 (answer: ProposeAnswer) in
                 switch answer {
                 case .applied(_, let results):
@@ -151,8 +154,8 @@ extension ClusterClient {
         }
     }
 
-    /// Whether a proposal that ended so may be in a log. A refused call was refused before that,
-    /// unless the code says otherwise.
+    /// Returns whether a failed proposal may have reached a log. A refused call has not, unless its
+    /// code says so.
     private static func mayHaveRun(_ error: CallError) -> Bool {
         switch error {
         case .refused(let code, _): code == MetaCallRefusal.outcomeUnknown
@@ -162,11 +165,11 @@ extension ClusterClient {
         }
     }
 
-    /// Asks the group that owns the query's slot.
+    /// Sends a type-erased query to the group that owns its slot, following slot moves.
     package func query(
         _ query: AnyQuery, freshness: Freshness = .linearizable, deadline: Instant
     ) async throws(ClusterError) -> CatalogAnswer {
-        invariant(query.slot != nil, "what concerns a whole group names the group")
+        invariant(query.slot != nil, "the query belongs to a slot")
         let slot = query.slot ?? Slot(rawValue: 0)
         while true {
             let group = try await self.owner(of: slot, deadline: deadline)
@@ -177,31 +180,36 @@ extension ClusterClient {
         }
     }
 
-    /// The same for a query that has a type of its own.
-    package func query<Asked: Query>(
-        _ query: Asked, freshness: Freshness = .linearizable, deadline: Instant
-    ) async throws(ClusterError) -> QueryResult<Asked.Answer> {
+    /// Sends a query to the group that owns its slot, retrying until the deadline.
+    ///
+    /// - Throws: `ClusterError.unavailable` if no replica answers in time, or `.malformed` if the
+    ///   response is invalid.
+    package func query<Q: Query>(
+        _ query: Q, freshness: Freshness = .linearizable, deadline: Instant
+    ) async throws(ClusterError) -> QueryResult<Q.Answer> {
         let answer = try await self.query(
             AnyQuery(query), freshness: freshness, deadline: deadline)
-        guard let result = answer.result(of: Asked.self) else {
-            throw .malformed("a query was answered with \(answer)")
+        guard let result = answer.result(of: Q.self) else {
+            throw .malformed("the answer does not match the query")
         }
         return result
     }
 
-    /// Asks the leader of one group.
-    package func query<Asked: Query>(
-        _ query: Asked, in group: GroupID, freshness: Freshness, deadline: Instant
-    ) async throws(ClusterError) -> QueryResult<Asked.Answer> {
+    /// Sends a query to a given group.
+    package func query<Q: Query>(
+        _ query: Q, in group: GroupID, freshness: Freshness, deadline: Instant
+    ) async throws(ClusterError) -> QueryResult<Q.Answer> {
         let answer = try await self.query(
             AnyQuery(query), in: group, freshness: freshness, deadline: deadline)
-        guard let result = answer.result(of: Asked.self) else {
-            throw .malformed("group \(group) answered a query with \(answer)")
+        guard let result = answer.result(of: Q.self) else {
+            throw .malformed("group \(group) does not own the slot, or answered another query")
         }
         return result
     }
 
-    /// The group that owns a slot, by the table; asks for a table when there is none.
+    /// Returns the group that owns a slot, fetching the group table if necessary.
+    ///
+    /// - Throws: `ClusterError.unavailable` if there is no table by the deadline.
     package func owner(of slot: Slot, deadline: Instant) async throws(ClusterError) -> GroupID {
         while true {
             if let group = self.group(owning: slot) { return group }
@@ -210,24 +218,26 @@ extension ClusterClient {
         }
     }
 
-    /// A group said that a slot is not its own: looks for a newer table. Of all who hear that at once
-    /// one looks, and the others find what it found.
+    /// Backs off and refreshes the tables after a group has disowned a slot. Concurrent callers
+    /// share one refresh.
+    ///
+    /// - Throws: `ClusterError.unavailable` at the deadline.
     package func slotMoved(deadline: Instant) async throws(ClusterError) {
         self.counters.staleSlots.add()
         try await self.pause(before: deadline)
         let now = self.environment.now
-        let mustLook = self.state.withLock { state in
-            if let last = state.lastLook, now - last < Self.lookPeriod { return false }
-            state.lastLook = now
+        let mustRefresh = self.state.withLock { state in
+            if let last = state.lastRefresh, now - last < Self.minRefreshInterval { return false }
+            state.lastRefresh = now
             return true
         }
-        if mustLook { try await self.refreshTables(by: deadline) }
+        if mustRefresh { try await self.refreshTables(by: deadline) }
     }
 
-    /// Between two looks for a newer table, over all who wait for one.
-    private static let lookPeriod: Duration = .milliseconds(10)
+    /// The minimum time between refreshes caused by slot moves.
+    private static let minRefreshInterval: Duration = .milliseconds(10)
 
-    /// Asks whoever leads one group.
+    /// Sends a type-erased query to a given group.
     package func query(
         _ query: AnyQuery, in group: GroupID, freshness: Freshness, deadline: Instant
     ) async throws(ClusterError) -> CatalogAnswer {
@@ -235,13 +245,13 @@ extension ClusterClient {
             .answer
     }
 
-    /// Asks whoever leads one group, and says what its state had applied.
+    /// Sends a query to a group, and also returns the applied index of the answering state.
     func answer(
         to query: AnyQuery, in group: GroupID, freshness: Freshness, deadline: Instant
     ) async throws(ClusterError) -> (answer: CatalogAnswer, applied: LogIndex) {
         self.counters.queries.add()
         let head = QueryRequest(group: group, freshness: freshness, query: query).encoded
-        return try await self.askLeader(
+        return try await self.callLeader(
             of: group, PeerRequest(kind: MetaCallKind.query, head: head), deadline: deadline
         ) { (answer: QueryAnswer) in
             switch answer {
@@ -259,9 +269,8 @@ extension ClusterClient {
         case malformed(String)
     }
 
-    /// Asks who is thought to lead the group, and goes on asking around until somebody answers as
-    /// its leader or the deadline comes.
-    func askLeader<Answer: WireMessage, Value>(
+    /// Calls the presumed leader, then other replicas, until one answers or the deadline passes.
+    func callLeader<Answer: WireMessage, Value>(
         of group: GroupID, _ request: PeerRequest, deadline: Instant,
         _ read: (Answer) -> LeaderReply<Value>, onError: (CallError) -> Void = { _ in }
     ) async throws(ClusterError) -> Value {
@@ -280,23 +289,23 @@ extension ClusterClient {
                 onError(error)
                 let later = self.environment.now
                 self.state.withLock { state in
-                    // A caller who had less time than an attempt may take proves nothing.
+                    // A timeout shorter than a full attempt says nothing about the node.
                     if case .deadlineExceeded = error, later - now >= self.settings.attemptTimeout {
                         state.routes.wasSilent(node, for: group, at: later)
                     } else {
                         state.routes.failed(node, for: group)
                     }
                 }
-                if case .cancelled = error { throw .unavailable("the request was given up") }
+                if case .cancelled = error { throw .unavailable("the request was cancelled") }
                 if case .tooLarge = error { throw .malformed("\(error)") }
                 try await self.pause(before: deadline)
                 continue
             }
             let answer: Answer
             do throws(FormatError) { answer = try Answer(decoding: response.fittedMessage) } catch {
-                // The call ran; only its answer is lost.
+                // The call was executed, but its answer is lost.
                 onError(.malformed(error))
-                throw .malformed("node \(node) answered what cannot be read: \(error)")
+                throw .malformed("cannot decode the response of node \(node): \(error)")
             }
             switch read(answer) {
             case .answer(let value):
@@ -309,12 +318,12 @@ extension ClusterClient {
                 let isFollowed = self.state.withLock {
                     $0.routes.refused(node, for: group, hint: hint, at: self.environment.now)
                 }
-                // A fresh hint is followed at once; without one an election may be going on.
+                // Follow a hint at once. Without one, an election may be in progress.
                 if !isFollowed || attempts % 4 == 0 { try await self.pause(before: deadline) }
-            case .refused(.overloaded), .refused(.tooLate):
+            case .refused(.overloaded), .refused(.timedOut):
                 try await self.pause(before: deadline)
             case .refused(.diskFull):
-                throw .diskFull("group \(group) has no disk space for more")
+                throw .diskFull("group \(group) is out of disk space")
             case .refused(.noSuchGroup):
                 self.state.withLock { $0.routes.failed(node, for: group) }
                 try await self.pause(before: deadline)

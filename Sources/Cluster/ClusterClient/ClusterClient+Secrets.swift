@@ -5,14 +5,14 @@ import Primitives
 import Signing
 import Wire
 
-/// What meta nodes do with secrets for the rest of the cluster.
+/// Operations on secrets, which only meta nodes can unwrap. They throw as `query` does.
 extension ClusterClient {
-    /// An access key without its secret, and its signing key for one day and region; nil when there
-    /// is no such key, or it is disabled.
+    /// Returns an access key without its secret, and its signing key for one day and region.
+    /// Returns `nil` if the key is unknown or disabled.
     package func signingKey(
         of accessKey: AccessKeyID, scope: SigV4Scope, deadline: Instant
     ) async throws(ClusterError) -> (AccessKey, SigV4SigningKey)? {
-        try await self.askOwner(of: accessKey.slot, MetaCallKind.signingKey, deadline: deadline) {
+        try await self.callOwner(of: accessKey.slot, MetaCallKind.signingKey, deadline: deadline) {
             SigningKeyRequest(group: $0, accessKey: accessKey, scope: scope)
         } _: { (answer: SigningKeyAnswer) -> OwnerReply<(AccessKey, SigV4SigningKey)?> in
             switch answer {
@@ -24,16 +24,16 @@ extension ClusterClient {
         }
     }
 
-    /// Whether `signature` is an access key's over `text`, by HMAC with SHA-1.
-    package func sigV2Proof(
+    /// Checks whether `signature` is the HMAC-SHA1 of `text` under an access key's secret.
+    package func checkSigV2(
         of accessKey: AccessKeyID, over text: [UInt8], signature: [UInt8], deadline: Instant
-    ) async throws(ClusterError) -> SigV2Proof {
-        try await self.askOwner(of: accessKey.slot, MetaCallKind.sigV2Proof, deadline: deadline) {
-            SigV2ProofRequest(group: $0, accessKey: accessKey, text: text, signature: signature)
-        } _: { (answer: SigV2ProofAnswer) -> OwnerReply<SigV2Proof> in
+    ) async throws(ClusterError) -> SigV2CheckResult {
+        try await self.callOwner(of: accessKey.slot, MetaCallKind.checkSigV2, deadline: deadline) {
+            SigV2CheckRequest(group: $0, accessKey: accessKey, text: text, signature: signature)
+        } _: { (answer: SigV2CheckAnswer) -> OwnerReply<SigV2CheckResult> in
             switch answer {
-            case .holds(let key): .leader(.answer(.holds(key)))
-            case .differs: .leader(.answer(.differs))
+            case .valid(let key): .leader(.answer(.valid(key)))
+            case .invalid: .leader(.answer(.invalid))
             case .absent: .leader(.answer(.unknownKey))
             case .slotNotOwned: .slotNotOwned
             case .refused(let refusal): .leader(.refused(refusal))
@@ -41,11 +41,12 @@ extension ClusterClient {
         }
     }
 
-    /// A bucket with its key, for a request that was authorised; nil when there is no such bucket.
+    /// Returns a bucket and its plaintext key, or `nil` if the bucket does not exist. The caller
+    /// must have authorized the request.
     package func bucketWithKey(
         _ name: BucketName, deadline: Instant
     ) async throws(ClusterError) -> (bucket: Bucket, key: [UInt8])? {
-        try await self.askOwner(of: name.slot, MetaCallKind.bucketKey, deadline: deadline) {
+        try await self.callOwner(of: name.slot, MetaCallKind.bucketKey, deadline: deadline) {
             BucketKeyRequest(group: $0, bucket: name)
         } _: { (answer: BucketKeyAnswer) -> OwnerReply<(bucket: Bucket, key: [UInt8])?> in
             switch answer {
@@ -57,15 +58,15 @@ extension ClusterClient {
         }
     }
 
-    /// A fresh key for a bucket, wrapped by the master key in force.
-    package func makeBucketKey(
+    /// Generates a bucket key, wrapped by the current master key.
+    package func generateBucketKey(
         for bucket: BucketName, deadline: Instant
     ) async throws(ClusterError) -> WrappedKey {
-        let head = MakeBucketKeyRequest(bucket: bucket).encoded
-        return try await self.askLeader(
-            of: .system, PeerRequest(kind: MetaCallKind.makeBucketKey, head: head),
+        let head = GenerateBucketKeyRequest(bucket: bucket).encoded
+        return try await self.callLeader(
+            of: .system, PeerRequest(kind: MetaCallKind.generateBucketKey, head: head),
             deadline: deadline
-        ) { (answer: MakeBucketKeyAnswer) in
+        ) { (answer: GenerateBucketKeyAnswer) in
             switch answer {
             case .made(let key): .answer(key)
             case .refused(let refusal): .refused(refusal)
@@ -73,40 +74,40 @@ extension ClusterClient {
         }
     }
 
-    /// The keys that links are checked by, without what they are made with.
+    /// Returns the public keys that verify links.
     package func linkKeys(deadline: Instant) async throws(ClusterError) -> [LinkKey] {
         let answer = try await self.query(
             LinkKeysQuery(), in: .system, freshness: .linearizable, deadline: deadline)
         guard let keys = answer.found else {
-            throw .malformed("asking for link keys gave \(answer)")
+            throw .malformed("no link keys from group 0")
         }
         return keys
     }
 
-    /// The URL parameters of a link that allows what the policy says.
+    /// Signs a link policy. The answer contains the URL's query string.
     package func signLink(
         _ policy: LinkPolicy, deadline: Instant
     ) async throws(ClusterError) -> SignLinkAnswer {
         let head = SignLinkRequest(policy: policy).encoded
-        return try await self.askLeader(
+        return try await self.callLeader(
             of: .system, PeerRequest(kind: MetaCallKind.signLink, head: head), deadline: deadline
         ) { (answer: SignLinkAnswer) in .answer(answer) }
     }
 
     enum OwnerReply<Value> {
         case leader(LeaderReply<Value>)
-        /// The table here is older than the group's own rows.
+        /// The local group table is outdated.
         case slotNotOwned
     }
 
-    /// Asks the group that owns a slot, and its next owner where the slot has moved.
-    func askOwner<Answer: WireMessage, Value>(
+    /// Calls the leader of the group that owns a slot, following slot moves.
+    func callOwner<Answer: WireMessage, Value>(
         of slot: Slot, _ kind: UInt16, deadline: Instant,
         _ request: (GroupID) -> any WireMessage, _ read: (Answer) -> OwnerReply<Value>
     ) async throws(ClusterError) -> Value {
         while true {
             let group = try await self.owner(of: slot, deadline: deadline)
-            let answer = try await self.askLeader(
+            let answer = try await self.callLeader(
                 of: group, PeerRequest(kind: kind, head: request(group).encoded),
                 deadline: deadline
             ) { (answer: Answer) -> LeaderReply<Value?> in

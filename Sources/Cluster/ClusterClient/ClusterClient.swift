@@ -1,3 +1,9 @@
+// ClusterClient is how any node calls the metadata groups: it routes by slot, finds leaders, and
+// retries until a deadline without applying a command twice. It also defines the messages that meta
+// nodes serve (`MetaCallKind`), and estimates cluster time (`ClockView`).
+//
+// Start with `ClusterClient`, then `submit` and `query` in ClusterClient+Groups.swift.
+
 import Catalog
 import IORuntime
 import PeerTransport
@@ -7,11 +13,11 @@ import Synchronization
 import Telemetry
 import Wire
 
-/// How anything inside the cluster reaches groups and stores: finds the leader, retries with the
-/// same command identity until the deadline, and keeps what everybody needs to know at hand (the
-/// layout, the group table, who is reachable).
+/// A process's client for the cluster's groups and stores. It finds leaders, retries until a
+/// deadline, and caches the layout, the group table and which nodes are reachable.
 ///
-/// One for each process. Its incarnation, given out by group 0, names its chunks and its sessions.
+/// Each process has one. Its incarnation, assigned by group 0, makes its chunk names and sessions
+/// unique.
 package final class ClusterClient: Sendable {
     let environment: any Environment
     package let loop: any EventLoop
@@ -19,7 +25,7 @@ package final class ClusterClient: Sendable {
     package let node: NodeID
     package let settings: ClusterClientSettings
     package let counters: ClusterClientCounters
-    /// How this process's clock stands to those of the meta nodes.
+    /// This process's clock, compared with those of the meta nodes.
     package let clock: ClockView
     let state: Mutex<State>
 
@@ -30,16 +36,16 @@ package final class ClusterClient: Sendable {
         var windows: [GroupID: CommandWindow] = [:]
         var layout: Layout?
         var groupTable: GroupTable?
-        /// All slots of the table; moves do not change them.
+        /// All slots in the group table. Slot moves do not change this.
         var allSlots = SlotTally()
-        /// When somebody last asked for the tables because a slot had moved.
-        var lastLook: Instant?
+        /// When a slot move last caused a refresh of the tables.
+        var lastRefresh: Instant?
         var nodes: [NodeRecord] = []
         var nodesVersion: UInt64 = 0
         var nodesChanged: (@Sendable ([NodeRecord]) -> Void)?
-        /// Nodes whose connection broke and did not come back.
+        /// The nodes whose process was found to be gone.
         var gone: Set<NodeID> = []
-        var ownReplicas: (any OwnReplicas)?
+        var localReplicas: (any LocalReplicas)?
         var jitter: SeededGenerator
     }
 
@@ -62,15 +68,17 @@ package final class ClusterClient: Sendable {
                 jitter: SeededGenerator(seed: seed)))
     }
 
-    // MARK: What is known
+    // MARK: Cached cluster state
 
-    /// The latest layout seen; nil before `start` has found one.
+    /// The latest known layout, or `nil` before `start` has fetched one.
     package var layout: Layout? { self.state.withLock { $0.layout } }
 
-    /// This process's incarnation; nil before `start` has got one.
+    /// This process's incarnation, or `nil` before `start` has obtained it.
     package var incarnation: UInt64? { self.state.withLock { $0.incarnation } }
 
-    /// A name for a new chunk, never given before.
+    /// Returns a chunk name that is unique in the cluster.
+    ///
+    /// - Throws: `ClusterError.unavailable` before `start` has obtained an incarnation.
     package func makeChunkName() throws(ClusterError) -> ChunkName {
         let name = self.state.withLock { state -> ChunkName? in
             guard let incarnation = state.incarnation else { return nil }
@@ -81,39 +89,39 @@ package final class ClusterClient: Sendable {
         return name
     }
 
-    /// Whether a node is believed to live: false from the moment its process was found gone until it
-    /// is heard from again. A hint; a write that believes it wrongly turns to the next node.
+    /// Returns `false` if a node was removed, or its process is gone and has not reconnected. This
+    /// is only a hint; a write that fails falls back to the next node.
     package func isLive(_ node: NodeID) -> Bool {
         self.state.withLock { state in
             !state.gone.contains(node) && !state.nodes.contains { $0.id == node && $0.isRemoved }
         }
     }
 
-    /// The nodes as group 0 had them when it was last asked; empty before.
+    /// The node records as of the last refresh. Empty before the first.
     package var nodes: [NodeRecord] { self.state.withLock { $0.nodes } }
 
-    /// The other nodes that are edges.
+    /// The other nodes with the edge role.
     package var otherEdges: [NodeID] {
         self.nodes.lazy.filter { $0.roles.contains(.edge) }.map(\.descriptor.id)
             .filter { $0 != self.node }
     }
 
-    /// Sends a message to all other edges. Some may not hear it.
-    package func tellOtherEdges(_ message: [UInt8], kind: UInt16) {
-        for edge in self.otherEdges { self.tellEdge(edge, message, kind: kind) }
+    /// Sends a message to all other edges. Delivery is not guaranteed.
+    package func broadcastToEdges(_ message: [UInt8], kind: UInt16) {
+        for edge in self.otherEdges { self.sendToEdge(edge, message, kind: kind) }
     }
 
-    /// Sends a message to one edge. It may get lost.
-    package func tellEdge(_ edge: NodeID, _ message: [UInt8], kind: UInt16) {
+    /// Sends a message to one edge. Delivery is not guaranteed.
+    package func sendToEdge(_ edge: NodeID, _ message: [UInt8], kind: UInt16) {
         self.peers.send(edge, kind: kind, message)
     }
 
-    /// Has `act` told of the nodes whenever others are there, or they stand otherwise. To be called
-    /// once, before `start`.
-    package func whenNodesChange(_ act: @escaping @Sendable ([NodeRecord]) -> Void) {
+    /// Calls `act` whenever a node joins, leaves or changes state. Call this once, before `start`.
+    package func onNodesChange(_ act: @escaping @Sendable ([NodeRecord]) -> Void) {
         self.state.withLock { $0.nodesChanged = act }
     }
 
+    /// Updates `isLive` after a connection event.
     package func peerChanged(_ event: PeerEvent) {
         self.state.withLock { state in
             switch event {
@@ -124,6 +132,7 @@ package final class ClusterClient: Sendable {
         }
     }
 
+    /// Returns a slot's owner according to the cached group table.
     package func group(owning slot: Slot) -> GroupID? {
         self.state.withLock { $0.groupTable?.group(owning: slot) }
     }
@@ -131,10 +140,10 @@ package final class ClusterClient: Sendable {
     /// All slots that have an owner.
     var allSlots: SlotTally { self.state.withLock { $0.allSlots } }
 
-    /// The latest group table seen; nil before `start` has found one.
+    /// The latest known group table, or `nil` before `start` has fetched one.
     package var groupTable: GroupTable? { self.state.withLock { $0.groupTable } }
 
-    /// The data groups, ascending.
+    /// The data groups in ascending order.
     package var dataGroups: [GroupID] {
         self.state.withLock { state in
             (state.groupTable?.groups ?? []).map(\.id).filter { $0 != .system }
@@ -143,8 +152,10 @@ package final class ClusterClient: Sendable {
 
     // MARK: Starting
 
-    /// Gets an incarnation, the layout and the group table from group 0, trying until it has them,
-    /// and then keeps the tables fresh in the background.
+    /// Obtains an incarnation and the tables from group 0, retrying indefinitely, and then
+    /// refreshes the tables in the background.
+    ///
+    /// - Throws: `ClusterError.unavailable` if the task is cancelled.
     package func start() async throws(ClusterError) {
         while true {
             do throws(ClusterError) {
@@ -152,7 +163,7 @@ package final class ClusterClient: Sendable {
                 try await self.obtainIncarnation()
                 break
             } catch {
-                await self.learnFromAnybody()
+                await self.refreshFromAnyReplica()
                 do { try await self.loop.sleep(for: .milliseconds(50)) } catch {
                     throw .unavailable("stopped while starting")
                 }
@@ -162,18 +173,18 @@ package final class ClusterClient: Sendable {
             while true {
                 do { try await self.loop.sleep(for: self.settings.refreshPeriod) } catch { return }
                 do throws(ClusterError) {
-                    try await self.refreshTables(.led, by: self.callDeadline)
+                    try await self.refreshTables(.leaderLocal, by: self.callDeadline)
                 } catch {
                     self.counters.refreshesFailed.add()
-                    await self.learnFromAnybody()
+                    await self.refreshFromAnyReplica()
                 }
             }
         }
     }
 
-    /// Asks any replica of group 0 what it knows. Its leader may have come while this process was away,
-    /// or could not be heard: only from the others can be learnt where it is.
-    private func learnFromAnybody() async {
+    /// Refreshes from any replica of group 0. The leader may be a node that joined while this
+    /// process was down or cut off, whose address only the others know.
+    private func refreshFromAnyReplica() async {
         do throws(ClusterError) {
             try await self.refreshTables(
                 .local, by: self.environment.now + self.settings.attemptTimeout)
@@ -188,16 +199,17 @@ package final class ClusterClient: Sendable {
             command, in: .system, deadline: self.callDeadline)
         switch decision.result.read(as: AllocateIncarnation.Outcome.self) {
         case .incarnation(let incarnation): self.state.withLock { $0.incarnation = incarnation }
-        case nil: throw .malformed("group 0 gave no incarnation but \(decision.result)")
+        case nil: throw .malformed("group 0 allocated no incarnation: \(decision.result)")
         }
     }
 
     private var callDeadline: Instant { self.environment.now + self.settings.callTimeout }
 
-    /// Asks group 0 for the tables that are newer than what is known. Answers may overtake each
-    /// other; what is known never becomes older.
+    /// Fetches the tables that are newer than the cached ones. A late answer never replaces a newer
+    /// table.
     ///
-    /// - Parameter freshness: `.led` costs no round of group 0.
+    /// - Parameter freshness: `.leaderLocal` saves a round of heartbeats in group 0.
+    /// - Throws: `ClusterError.unavailable` if group 0 does not answer or has no tables yet.
     package func refreshTables(
         _ freshness: Freshness = .linearizable, by deadline: Instant
     ) async throws(ClusterError) {
@@ -209,13 +221,13 @@ package final class ClusterClient: Sendable {
         let answer = try await self.query(
             TablesQuery(known: known), in: .system, freshness: freshness, deadline: deadline)
         guard let tables = answer.found else {
-            throw .unavailable("group 0 has no tables yet: \(answer)")
+            throw .unavailable("group 0 has no tables yet")
         }
         self.learn(tables)
     }
 
     private func learn(_ tables: ClusterTables) {
-        let tell = self.state.withLock { state -> (@Sendable ([NodeRecord]) -> Void)? in
+        let notify = self.state.withLock { state -> (@Sendable ([NodeRecord]) -> Void)? in
             if let layout = tables.layout, layout.version > state.layout?.version ?? .none {
                 state.layout = layout
             }
@@ -233,10 +245,10 @@ package final class ClusterClient: Sendable {
             state.routes.metaNodesChanged(to: voters.filter(known.contains).sorted())
             return nodesAreNewer ? state.nodesChanged : nil
         }
-        tell?(self.nodes)
+        notify?(self.nodes)
     }
 
-    /// A pause between two attempts, so that many who wait do not come back together.
+    /// Sleeps between attempts, with jitter so that callers do not retry in lockstep.
     func pause(before deadline: Instant) async throws(ClusterError) {
         let span = self.state.withLock { state in
             Duration.milliseconds(Int64.random(in: 5...40, using: &state.jitter))
@@ -245,26 +257,26 @@ package final class ClusterClient: Sendable {
             throw .unavailable("no answer before the deadline")
         }
         do { try await self.loop.sleep(for: span) } catch {
-            throw .unavailable("the request was given up")
+            throw .unavailable("the request was cancelled")
         }
     }
 }
 
-/// How a process speaks with the cluster.
+/// The configuration of a `ClusterClient`.
 package struct ClusterClientSettings: Sendable {
-    /// The meta nodes as this process knew them before it began: whom it asks first. Group 0 says
-    /// who they are from then on.
+    /// The meta nodes to contact until group 0 supplies the current list.
     package var metaNodes: [NodeID]
-    /// One attempt at one node.
+    /// The timeout of one attempt on one node.
     package var attemptTimeout: Duration = .seconds(1)
-    /// A whole call of the client's own.
+    /// The timeout of the client's own calls, including retries.
     package var callTimeout: Duration = .seconds(10)
-    /// How often newer tables are asked for.
+    /// How often the tables are refreshed.
     package var refreshPeriod: Duration = .seconds(5)
 
     package init(metaNodes: [NodeID]) { self.metaNodes = metaNodes }
 }
 
+/// The client's metrics.
 package struct ClusterClientCounters: Sendable {
     package let commands: Counter
     package let queries: Counter
@@ -278,20 +290,19 @@ package struct ClusterClientCounters: Sendable {
         self.commands = registry.counter(
             "holdfast_cluster_commands_total", help: "Commands submitted.")
         self.queries = registry.counter(
-            "holdfast_cluster_queries_total", help: "Queries asked.")
+            "holdfast_cluster_queries_total", help: "Queries sent.")
         self.readIndexes = registry.counter(
-            "holdfast_cluster_read_indexes_total",
-            help: "Leaders asked how far their group has come, each for all who waited.")
+            "holdfast_cluster_read_indexes_total", help: "Read index requests sent to leaders.")
         self.retries = registry.counter(
-            "holdfast_cluster_retries_total", help: "Attempts beyond the first.")
+            "holdfast_cluster_retries_total", help: "Calls to a group that were retries.")
         self.staleSlots = registry.counter(
             "holdfast_cluster_stale_slots_total",
-            help: "Answers that the group does not own the slot.")
+            help: "Requests sent to a group that does not own the slot.")
         self.outcomesUnknown = registry.counter(
             "holdfast_cluster_outcomes_unknown_total",
-            help: "Commands whose outcome was told as unknown.")
+            help: "Commands that ended with an unknown outcome.")
         self.refreshesFailed = registry.counter(
             "holdfast_cluster_refreshes_failed_total",
-            help: "Failed attempts to refresh the tables.")
+            help: "Failed refreshes of the cluster tables.")
     }
 }

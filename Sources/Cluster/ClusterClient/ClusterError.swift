@@ -2,17 +2,27 @@ import Catalog
 import PeerTransport
 import Primitives
 
-/// Why a group or a store could not be asked.
+/// An error from calling a group.
 package enum ClusterError: Error, Equatable, Sendable {
-    /// No replica that could decide was found before the deadline; the command was certainly not
-    /// applied, and may be tried again.
+    /// No leader answered before the deadline. A command with an identity was not applied and can
+    /// be retried.
     case unavailable(String)
-    /// The group has no disk space for a command that grows; it was certainly not applied. Trying
-    /// again helps only once somebody has made room.
+    /// The group has no disk space for the command, which was not applied. Retrying helps only
+    /// after space has been freed.
     case diskFull(String)
-    /// The command may or may not have been applied, and no retry found out: told as unknown, never
-    /// as a failure.
+    /// The command may or may not have been applied. Never report this as a failure.
     case outcomeUnknown(String)
-    /// What came back cannot be read, or is no answer to what was asked.
+    /// The response could not be decoded, or does not match the request.
     case malformed(String)
+}
+
+extension ClusterError: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .unavailable(let reason): "cluster unavailable: \(reason)"
+        case .diskFull(let reason): reason
+        case .outcomeUnknown(let reason): "outcome unknown: \(reason)"
+        case .malformed(let reason): "unexpected response: \(reason)"
+        }
+    }
 }

@@ -3,7 +3,7 @@ import ChunkProtocol
 import Placement
 import Primitives
 
-/// How a cluster is, as one of its nodes finds it: for the users who look after it.
+/// The cluster's health as one node sees it, for administrators.
 package struct ClusterOverview: Sendable {
     package struct Node: Sendable {
         package let id: NodeID
@@ -12,34 +12,34 @@ package struct ClusterOverview: Sendable {
         package let roles: NodeRoles
         package let isDraining: Bool
         package let isReachable: Bool
-        /// Of its chunks; nil if it has none, or doesn't answer.
+        /// The store's status, or `nil` if the node is not a store or did not answer.
         package let store: StoreStatus?
     }
 
-    /// Without those that were removed.
+    /// All nodes except removed ones.
     package let nodes: [Node]
-    /// How many copies of each chunk there are when nothing is missing; nil while this node doesn't know.
+    /// The replication factor, or `nil` if it is not known yet.
     package let copies: Int?
-    /// How many nodes the cluster may lose at any moment; nil while this node doesn't know.
+    /// The number of node failures that the cluster tolerates, or `nil` if it is not known yet.
     package let toleratedLosses: Int?
     package let repairs: RepairCount
-    /// The log time since which a chunk lacks copies; nil: none does.
-    package let lackingSince: Timestamp?
-    /// Copies that stores have made since the cluster began.
+    /// The log time at which the oldest under-replicated chunk lost a copy, if there is one.
+    package let underReplicatedSince: Timestamp?
+    /// The copies created by repair since the cluster was initialized.
     package let copiesMade: UInt64
-    /// Groups that could not say what they lack.
+    /// The number of groups that did not report their repairs.
     package let silentGroups: Int
 
-    /// Without which nodes nothing that was acknowledged is lost: fewer than hold its metadata and, in the worst case,
-    /// its chunks.
+    /// Returns how many nodes can fail without losing acknowledged metadata or chunks.
     package static func toleratedLosses(_ table: GroupTable, _ layout: Layout) -> Int {
         let voters = table.groups.map(\.voters.count).min() ?? 0
-        return max(0, min((voters - 1) / 2, layout.fewestCopies - 1))
+        return max(0, min((voters - 1) / 2, layout.minCopies - 1))
     }
 }
 
 extension ClusterOverview {
-    /// Asks all stores and groups at once. Those that don't answer by the deadline are reported as silent.
+    /// Queries all stores and groups concurrently. Those that miss the deadline are reported as
+    /// unreachable or silent.
     package static func read(
         from cluster: ClusterClient, by deadline: Instant
     ) async -> ClusterOverview {
@@ -60,8 +60,9 @@ extension ClusterOverview {
                         : record.id == cluster.node || cluster.isLive(record.id),
                     store: statuses[record.id])
             },
-            copies: cluster.layout?.fewestCopies, toleratedLosses: cluster.toleratedLosses,
-            repairs: repairs, lackingSince: reports.compactMap(\.lackingSince).min(),
+            copies: cluster.layout?.minCopies, toleratedLosses: cluster.toleratedLosses,
+            repairs: repairs,
+            underReplicatedSince: reports.compactMap(\.underReplicatedSince).min(),
             copiesMade: reports.reduce(0) { $0 &+ $1.ledger.copiesMade },
             silentGroups: cluster.dataGroups.count - reports.count)
     }

@@ -1,37 +1,37 @@
 import Catalog
 import Primitives
 
-/// The numbers of the commands that one process sends to one group (Raft thesis §6.3). A pure value.
+/// Assigns sequence numbers to the commands that one process sends to one group (Raft thesis §6.3).
+/// A pure value.
 ///
-/// A number is never given to two commands, whatever becomes of the session: the group would answer
-/// the second with the result of the first.
+/// A number is never reused, even across sessions, because the group would answer the second
+/// command with the first one's result.
 package struct CommandWindow: Sendable {
     package enum Start: Equatable, Sendable {
         case command(CommandIdentity)
-        /// The group must open a session first; whoever hears this does it, and reports with
-        /// `opened` or `openingFailed`.
+        /// The caller must open a session, then call `opened` or `openingFailed`.
         case mustOpen
-        /// Somebody opens a session, or the window is full: later.
+        /// Another caller is opening a session, or the window is full. Retry later.
         case mustWait
     }
 
     private enum Phase: Sendable {
-        /// No session is known. Left by `begin`.
+        /// There is no session. Left by `begin`.
         case closed
-        /// Somebody asks for a session. Left by `opened` and `openingFailed`.
+        /// A caller is opening a session. Left by `opened` or `openingFailed`.
         case opening
-        /// The session knows numbers from `first` on. Left when the group says that it does not.
+        /// The session accepts numbers from `first` on. Left by `sessionLost`.
         case open(first: UInt64)
     }
 
     private var phase = Phase.closed
     private var next: UInt64 = 0
-    /// Numbers given out in the open session whose outcome is not yet known here, ascending.
+    /// The numbers of this session's unfinished commands, in ascending order.
     private var pending: [UInt64] = []
 
     package init() {}
 
-    /// The identity of a new command, or what stands in its way.
+    /// Returns an identity for a new command, or what the caller must do first.
     package mutating func begin(in session: SessionID) -> Start {
         switch self.phase {
         case .closed:
@@ -49,7 +49,7 @@ package struct CommandWindow: Sendable {
         }
     }
 
-    /// The group has the session, and takes numbers from `firstSequence` on.
+    /// Records that the group opened the session and accepts numbers from `firstSequence` on.
     package mutating func opened(firstSequence: UInt64) {
         guard case .opening = self.phase else { return }
         self.next = max(self.next, firstSequence)
@@ -61,7 +61,7 @@ package struct CommandWindow: Sendable {
         if case .opening = self.phase { self.phase = .closed }
     }
 
-    /// The command's result is here, or nobody waits for it any more.
+    /// Releases a command's number once its result has arrived or its caller has given up.
     package mutating func end(_ identity: CommandIdentity) {
         var low = 0
         var high = self.pending.count
@@ -74,8 +74,8 @@ package struct CommandWindow: Sendable {
         }
     }
 
-    /// The group knows nothing of the session that this command was of. The news of one session says
-    /// nothing about the next, which may be in use by the time it comes.
+    /// Records that the group does not know a command's session. Ignored if a newer session has
+    /// been opened since.
     package mutating func sessionLost(with identity: CommandIdentity) {
         if case .open(let first) = self.phase, identity.sequence >= first { self.phase = .closed }
     }

@@ -3,8 +3,7 @@ import Catalog
 import Primitives
 import Wire
 
-/// Asks a replica what a group's entries behind an index invalidated. It is answered at once when
-/// there is news, and held open for a while when there is none.
+/// Long-polls a replica for the invalidations of the entries after an index.
 package struct FollowRequest: WireMessage, Equatable {
     package let group: GroupID
     package let after: LogIndex
@@ -29,16 +28,16 @@ package struct FollowRequest: WireMessage, Equatable {
 }
 
 package enum FollowAnswer: WireMessage, Equatable {
-    case news(InvalidationNews)
-    /// The replica has applied nothing behind the index that was asked about.
+    case invalidations(InvalidationUpdate)
+    /// The replica has applied nothing after the requested index.
     case nothing
     case refused(GroupRefusal)
 
     package func encode(into writer: inout ByteWriter) {
         switch self {
-        case .news(let news):
+        case .invalidations(let update):
             writer.write(UInt8(1))
-            news.encode(into: &writer)
+            update.encode(into: &writer)
         case .nothing: writer.write(UInt8(2))
         case .refused(let refusal):
             writer.write(UInt8(3))
@@ -48,7 +47,7 @@ package enum FollowAnswer: WireMessage, Equatable {
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
-        case 1: self = .news(try InvalidationNews(from: &reader))
+        case 1: self = .invalidations(try InvalidationUpdate(from: &reader))
         case 2: self = .nothing
         case 3: self = .refused(try GroupRefusal(from: &reader))
         default: throw .invalid(field: "answer", offset: reader.offset - 1)
@@ -56,8 +55,8 @@ package enum FollowAnswer: WireMessage, Equatable {
     }
 }
 
-/// Asks the leader of a group how far the group has committed, confirmed after the question came
-/// (Raft thesis §6.4). A state that has applied so much shows every write acknowledged before.
+/// Asks a leader for its commit index, confirmed after the request arrived (Raft thesis §6.4). A
+/// state that has applied this index reflects every write acknowledged before.
 package struct ReadIndexRequest: WireMessage, Equatable {
     package let group: GroupID
     package init(group: GroupID) { self.group = group }
@@ -99,7 +98,7 @@ package enum ReadIndexAnswer: WireMessage, Equatable {
 }
 
 extension NameHash {
-    /// What an invalidation is told as.
+    /// Creates the hash by which an invalidation is sent to edges.
     package init(_ invalidation: Invalidation) {
         switch invalidation {
         case .object(let bucket, let key):
@@ -110,7 +109,7 @@ extension NameHash {
         }
     }
 
-    /// Stands for the changes of a drive. No object of a bucket has an empty key.
+    /// Creates the hash for a drive's change feed. It uses the empty key, which no object has.
     package init(changesOf drive: BucketName) {
         self.init(key: [], in: NameHash(bucket: drive.text.utf8))
     }

@@ -1,23 +1,23 @@
 import Primitives
 
-/// What is known of who leads which group: hints that any answer may correct. A pure value.
+/// Caches each group's presumed leader, and picks a node when it is unknown. A pure value.
 package struct GroupRoutes: Sendable {
     private var metaNodes: [NodeID]
     private let local: NodeID
     private var leaders: [GroupID: NodeID] = [:]
-    /// Where the next blind attempt goes.
+    /// The round-robin position for groups without a known leader.
     private var turn = 0
-    /// Nodes that let a call's time pass, and until when others are asked instead.
+    /// The nodes that timed out, and until when they are avoided.
     private var silentUntil: [NodeID: Instant] = [:]
 
-    /// How long a silent node is left alone. A call is given up after a second; the first of the
-    /// other voters tires of a leader that has stopped between one and two seconds after it did, most
-    /// likely soon after one. A node that only one answer was lost of is kept waiting no longer.
+    /// How long a node that timed out is avoided. An attempt times out after 1 s, and an election
+    /// starts 1 to 2 s after a leader stops, usually soon after 1 s. A longer period would
+    /// needlessly avoid a node that lost only one response.
     package static let silence: Duration = .milliseconds(600)
 
     /// - Parameters:
-    ///   - metaNodes: every node that votes, ascending; not empty.
-    ///   - local: tried first of all when nothing is known, because it is nearest.
+    ///   - metaNodes: All voters in ascending order. Must not be empty.
+    ///   - local: This node, which is tried first.
     package init(metaNodes: [NodeID], local: NodeID) {
         invariant(!metaNodes.isEmpty, "a cluster has meta nodes")
         self.local = local
@@ -28,7 +28,7 @@ package struct GroupRoutes: Sendable {
         metaNodes.filter { $0 == local } + metaNodes.filter { $0 != local }
     }
 
-    /// Others vote now. None at all is no news.
+    /// Replaces the voters. An empty list is ignored.
     package mutating func metaNodesChanged(to metaNodes: [NodeID]) {
         let ordered = Self.ordered(metaNodes, self.local)
         guard !ordered.isEmpty, ordered != self.metaNodes else { return }
@@ -36,7 +36,7 @@ package struct GroupRoutes: Sendable {
         self.leaders = self.leaders.filter { ordered.contains($0.value) }
     }
 
-    /// Whom to ask now: nobody who was silent lately, while there is somebody else.
+    /// Returns the node to call next, avoiding those that timed out recently if possible.
     package func target(of group: GroupID, at now: Instant) -> NodeID {
         if let leader = self.leaders[group] { return leader }
         let count = self.metaNodes.count
@@ -44,16 +44,16 @@ package struct GroupRoutes: Sendable {
         return order.first { !self.isSilent($0, at: now) } ?? self.metaNodes[self.turn % count]
     }
 
-    /// `node` answered as a leader does.
+    /// Records that `node` answered as the leader.
     package mutating func answered(_ node: NodeID, for group: GroupID) {
         self.leaders[group] = node
         self.silentUntil[node] = nil
     }
 
-    /// `node` does not lead, and perhaps knows who does.
+    /// Records that `node` is not the leader.
     ///
-    /// - Returns: whether its hint is followed. One that names a silent node is not: for an election
-    ///   timeout everybody follows a leader that has stopped, and would send us back to it.
+    /// - Returns: Whether its hint is followed. A hint at a node that timed out is not, because
+    ///   followers keep naming a stopped leader until their election timeout.
     package mutating func refused(
         _ node: NodeID, for group: GroupID, hint: NodeID?, at now: Instant
     ) -> Bool {
@@ -65,12 +65,12 @@ package struct GroupRoutes: Sendable {
         return false
     }
 
-    /// `node` could not be reached, or broke off.
+    /// Records that a call to `node` failed.
     package mutating func failed(_ node: NodeID, for group: GroupID) {
         self.forget(node, for: group)
     }
 
-    /// `node` let a call's time pass.
+    /// Records that a call to `node` timed out.
     package mutating func wasSilent(_ node: NodeID, for group: GroupID, at now: Instant) {
         self.silentUntil[node] = now + Self.silence
         self.forget(node, for: group)

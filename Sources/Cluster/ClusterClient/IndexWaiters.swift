@@ -2,10 +2,10 @@ import IORuntime
 import Primitives
 import Synchronization
 
-/// Those who wait until everything of a log through some index has come here.
+/// Lets tasks wait until a log index has been reached.
 package final class IndexWaiters: Sendable {
-    /// Waiting together; one more is told at once that it is not so yet.
-    package static let most = 4_096
+    /// The maximum number of waiters. Further waits return `false` at once.
+    package static let maxWaiters = 4_096
 
     private struct Waiter: Sendable {
         let ticket: UInt64
@@ -23,12 +23,12 @@ package final class IndexWaiters: Sendable {
 
     package init() {}
 
-    /// What has come; nil before anything is known.
+    /// The highest index reached, or `nil` if none is known yet.
     package var reached: LogIndex? { self.state.withLock { $0.reached } }
 
     package var count: Int { self.state.withLock { $0.waiting.count } }
 
-    /// Everything through `index` has come. That never goes back: less is no news.
+    /// Advances to `index` and resumes its waiters. A lower index is ignored.
     package func reached(_ index: LogIndex) {
         let done = self.state.withLock { state -> [Waiter] in
             if let reached = state.reached, reached >= index { return [] }
@@ -41,8 +41,7 @@ package final class IndexWaiters: Sendable {
         for waiter in done { waiter.answer.resume(returning: true) }
     }
 
-    /// Waits until everything through `index` has come; false when it has not after `span`, or the
-    /// caller's task is cancelled before.
+    /// Waits for `index`. Returns `false` on timeout or cancellation.
     package func wait(
         for index: LogIndex, atMost span: Duration, on loop: any EventLoop
     ) async -> Bool {
@@ -60,7 +59,7 @@ package final class IndexWaiters: Sendable {
             await withUnsafeContinuation { answer in
                 let waiter = Waiter(ticket: ticket, index: index, answer: answer)
                 if let known = self.begin(waiter) { answer.resume(returning: known) }
-                // Who was cancelled before has given up before there was a wait to end.
+                // If the task was already cancelled, `onCancel` ran before the waiter existed.
                 if Task.isCancelled { self.giveUp(ticket) }
             }
         } onCancel: {
@@ -68,11 +67,11 @@ package final class IndexWaiters: Sendable {
         }
     }
 
-    /// Nil when the waiter waits.
+    /// Registers a waiter, or returns its result if it need not or cannot wait.
     private func begin(_ waiter: Waiter) -> Bool? {
         self.state.withLock { state in
             if let reached = state.reached, reached >= waiter.index { return true }
-            guard state.waiting.count < Self.most else { return false }
+            guard state.waiting.count < Self.maxWaiters else { return false }
             state.waiting.append(waiter)
             return nil
         }

@@ -3,45 +3,45 @@ import PeerTransport
 import Primitives
 import Wire
 
-/// The kinds of calls that a meta node answers; raw values are for ever.
+/// The call kinds that a meta node serves. The values are part of the wire protocol.
 package enum MetaCallKind {
     package static let propose: UInt16 = 0x0110
     package static let query: UInt16 = 0x0111
-    /// Without a body; answered with `ClockAnswer`.
+    /// An empty request, answered with `ClockAnswer`.
     package static let clock: UInt16 = 0x0112
     package static let signingKey: UInt16 = 0x0120
     package static let bucketKey: UInt16 = 0x0121
     package static let signLink: UInt16 = 0x0122
-    package static let makeBucketKey: UInt16 = 0x0123
-    /// Without a body; answered with `HeldMasterKeys`.
+    package static let generateBucketKey: UInt16 = 0x0123
+    /// An empty request, answered with `HeldMasterKeys`.
     package static let heldMasterKeys: UInt16 = 0x0124
-    package static let sigV2Proof: UInt16 = 0x0125
-    package static let makeCredential: UInt16 = 0x0128
+    package static let checkSigV2: UInt16 = 0x0125
+    package static let generateCredential: UInt16 = 0x0128
     package static let signIn: UInt16 = 0x0129
-    package static let personal: UInt16 = 0x012a
+    package static let userCommand: UInt16 = 0x012a
     package static let follow: UInt16 = 0x0140
     package static let readIndex: UInt16 = 0x0141
 }
 
-/// Why a meta node refused a call; raw values are for ever.
+/// The codes with which a meta node refuses a call. The values are part of the wire protocol.
 package enum MetaCallRefusal {
     package static let malformed: UInt16 = 0x0101
     package static let unknownKind: UInt16 = 0x0102
     package static let state: UInt16 = 0x0103
-    /// A command may or may not be applied some day: whoever asked gave up, or the node stopped.
+    /// The caller gave up or the node stopped, and the command may still be applied.
     package static let outcomeUnknown: UInt16 = 0x0104
-    /// The command is another's to propose: nothing was done.
-    package static let notYours: UInt16 = 0x0105
-    /// The node lacks the master key that a secret is wrapped by.
+    /// The caller may not propose the command. Nothing was applied.
+    package static let forbidden: UInt16 = 0x0105
+    /// The node lacks the master key that wraps a secret.
     package static let masterKeyMissing: UInt16 = 0x0106
 }
 
-/// Asks a group's leader to have commands decided. The commands travel as bytes: the leader puts
-/// them into an entry without reading them again.
+/// Asks a group's leader to propose commands. They travel encoded, so that the leader can put them
+/// into an entry without decoding them.
 package struct ProposeRequest: WireMessage, Equatable {
     package static let maxCommands = 1024
     package let group: GroupID
-    /// Each one a `CatalogCommand`, encoded.
+    /// Encoded `CatalogCommand`s.
     package let commands: [[UInt8]]
 
     package init(group: GroupID, commands: [[UInt8]]) {
@@ -65,16 +65,15 @@ package struct ProposeRequest: WireMessage, Equatable {
     }
 }
 
-/// Why a group did not do what it was asked: certainly not done, so it may be tried again.
+/// The reason why a group rejected a request. It had no effect and can be retried.
 package enum GroupRefusal: WireMessage, Equatable {
-    /// Another node leads, perhaps this one.
+    /// This node is not the leader. `hint` may be.
     case notLeader(hint: NodeID?)
-    /// Too much is waiting here.
     case overloaded
-    /// This node holds no replica of the group.
+    /// This node has no replica of the group.
     case noSuchGroup
-    /// The group did not get as far in time.
-    case tooLate
+    /// The read did not complete in time.
+    case timedOut
     /// The command would grow the state, and too few voters have disk space left.
     case diskFull
 
@@ -85,7 +84,7 @@ package enum GroupRefusal: WireMessage, Equatable {
             writer.writeOptional(hint) { $0.write($1.rawValue) }
         case .overloaded: writer.write(UInt8(2))
         case .noSuchGroup: writer.write(UInt8(3))
-        case .tooLate: writer.write(UInt8(4))
+        case .timedOut: writer.write(UInt8(4))
         case .diskFull: writer.write(UInt8(5))
         }
     }
@@ -99,15 +98,27 @@ package enum GroupRefusal: WireMessage, Equatable {
                 })
         case 2: self = .overloaded
         case 3: self = .noSuchGroup
-        case 4: self = .tooLate
+        case 4: self = .timedOut
         case 5: self = .diskFull
         default: throw .invalid(field: "refusal", offset: reader.offset - 1)
         }
     }
 }
 
+extension GroupRefusal: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .notLeader(let hint): "not the leader" + (hint.map { "; try node \($0)" } ?? "")
+        case .overloaded: "the group is overloaded"
+        case .noSuchGroup: "the node has no replica of the group"
+        case .timedOut: "timed out"
+        case .diskFull: "the group is out of disk space"
+        }
+    }
+}
+
 package enum ProposeAnswer: WireMessage, Equatable {
-    /// The commands were applied, with these results in their order.
+    /// The commands were applied. The results are in the same order.
     case applied(at: LogIndex, results: [CommandResult])
     case refused(GroupRefusal)
 
@@ -138,20 +149,21 @@ package enum ProposeAnswer: WireMessage, Equatable {
 }
 
 extension ProposeAnswer {
-    /// What the first command came to; nil where it was refused, or can't have been of this type.
-    package func outcome<Asked: Command>(of type: Asked.Type) -> Asked.Outcome? {
+    /// Returns the first command's outcome, or `nil` if it was refused or has another type.
+    package func outcome<C: Command>(of type: C.Type) -> C.Outcome? {
         switch self {
-        case .applied(_, let results): results.first?.read(as: Asked.Outcome.self)
+        case .applied(_, let results): results.first?.read(as: C.Outcome.self)
         case .refused: nil
         }
     }
 }
 
 extension PeerResponse {
-    /// A larger message travels as the body, where it does not hold up small ones.
+    /// The largest message sent in the head. Larger ones go in the body, where they don't delay
+    /// small ones.
     package static let fittingHeadBytes = 64 << 10
 
-    /// Carries a message whatever its size.
+    /// Creates a response that carries a message of any size.
     package init(fitting message: [UInt8]) {
         if message.count <= Self.fittingHeadBytes {
             self.init(head: message)
@@ -160,24 +172,23 @@ extension PeerResponse {
         }
     }
 
-    /// What `init(fitting:)` was given.
+    /// The message passed to `init(fitting:)`.
     package var fittedMessage: [UInt8] {
         guard self.head.isEmpty else { return self.head }
         return self.body.count == 1 ? self.body[0] : Array(self.body.joined())
     }
 }
 
-/// How fresh an answer must be. Raw values are for ever.
+/// The consistency of a read. The raw values are part of the wire protocol.
 package enum Freshness: UInt8, Sendable {
-    /// It shows every write acknowledged before the query arrived (Raft thesis §6.4).
+    /// Reflects every write acknowledged before the query arrived (Raft thesis §6.4).
     case linearizable = 1
-    /// What the replica that is asked has applied; it may lag.
+    /// Reads any replica's state, which may be stale.
     case local = 2
-    /// What the leader has applied, without asking a majority whether it still leads. So a leader
-    /// that is cut off answers from an old state until it notices, which takes an election timeout
-    /// (Raft thesis §6.2); any other shows every write acknowledged before. It costs one call, and
-    /// no round of heartbeats.
-    case led = 3
+    /// Reads the leader's state without confirming its leadership, which saves a round of
+    /// heartbeats. Only a partitioned leader returns stale data, for up to an election timeout
+    /// (Raft thesis §6.2).
+    case leaderLocal = 3
 }
 
 package struct QueryRequest: WireMessage, Equatable {
@@ -211,7 +222,7 @@ package struct QueryRequest: WireMessage, Equatable {
 }
 
 package enum QueryAnswer: WireMessage, Equatable {
-    /// The answer, from a state that has `applied` applied.
+    /// The answer, from a state that has applied at least `applied`.
     case answer(CatalogAnswer, applied: LogIndex)
     case refused(GroupRefusal)
 

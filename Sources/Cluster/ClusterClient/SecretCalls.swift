@@ -3,8 +3,8 @@ import Primitives
 import Signing
 import Wire
 
-/// Asks for the key that checks one day's signatures of an access key: an edge holds no
-/// user's secret, only what a day and a region allow.
+/// Asks for an access key's SigV4 signing key. An edge never sees the secret, only a key derived
+/// for one day and region.
 package struct SigningKeyRequest: WireMessage, Equatable {
     package let group: GroupID
     package let accessKey: AccessKeyID
@@ -37,7 +37,7 @@ package struct SigningKeyRequest: WireMessage, Equatable {
 package enum SigningKeyAnswer: WireMessage, Equatable {
     /// The access key without its secret, and the derived key.
     case found(AccessKey, SigV4SigningKey)
-    /// No such access key, or it is disabled.
+    /// The access key is unknown or disabled.
     case absent
     /// The group does not own the access key's slot.
     case slotNotOwned
@@ -71,7 +71,7 @@ package enum SigningKeyAnswer: WireMessage, Equatable {
     }
 }
 
-/// Asks for a bucket with its key, for a request that was authorised.
+/// Asks for a bucket and its key, on behalf of an authorized request.
 package struct BucketKeyRequest: WireMessage, Equatable {
     package let group: GroupID
     package let bucket: BucketName
@@ -95,7 +95,7 @@ package struct BucketKeyRequest: WireMessage, Equatable {
 }
 
 package enum BucketKeyAnswer: WireMessage, Equatable {
-    /// The bucket without its wrapped key, and the key in the clear (32 bytes).
+    /// The bucket without its wrapped key, and the 32-byte plaintext key.
     case found(Bucket, key: [UInt8])
     case noSuchBucket
     /// The group does not own the bucket's slot.
@@ -129,8 +129,8 @@ package enum BucketKeyAnswer: WireMessage, Equatable {
     }
 }
 
-/// Asks for a fresh key for a bucket that is about to be created, wrapped by the master key in force.
-package struct MakeBucketKeyRequest: WireMessage, Equatable {
+/// Asks for a new bucket's key, wrapped by the current master key.
+package struct GenerateBucketKeyRequest: WireMessage, Equatable {
     package let bucket: BucketName
     package init(bucket: BucketName) { self.bucket = bucket }
 
@@ -145,7 +145,7 @@ package struct MakeBucketKeyRequest: WireMessage, Equatable {
     }
 }
 
-package enum MakeBucketKeyAnswer: WireMessage, Equatable {
+package enum GenerateBucketKeyAnswer: WireMessage, Equatable {
     case made(WrappedKey)
     case refused(GroupRefusal)
 
@@ -169,7 +169,7 @@ package enum MakeBucketKeyAnswer: WireMessage, Equatable {
     }
 }
 
-/// A key under a master key's wrap.
+/// A key wrapped by a master key.
 package struct WrappedKey: WireMessage, Equatable {
     package let bytes: [UInt8]
     package init(bytes: [UInt8]) { self.bytes = bytes }
@@ -209,10 +209,10 @@ package struct HeldMasterKeys: WireMessage, Equatable {
     }
 }
 
-/// Asks for a link. The meta node fills in the key in force and signs; the asker has checked that
-/// who wants the link may do all that it allows.
+/// Asks a meta node to sign a link with the current link key. The caller must have checked that the
+/// requester may do everything that the link allows.
 package struct SignLinkRequest: WireMessage, Equatable {
-    /// The policy, with any key id.
+    /// The policy to sign. Its key ID is ignored.
     package let policy: LinkPolicy
     package init(policy: LinkPolicy) { self.policy = policy }
 
@@ -229,12 +229,12 @@ package struct SignLinkRequest: WireMessage, Equatable {
 }
 
 package enum SignLinkAnswer: WireMessage, Equatable {
-    /// The URL parameters that carry the link.
+    /// The link's query string.
     case signed(query: String)
-    /// No link key is known here yet.
+    /// The node has no link key yet.
     case noKey
-    /// Edges would refuse such a link.
-    case unsound
+    /// Edges would reject a link with this policy.
+    case invalidPolicy
 
     package func encode(into writer: inout ByteWriter) {
         switch self {
@@ -242,7 +242,7 @@ package enum SignLinkAnswer: WireMessage, Equatable {
             writer.write(UInt8(1))
             writer.writeString(query)
         case .noKey: writer.write(UInt8(2))
-        case .unsound: writer.write(UInt8(3))
+        case .invalidPolicy: writer.write(UInt8(3))
         }
     }
 
@@ -250,14 +250,14 @@ package enum SignLinkAnswer: WireMessage, Equatable {
         switch try reader.read(UInt8.self) {
         case 1: self = .signed(query: try reader.readString(field: "link", limit: 8192))
         case 2: self = .noKey
-        case 3: self = .unsound
+        case 3: self = .invalidPolicy
         default: throw .invalid(field: "answer", offset: reader.offset - 1)
         }
     }
 }
 
 extension ByteReader {
-    /// A key of 32 bytes behind its count.
+    /// Reads a length-prefixed key of 32 bytes.
     fileprivate mutating func readKey(field: String) throws(FormatError) -> [UInt8] {
         let at = self.offset
         let key = Array(try self.readBytes(field: field, limit: 32))

@@ -4,21 +4,21 @@ import PeerTransport
 import Primitives
 import Wire
 
-/// Asks the leader of a user's group to sign them in. The leader checks the password itself, so that no
-/// edge can make a session without one.
+/// Asks the leader of a user's group to sign the user in. The leader checks the password itself, so
+/// an edge cannot create a session without one.
 package struct SignInRequest: WireMessage, Equatable {
     package let group: GroupID
     package let user: UserName
-    /// What scrypt made of the password. Only its hash is stored.
+    /// The key that scrypt derived from the password. Only its hash is stored.
     package let passwordKey: [UInt8]
-    package let token: SessionToken
+    package let token: TokenHash
     package let label: String
     package let lifetimeSeconds: UInt32
-    /// The client's, by which guessing is slowed.
+    /// The client's address, used to throttle password guessing.
     package let address: String
-    /// Nil: the session may do everything that the user may do.
+    /// The session's restrictions, or `nil` if it has all of the user's permissions.
     package var scope: AccessScope?
-    /// Of the user's second factor.
+    /// A two-factor or recovery code.
     package var code: String?
     /// See `SessionTerms.isReauthentication`.
     package var isReauthentication = false
@@ -26,7 +26,7 @@ package struct SignInRequest: WireMessage, Equatable {
     package static let codeLimitBytes = 64
 
     package init(
-        group: GroupID, user: UserName, passwordKey: [UInt8], token: SessionToken,
+        group: GroupID, user: UserName, passwordKey: [UInt8], token: TokenHash,
         label: String, lifetimeSeconds: UInt32, address: String
     ) {
         self.group = group
@@ -57,7 +57,7 @@ package struct SignInRequest: WireMessage, Equatable {
         self.group = GroupID(try reader.read())
         self.user = try UserName(from: &reader)
         self.passwordKey = Array(try reader.readBytes(field: "password", limit: 32))
-        self.token = try SessionToken(from: &reader)
+        self.token = try TokenHash(from: &reader)
         self.label = try reader.readString(field: "label", limit: CatalogLimits.userLabelBytes)
         self.lifetimeSeconds = try reader.read()
         self.address = try reader.readString(
@@ -74,13 +74,13 @@ package struct SignInRequest: WireMessage, Equatable {
 
 package enum SignInAnswer: WireMessage, Equatable {
     case signedIn
-    /// The password is wrong, or the user is disabled or unknown. Nobody learns which.
+    /// The password is wrong, or the user is disabled or unknown. The cases are indistinguishable.
     case wrongPassword
-    /// Too many wrong passwords came lately. The next one is looked at after this time.
+    /// There were too many failed attempts. Retry after `waitSeconds`.
     case tooManyAttempts(waitSeconds: UInt32)
     case slotNotOwned
     case refused(GroupRefusal)
-    /// The password is right. The user has a second factor, and the code is missing, wrong or used.
+    /// The password is correct, but the two-factor code is missing, wrong or already used.
     case codeNeeded
 
     package func encode(into writer: inout ByteWriter) {
@@ -112,7 +112,7 @@ package enum SignInAnswer: WireMessage, Equatable {
 }
 
 extension ClusterClient {
-    /// What became of signing in, as the user's own group decided it.
+    /// The result of a sign-in. See `SignInAnswer`.
     package enum SignIn: Equatable, Sendable {
         case signedIn
         case wrongPassword
@@ -120,11 +120,13 @@ extension ClusterClient {
         case codeNeeded
     }
 
-    /// - Parameter request: makes the request for the group that the user is in.
+    /// Signs a user in at the leader of the user's group. Throws as `query` does.
+    ///
+    /// - Parameter request: Builds the request for that group.
     package func signIn(
         _ user: UserName, deadline: Instant, _ request: (GroupID) -> SignInRequest
     ) async throws(ClusterError) -> SignIn {
-        try await self.askOwner(
+        try await self.callOwner(
             of: user.slot, MetaCallKind.signIn, deadline: deadline, { request($0) }
         ) { (answer: SignInAnswer) -> OwnerReply<SignIn> in
             switch answer {

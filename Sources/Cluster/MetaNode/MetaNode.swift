@@ -1,3 +1,11 @@
+// MetaNode is a node's meta role. It runs the Raft groups that hold all metadata, joining the pure
+// `RaftReplica` and `Catalog` to the disk and the network.
+//
+// Start with `MetaNode.turn` and `GroupDriver`; requests arrive in MetaNode+Calls.swift. Log/
+// stores and recovers the Raft logs, Snapshots/ transfers states, Duties/ has the leaders'
+// background tasks (`LeaderDuty`), System/ plans voters and layouts, Health/ watches disks, clocks
+// and divergence, and Secrets/ and Users/ handle master keys and sign-ins.
+
 import Catalog
 import ClusterClient
 import Consensus
@@ -10,15 +18,15 @@ import Synchronization
 import Telemetry
 import Wire
 
-/// The meta role of a node: its replicas of the Raft groups, driven together.
+/// A node's meta role, which drives its replicas of all Raft groups together.
 ///
-/// All events go into one inbox, and a *turn* takes all of them. It steps the replicas and carries
-/// out their effects over all groups together, in the order that `Effects` states: heartbeats,
-/// messages, one synced write, and the entries that the pool applies. Effects that come during a
-/// write share the next one. No turn awaits between deciding and doing.
+/// Events go into one inbox, and each *turn* drains it. A turn steps the replicas, then performs
+/// the effects of all groups in the order that `Effects` specifies: heartbeats, messages, one
+/// synced write, and applying committed entries. Writes that arise during a sync share the next
+/// one. A turn never suspends.
 ///
-/// Parts that have a state of their own are types of their own. Their methods run on this actor:
-/// those that need the groups take the node as an `isolated` parameter.
+/// Stateful components are separate types that run on this actor. Their methods take the node as an
+/// `isolated` parameter where they need the groups.
 package actor MetaNode {
     package nonisolated let loop: any EventLoop
     package nonisolated var unownedExecutor: UnownedSerialExecutor {
@@ -30,11 +38,11 @@ package actor MetaNode {
     nonisolated let services: MetaServices
     nonisolated let tables: RaftLogTables
     package nonisolated let counters: MetaCounters
-    nonisolated let news = NodeNews()
+    nonisolated let activity = PeerActivity()
     package nonisolated let dutyReports: DutyReports
     private nonisolated let inbox = Mutex(Inbox())
 
-    /// The groups of this node for callers that don't wait for a turn.
+    /// The groups' states, readable from any thread.
     package nonisolated let states: GroupStates
     nonisolated let comparison: ReplicaComparison
     nonisolated let snapshotSender: SnapshotSender
@@ -44,15 +52,15 @@ package actor MetaNode {
     let clockWatch: ClockWatch
 
     var groups: [GroupID: GroupDriver]
-    /// The keys of `groups` in order. `addGroup` and `removeGroup` change them.
+    /// The sorted keys of `groups`.
     var groupOrder: [GroupID]
     var replicaChanges = ReplicaChanges()
-    /// When members and leaderships of the groups are checked next.
+    /// The time of the next membership and leadership check.
     var nextGroupCheck: Instant
     var logQueue = LogQueue()
     var outbox = Outbox()
     var ticks: TickClock
-    /// When the node will wake up next.
+    /// The next scheduled wake-up.
     var wakeUp: (tick: UInt64, task: SpawnedTask)?
     private(set) var isStopped = false
 
@@ -94,7 +102,7 @@ package actor MetaNode {
         var nextTicket: UInt64 = 1
     }
 
-    /// Puts work into the inbox, and plans a turn when none is planned.
+    /// Adds work to the inbox, and schedules a turn if none is scheduled.
     nonisolated func post(_ work: Work) {
         let mustPlan = self.inbox.withLock { inbox in
             inbox.work.append(work)
@@ -104,7 +112,7 @@ package actor MetaNode {
         if mustPlan { self.loop.spawn { await self.turn() } }
     }
 
-    /// Starts a task that runs on this actor.
+    /// Starts a task on this actor.
     nonisolated func spawn(_ work: @escaping @Sendable (isolated MetaNode) async -> Void) {
         self.loop.spawn { await work(self) }
     }
@@ -118,16 +126,17 @@ package actor MetaNode {
 
     // MARK: Starting
 
-    /// Opens the meta role in its directory. Blocking work runs in the pool.
+    /// Opens and verifies the meta role's stores. Call `start` afterwards.
     ///
     /// - Parameters:
-    ///   - cluster: the way to other groups.
-    ///   - layout: the latest that the process knows. Nil before there is one.
-    ///   - groupTable: the latest that the process knows. Nil before there is one.
+    ///   - cluster: The client for calls to other groups.
+    ///   - layout: Returns the latest known layout, if any.
+    ///   - groupTable: Returns the latest known group table, if any.
+    /// - Throws: `MetaError.damaged` if a replica cannot recover, or `.store` after an I/O error.
     package static func open(
         _ settings: MetaSettings, in environment: any Environment, loop: any EventLoop,
         stores: any StoreFactory, peers: any Peers, secrets: MetaSecrets,
-        end: @escaping ProcessEnd, cluster: ClusterClient,
+        end: @escaping FatalExit, cluster: ClusterClient,
         layout: @escaping @Sendable () -> Layout?,
         groupTable: @escaping @Sendable () -> GroupTable? = { nil }, clock: ClockView,
         registry: MetricsRegistry, logger: Logger
@@ -159,12 +168,12 @@ package actor MetaNode {
         self.counters = MetaCounters(registry)
         self.dutyReports = DutyReports(registry)
         self.states = GroupStates(
-            opened.groups.filter { !$0.standing.isStateRefused }.map(\.state))
+            opened.groups.filter { !$0.metadata.isStateRejected }.map(\.state))
         self.comparison = ReplicaComparison(self.counters, services.logger)
         self.snapshotSender = SnapshotSender(settings, services, self.counters.snapshots)
         self.snapshotInstaller = SnapshotInstaller(settings, services, self.counters.snapshots)
         self.systemPlanner = SystemPlanner(
-            settings, services, self.news, self.dutyReports.repair)
+            settings, services, self.activity, self.dutyReports.repair)
         self.disk = DiskWatch(opened, settings.node, services, self.counters)
         self.clockWatch = ClockWatch(services)
         self.groups = Dictionary(
@@ -174,11 +183,11 @@ package actor MetaNode {
         self.groupOrder = opened.groups.map(\.state.group).sorted()
         self.nextGroupCheck = now
         self.ticks = TickClock(
-            period: settings.tickPeriod, beatTicks: UInt64(settings.beatTicks), now: now)
+            period: settings.tickPeriod, heartbeatTicks: UInt64(settings.heartbeatTicks), now: now)
     }
 
-    /// Begins to tick. All replicas begin as followers. Where this node is the preferred leader of
-    /// a group without one, it stands for election at once instead of after an election timeout.
+    /// Starts all replicas as followers. In leaderless groups that prefer this node, it campaigns
+    /// after `firstElectionDelay` instead of a full election timeout.
     package nonisolated func start() {
         self.post(.tick)
         self.loop.spawn {
@@ -186,27 +195,26 @@ package actor MetaNode {
             self.post(.standForElection)
         }
         self.loop.spawn { await MasterKeyRotation(self).run() }
-        self.spawn { meta in meta.snapshotInstaller.askForRefusedStates(on: meta) }
+        self.spawn { meta in meta.snapshotInstaller.requestRejectedStates(on: meta) }
     }
 
     var isRunning: Bool { !self.isStopped }
 
-    /// Takes no further turn: nothing is sent, written or applied from now on. Callers that still
-    /// wait are answered.
+    /// Stops sending, writing and applying, and fails all waiting callers.
     package func stop() {
         self.isStopped = true
         for group in self.groupOrder { self.groups[group]?.giveUpAll() }
         self.logQueue.end()
     }
 
-    /// Stops, and ends the process.
-    func stop(for ending: MetaEnding) {
+    /// Stops the role and ends the process.
+    func stop(for exit: MetaExit) {
         self.stop()
-        self.loop.spawn { await self.end(ending) }
+        self.loop.spawn { await self.end(exit) }
     }
 
-    nonisolated func end(_ ending: MetaEnding) async -> Never {
-        await self.services.end(ending.status, ending.reason)
+    nonisolated func end(_ exit: MetaExit) async -> Never {
+        await self.services.end(exit.status, exit.reason)
     }
 
     // MARK: A turn
@@ -229,7 +237,7 @@ package actor MetaNode {
         }
         for group in self.groupOrder {
             guard !self.isStopped, let driver = self.groups[group] else { continue }
-            self.carryOut(driver.replica.drain(), driver)
+            self.perform(driver.replica.drain(), driver)
         }
         guard !self.isStopped else { return }
         self.sendAll()
@@ -241,7 +249,7 @@ package actor MetaNode {
     }
 
     struct Proposal {
-        /// Each one a `CatalogCommand`, encoded.
+        /// Encoded `CatalogCommand`s.
         let commands: [[UInt8]]
         let ticket: UInt64
         let answer: UnsafeContinuation<ProposeAnswer?, Never>
@@ -251,41 +259,25 @@ package actor MetaNode {
     private func take(_ work: Work, _ proposals: inout [GroupID: [Proposal]]) {
         switch work {
         case .tick:
-            // It only woke the node up. The turn has counted the ticks already.
+            // This only woke the node; the turn has already counted the ticks.
             break
         case .envelope(let envelope, let peer, let received):
-            self.disk.reported(envelope.space, by: peer)
-            self.news.heard(peer, at: received)
-            if let clock = envelope.clock {
-                self.clockWatch.take(clock, from: peer, at: received)
-            }
-            self.comparison.take(envelope.claims, from: peer, on: self)
-            if self.isStopped { return }
-            for item in envelope.items {
-                guard let driver = self.groups[item.group], !self.disk.mustIgnore(item.message)
-                else { continue }
-                if item.heldByAll > driver.heldByAll { driver.heldByAll = item.heldByAll }
-                self.step(item.group, .message(item.message))
-            }
+            self.take(envelope, from: peer, at: received)
         case .propose(let group, let commands, let ticket, let answer):
             guard let driver = self.groups[group] else {
-                answer.resume(returning: .refused(.noSuchGroup))
-                return
+                return answer.resume(returning: .refused(.noSuchGroup))
             }
             guard !driver.isHalted, !driver.isFenced else {
-                answer.resume(returning: .refused(.notLeader(hint: nil)))
-                return
+                return answer.resume(returning: .refused(.notLeader(hint: nil)))
             }
             proposals[group, default: []].append(
                 Proposal(commands: commands, ticket: ticket, answer: answer))
         case .read(let group, let ticket, let isAppliedFirst, let answer):
             guard let driver = self.groups[group] else {
-                answer.resume(returning: .failure(.noSuchGroup))
-                return
+                return answer.resume(returning: .failure(.noSuchGroup))
             }
             guard !driver.isHalted, !driver.isFenced else {
-                answer.resume(returning: .failure(.notLeader(hint: nil)))
-                return
+                return answer.resume(returning: .failure(.notLeader(hint: nil)))
             }
             driver.waiters.asked(
                 ReadWaiter(ticket: ticket, isAppliedFirst: isAppliedFirst, answer: answer))
@@ -305,7 +297,7 @@ package actor MetaNode {
         case .applied(let group, let run):
             self.finishApplying(run, in: group)
         case .loaded(let group, let entries):
-            self.groups[group]?.loadsUnderWay -= 1
+            self.groups[group]?.loadsInFlight -= 1
             self.step(group, .loaded(entries))
         case .flushed(let group, let truncate): self.finishFlush(group, truncate: truncate)
         case .lost(let node):
@@ -323,7 +315,21 @@ package actor MetaNode {
         }
     }
 
-    /// Refuses work that comes after the stop. It was certainly not begun.
+    private func take(_ envelope: RaftEnvelope, from peer: NodeID, at received: Instant) {
+        self.disk.reported(envelope.space, by: peer)
+        self.activity.heard(peer, at: received)
+        if let clock = envelope.clock { self.clockWatch.take(clock, from: peer, at: received) }
+        self.comparison.take(envelope.claims, from: peer, on: self)
+        if self.isStopped { return }
+        for item in envelope.items {
+            guard let driver = self.groups[item.group], !self.disk.mustIgnore(item.message)
+            else { continue }
+            if item.heldByAll > driver.heldByAll { driver.heldByAll = item.heldByAll }
+            self.step(item.group, .message(item.message))
+        }
+    }
+
+    /// Refuses work that arrives after `stop`.
     private static func refuse(_ work: Work) {
         switch work {
         case .propose(_, _, _, let answer):
@@ -335,22 +341,22 @@ package actor MetaNode {
         }
     }
 
-    /// A halted group takes in only the ends of operations that it had begun.
+    /// Passes an input to a replica. A halted group accepts only completions.
     func step(_ group: GroupID, _ input: RaftInput) {
-        guard let driver = self.groups[group], !driver.isHalted || input.endsSomething else {
+        guard let driver = self.groups[group], !driver.isHalted || input.isCompletion else {
             return
         }
         driver.replica.step(input)
     }
 
-    /// Carries out effects in the order that `Effects` states. Messages and writes that are queued
-    /// here leave at the end of the turn in the same order.
-    private func carryOut(_ effects: Effects, _ driver: GroupDriver) {
+    /// Performs effects in the order that `Effects` specifies. Queued messages and writes leave at
+    /// the end of the turn, in the same order.
+    private func perform(_ effects: Effects, _ driver: GroupDriver) {
         let group = driver.group
-        // When a log is proven damaged, even the other effects of this turn are void.
-        for error in effects.faults {
+        // Proof of a damaged log cancels the turn's other effects.
+        for error in effects.errors {
             guard case .diverged(let position, let peer, _, _) = error else {
-                return self.stop(for: .provenWrong(error, in: group))
+                return self.stop(for: .inconsistent(error, in: group))
             }
             self.comparison.logDiffers(driver, at: position.index, from: peer, on: self)
             if self.isStopped { return }
@@ -374,7 +380,7 @@ package actor MetaNode {
 
     // MARK: Proposals and reads
 
-    /// Hands the commands of a turn to the replica, in as few entries as the bounds allow.
+    /// Proposes a turn's commands in as few entries as the limits allow.
     private func propose(_ proposals: [Proposal], in group: GroupID) {
         guard let driver = self.groups[group] else { return }
         var rest = self.disk.admit(proposals, in: driver, on: self)[...]
@@ -409,7 +415,7 @@ package actor MetaNode {
         }
     }
 
-    // MARK: What happened
+    // MARK: Role changes
 
     private func roleChanged(_ change: RoleChange, _ driver: GroupDriver) {
         let group = driver.group
@@ -419,48 +425,48 @@ package actor MetaNode {
                 "group": "\(group)", "role": "\(change.role)", "term": "\(change.term)",
                 "leader": change.leader.map { "\($0)" } ?? "none",
             ])
-        if change.leader != nil { driver.membership.unledSince = nil }
+        if change.leader != nil { driver.membership.leaderlessSince = nil }
         guard change.role == .leader else { return }
         self.counters.electionsWon.add()
         if let bootstrap = self.settings.bootstrap {
-            let entry = FirstEntry(
+            let entry = BootstrapEntry(
                 group: group, bootstrap: bootstrap, administrator: self.settings.administrator)
             self.loop.spawn { await entry.propose(through: self) }
         }
         guard group != .system else { return }
-        Leadership(self, group, change.term).takeUpDuties()
+        LeaderContext(self, group, change.term).startDuties()
     }
 
-    // MARK: What others see
+    // MARK: Status
 
     func leads(_ group: GroupID) -> Bool {
         !self.isStopped && self.groups[group]?.replica.role == .leader
     }
 
-    /// Whether this node leads the group, and has since it was elected for `term`.
+    /// Returns whether this node leads the group in `term`.
     func leads(_ group: GroupID, in term: Term) -> Bool {
         self.leads(group) && self.groups[group]?.replica.term == term
     }
 
-    /// Whether the group's replica here is fenced, for callers that don't wait for a turn.
+    /// Returns whether the local replica is fenced. Callable from any thread.
     nonisolated func isFenced(_ group: GroupID) -> Bool { self.comparison.isFenced(group) }
 
-    /// The disk, for `/status`.
+    /// The state of the metadata disk.
     package var diskStatus: DiskSpaceRule { self.disk.rule }
 
-    /// The groups in order, for `/status`.
+    /// Returns each replica's Raft status, sorted by group.
     package func groupStatuses() -> [(group: GroupID, status: RaftStatus)] {
         self.groupOrder.compactMap { group in
             self.groups[group].map { (group, $0.replica.status) }
         }
     }
 
-    /// Which replicas here are fenced, and which nodes have replicas that differ, for `/status`.
-    package func auditStandings() -> [(group: GroupID, isFenced: Bool, differing: [NodeID])] {
+    /// Returns, for each replica, whether it is fenced and which peers differ from it.
+    package func divergenceStatuses() -> [(group: GroupID, isFenced: Bool, differing: [NodeID])] {
         self.groupOrder.compactMap { group in
             self.groups[group].map { (group, $0.isFenced, $0.audit.differing) }
         }
     }
 
-    package nonisolated var masterKeys: MasterKeyKeeper { MasterKeyKeeper(self) }
+    package nonisolated var masterKeys: LocalMasterKeys { LocalMasterKeys(self) }
 }

@@ -7,21 +7,20 @@ import Placement
 import Primitives
 import Telemetry
 
-/// The parts of its process that a meta node uses.
+/// A meta node's dependencies within its process.
 struct MetaServices: Sendable {
     let environment: any Environment
     let loop: any EventLoop
     let stores: any StoreFactory
     let peers: any Peers
     let secrets: MetaSecrets
-    let end: ProcessEnd
-    /// The way to other groups.
+    let end: FatalExit
+    /// The client for calls to other groups.
     let cluster: ClusterClient
-    /// The latest layout that the process knows. Nil before there is one.
+    /// Returns the latest known layout, if any.
     let layout: @Sendable () -> Layout?
-    /// The latest table of groups that the process knows. Nil before there is one.
+    /// Returns the latest known group table, if any.
     let groupTable: @Sendable () -> GroupTable?
-    /// The offsets of this node's clock from the others'.
     let clock: ClockView
     let logger: Logger
 }

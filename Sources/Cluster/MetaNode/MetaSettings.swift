@@ -7,72 +7,66 @@ import Primitives
 import Telemetry
 import Wire
 
-/// The settings of a node's meta role.
+/// The configuration of a node's meta role.
 package struct MetaSettings: Sendable {
-    /// This node.
     package var node: NodeID
-    /// The directory that contains the node's `raft/` and `state/`.
+    /// The directory that contains `raft/` and `state/`.
     package var directory: String
-    /// The groups of which this node has replicas.
+    /// The groups that this node has replicas of.
     package var groups: [GroupID]
-    /// The voters of every group when the cluster was made. A node that is not among them joined
-    /// later, and learns the current voters from the logs.
+    /// The founding voters of every group. A node that joined later learns the current voters from
+    /// the logs.
     package var voters: [NodeID]
-    /// The preferred leader of each group, so that leaders are spread. The same on every node.
+    /// Each group's preferred leader, to spread the load. Identical on all nodes.
     package var preferredLeaders: [GroupID: NodeID]
-    /// The first facts of the cluster, for the first leaders of its groups.
+    /// The initial state of a new cluster, which the groups' first leaders propose.
     package var bootstrap: Bootstrap?
     /// The first user of a new cluster.
     package var administrator: CreateUser?
 
-    /// One tick of Raft's clocks.
+    /// The length of a Raft tick.
     package var tickPeriod: Duration = .milliseconds(20)
-    /// The number of ticks between heartbeats. There are five heartbeats in the shortest election
-    /// timeout.
-    package var beatTicks = 10
-    /// How long a preferred leader waits for another leader, after its start, before it stands for
-    /// election.
+    /// The number of ticks between heartbeats: a fifth of the shortest election timeout.
+    package var heartbeatTicks = 10
+    /// How long a preferred leader waits after startup before it campaigns.
     package var firstElectionDelay: Duration = .milliseconds(300)
     /// How long a preferred leader must have kept up before leadership returns to it.
     package var handBackDelay: Duration = .seconds(10)
-    /// How long a voter may be silent before the leader of group 0 lets another node, if there is
-    /// one, vote in its place. Longer than a restart of a machine takes.
+    /// How long a voter may be unreachable before a spare node replaces it. Longer than a reboot.
     package var voterTimeout: Duration = .seconds(300)
-    /// How long a replica that should not vote may be without a leader before it asks whether its
-    /// group still needs it.
+    /// How long an unwanted replica may be without a leader before it asks to leave its group.
     package var formerReplicaGrace: Duration = .seconds(60)
-    /// Commands that share one entry.
+    /// The maximum number of commands per entry.
     package var commandsPerEntry = 1024
-    /// The most bytes of commands in one entry, besides the first command.
+    /// The maximum size of an entry's commands, unless it holds only one proposal.
     package var entryBytes = 256 << 10
-    /// The most bytes in one synced write of the log, besides the first entry.
+    /// The size at which a synced write of the log takes no further entries.
     package var logBatchBytes = 1 << 20
     package var log = MetaLogSettings()
     package var sweep = SweepSettings()
     package var slotMoves = SlotMoveSettings()
     package var placement = PlacementSettings()
-    /// How often a leader checks whether a rotation of the master key has to continue.
+    /// How often a leader checks for master key rotation work.
     package var masterKeyPeriod: Duration = .seconds(2)
     package var disk = DiskSpaceSettings()
 
-    /// The memory that caches the states of all groups together. A read that finds its rows there
-    /// is answered without leaving the loop.
+    /// The size of the block cache that all states share. A read that hits it is answered on the
+    /// event loop.
     static let cacheBytes = 64 << 20
 
-    /// The most bytes that an entry and a command add to their content.
+    /// The maximum encoding overhead of an entry and a command.
     private static let frameBytes = 1 << 10
 
-    /// The exit status after a write to the log or a state failed.
+    /// The exit status after a failed write to the log or a state.
     package static let logFailureStatus: Int32 = 70
-    /// The exit status after the log or a state found no room on the disk. Everything acknowledged
-    /// is safe, so the process may be started again.
+    /// The exit status after the disk filled up. Nothing acknowledged is lost, and the process may
+    /// be restarted.
     package static let diskFullStatus: Int32 = 72
-    /// The exit status when the metadata is not what the disk had confirmed.
+    /// The exit status for damaged metadata.
     package static let damagedStatus: Int32 = 71
-    /// The exit status with proof that `raft/` went back to an earlier state, or that there are two
-    /// histories of committed entries. The node may have forgotten a vote, so the process must not
-    /// be started again.
-    package static let forgottenStatus: Int32 = 73
+    /// The exit status when `raft/` was rolled back or committed histories conflict. The node may
+    /// have forgotten a vote, so it must not be restarted.
+    package static let rolledBackStatus: Int32 = 73
 
     package init(
         node: NodeID, directory: String, groups: [GroupID], voters: [NodeID],
@@ -86,52 +80,52 @@ package struct MetaSettings: Sendable {
         self.bootstrap = bootstrap
     }
 
-    /// The configuration of a group whose log has no other one yet.
+    /// The Raft configuration of a group whose log has not changed it yet.
     var firstConfiguration: Configuration {
         self.voters.contains(self.node) ? Configuration(voters: self.voters) : .unknown
     }
 
-    func raftConfiguration(
+    func raftSettings(
         of group: GroupID, members: Configuration, randomness: [UInt8]
-    ) -> RaftConfiguration {
+    ) -> RaftSettings {
         let seed = randomness.reduce(UInt64(group.rawValue)) { $0 << 8 ^ $0 >> 56 ^ UInt64($1) }
-        var configuration = RaftConfiguration(
+        var configuration = RaftSettings(
             node: self.node, members: members, seed: seed)
-        configuration.heartbeatTicks = self.beatTicks
-        configuration.maximumCachedBytes = self.log.cachedBytes
+        configuration.heartbeatTicks = self.heartbeatTicks
+        configuration.maxCachedBytes = self.log.cachedBytes
         invariant(
-            self.slotMoves.maxPieceBytes + Self.frameBytes <= configuration.maximumEntryBytes,
-            "the largest piece of a slot's rows fits into an entry")
+            self.slotMoves.maxPieceBytes + Self.frameBytes <= configuration.maxEntryBytes,
+            "the largest batch of a slot move fits into one entry")
         return configuration
     }
 }
 
-/// How much of the logs is kept, on disk and in memory.
+/// The retention of the Raft logs, on disk and in memory.
 package struct MetaLogSettings: Sendable, Equatable {
-    /// Bytes applied to a state before it is made durable, which bounds the replay after a crash.
+    /// The bytes applied to a state between flushes, which bounds the replay after a crash.
     package var flushBytes = 8 << 20
-    /// How many entries stay in a log although they are durable and all voters hold them.
+    /// The number of entries kept although they are flushed and all voters hold them.
     package var entriesKept: UInt64 = 16
-    /// What a log keeps for voters that are slow or absent: this many entries or bytes, whichever
-    /// is less. A voter that lacks more gets a snapshot.
+    /// A log keeps this many entries or `bytesKeptForSlow`, whichever is less, for slow or absent
+    /// voters. A voter that lags further gets a snapshot.
     package var entriesKeptForSlow: UInt64 = 100_000
     package var bytesKeptForSlow: UInt64 = 64 << 20
     package var snapshots = SnapshotSettings()
-    /// A group without a new entry for this long is idle.
+    /// The time without new entries after which a group is idle.
     package var idleTime: Duration = .seconds(2)
-    /// Bytes applied to the state of an idle group before it is made durable.
+    /// The unflushed bytes at which an idle group's state is flushed.
     package var idleFlushBytes = 256 << 10
-    /// How many bytes truncations have to end before an idle node reclaims the disk space.
+    /// The truncated bytes at which an idle node reclaims disk space.
     package var reclaimBytes = 1 << 20
-    /// Bytes of a log that stay in memory after they are applied, for followers that lag a little.
+    /// The bytes of applied entries that each log keeps in memory for lagging followers.
     package var cachedBytes = 16 << 20
-    /// How many invalidated names each group keeps for the edges that follow it.
+    /// The number of invalidated names that each group keeps for edges.
     package var invalidationsKept = InvalidationRing.capacity
 
     package init() {}
 }
 
-/// The counters and gauges of the meta role.
+/// The meta role's metrics.
 package struct MetaCounters: Sendable {
     package let commandsProposed: Counter
     package let entriesProposed: Counter
@@ -140,101 +134,82 @@ package struct MetaCounters: Sendable {
     package let electionsWon: Counter
     package let truncations: Counter
     package let snapshots: SnapshotCounters
-    /// Changes of a group's members that this node began as its leader.
     package let memberChanges: Counter
-    /// Envelopes of heartbeats sent, each with those of all groups.
     package let heartbeatEnvelopes: Counter
-    /// Leaderships that this node began to hand over because its clock was off.
     package let clockHandovers: Counter
-    /// Times a replica of another node was found to differ from this node's.
     package let divergences: Counter
-    /// Times a replica of this node was fenced because a majority contradicts its state.
     package let fences: Counter
     package let queries: Counter
-    /// Queries that were answered on the loop, without the pool.
     package let queriesFromCache: Counter
     package let readIndexes: Counter
-    /// Secrets that this node, as a leader, had wrapped by a newer master key.
     package let secretsRewrapped: Counter
-    /// Commands that a client repeated because it got no answer, and that were not applied again.
     package let sessionHits: Counter
-    /// Proposals that were refused because the disk was full.
     package let refusedFull: Counter
-    /// Replicas whose disk, at a start, did not return what it had stored.
-    package let damagesFound: Counter
-    /// Replicas whose logs lack entries that they had.
+    package let damagedReplicas: Counter
     package let logsRecovering: Gauge
     package let logsRecovered: Counter
     package let ballastsReleased: Counter
     package let ballastsMade: Counter
     package let diskFreeBytes: Gauge
-    /// A `DiskSpace`, raw.
+    /// The raw value of `DiskSpace`.
     package let diskSpace: Gauge
 
     package init(_ registry: MetricsRegistry) {
         self.commandsProposed = registry.counter(
-            "holdfast_meta_commands_proposed_total", help: "Commands handed to Raft.")
+            "holdfast_meta_commands_proposed_total", help: "Commands proposed to Raft.")
         self.entriesProposed = registry.counter(
-            "holdfast_meta_entries_proposed_total", help: "Log entries they shared.")
+            "holdfast_meta_entries_proposed_total", help: "Log entries proposed.")
         self.entriesApplied = registry.counter(
             "holdfast_meta_entries_applied_total", help: "Committed entries applied.")
         self.logSyncs = registry.counter(
-            "holdfast_meta_log_syncs_total", help: "Synced writes of the Raft log.")
+            "holdfast_meta_log_syncs_total", help: "Synced writes to the Raft log.")
         self.electionsWon = registry.counter(
-            "holdfast_meta_elections_won_total", help: "Times this node became a leader.")
+            "holdfast_meta_elections_won_total", help: "Elections won by this node.")
         self.memberChanges = registry.counter(
-            "holdfast_meta_member_changes_total",
-            help: "Changes of a group's members begun by its leader here.")
+            "holdfast_meta_member_changes_total", help: "Membership changes started.")
         self.truncations = registry.counter(
-            "holdfast_meta_truncations_total", help: "Times a log was shortened.")
+            "holdfast_meta_truncations_total", help: "Raft log truncations.")
         self.snapshots = SnapshotCounters(registry)
         self.heartbeatEnvelopes = registry.counter(
-            "holdfast_meta_heartbeat_envelopes_total",
-            help: "Envelopes sent with the heartbeats of all groups of a pair of nodes.")
+            "holdfast_meta_heartbeat_batches_total", help: "Batches of heartbeats sent.")
         self.divergences = registry.counter(
-            "holdfast_divergences_total",
-            help:
-                "Replicas of others that were found to hold another state or log than this node's.")
+            "holdfast_replica_divergences_total",
+            help: "Remote replicas whose state or log differed from this node's.")
         self.fences = registry.counter(
             "holdfast_replicas_fenced_total",
-            help: "Replicas of this node that a majority contradicts: they neither lead nor answer."
-        )
+            help: "Local replicas fenced because they differed from the majority.")
         self.clockHandovers = registry.counter(
-            "holdfast_clock_handovers_total",
-            help: "Leaderships handed over because this node's clock was off.")
+            "holdfast_clock_leadership_transfers_total",
+            help: "Leadership transfers started because of this node's clock skew.")
         self.queries = registry.counter(
             "holdfast_meta_queries_total", help: "Queries answered.")
         self.queriesFromCache = registry.counter(
-            "holdfast_meta_queries_from_cache_total",
-            help: "Queries answered without a trip to the disk threads.")
+            "holdfast_meta_queries_from_cache_total", help: "Queries answered from memory.")
         self.readIndexes = registry.counter(
-            "holdfast_meta_read_indexes_total", help: "Linearizable reads begun.")
+            "holdfast_meta_read_indexes_total", help: "Linearizable reads started.")
         self.secretsRewrapped = registry.counter(
             "holdfast_meta_secrets_rewrapped_total",
-            help: "Secrets wrapped by a newer master key.")
+            help: "Secrets rewrapped with a newer master key.")
         self.sessionHits = registry.counter(
-            "holdfast_meta_session_hits_total",
-            help: "Repeated commands that this replica found applied before.")
+            "holdfast_meta_duplicate_commands_total",
+            help: "Retried commands that had already been applied.")
         self.refusedFull = registry.counter(
-            "holdfast_meta_refused_full_total", help: "Proposals refused for want of disk space.")
-        self.damagesFound = registry.counter(
-            "holdfast_meta_damages_found_total",
-            help: "Replicas whose disk did not give back what it held.")
+            "holdfast_meta_refused_full_total", help: "Proposals refused because a disk was full.")
+        self.damagedReplicas = registry.counter(
+            "holdfast_meta_damaged_replicas_total", help: "Replicas found damaged at startup.")
         self.logsRecovering = registry.gauge(
-            "holdfast_logs_recovering",
-            help: "Replicas whose log lacks entries that it had; they do not lead.")
+            "holdfast_logs_recovering", help: "Replicas that are recovering lost log entries.")
         self.logsRecovered = registry.counter(
-            "holdfast_logs_recovered_total", help: "Logs that got back what they had lost.")
+            "holdfast_logs_recovered_total", help: "Raft logs that recovered their lost entries.")
         self.ballastsReleased = registry.counter(
             "holdfast_meta_ballasts_released_total",
-            help: "Times the ballast was given back because the disk was nearly full.")
+            help: "Times the ballast file was deleted because the disk was nearly full.")
         self.ballastsMade = registry.counter(
-            "holdfast_meta_ballasts_made_total",
-            help: "Times the ballast was made again because the disk had room.")
+            "holdfast_meta_ballasts_created_total", help: "Times the ballast file was recreated.")
         self.diskFreeBytes = registry.gauge(
-            "holdfast_meta_disk_free_bytes", help: "Free space beside the metadata.")
+            "holdfast_meta_disk_free_bytes", help: "Free space on the metadata disk.")
         self.diskSpace = registry.gauge(
-            "holdfast_meta_disk_space",
-            help: "1: ample; 2: low, writes are refused; 3: exhausted, nothing is logged.")
+            "holdfast_meta_disk_state",
+            help: "1: normal; 2: low, writes are refused; 3: full, nothing is appended to the log.")
     }
 }

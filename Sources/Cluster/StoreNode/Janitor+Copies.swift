@@ -8,38 +8,39 @@ import Primitives
 import Telemetry
 import Wire
 
-/// The copies that a store owes: it looks at what it has, fetches what it lacks from other holders, and
-/// says that a copy is there only when it has read it back.
+/// Repair. The store verifies the pending copies that it has, fetches the others from their
+/// holders, and confirms a copy only after reading it back.
 extension Janitor {
-    /// Goes on with a lap, or begins one over these groups, for `copyRound` at most, so that deletions
-    /// never wait long; whether more is to be made at once.
-    func makeCopies(for groups: [GroupID], _ lap: inout CopyLap) async -> Bool {
-        let end = self.environment.now + self.settings.copyRound
-        if lap.next == nil || lap.end <= self.environment.now {
-            lap = CopyLap(over: groups, until: self.environment.now + self.settings.copyLap)
+    /// Continues a pass, or starts one over `groups`. Returns `true` if it stopped after
+    /// `repairRoundDuration`, which keeps deletions from waiting long.
+    func makeCopies(for groups: [GroupID], _ pass: inout RepairPass) async -> Bool {
+        let end = self.environment.now + self.settings.repairRoundDuration
+        if pass.next == nil || pass.end <= self.environment.now {
+            pass = RepairPass(
+                over: groups, until: self.environment.now + self.settings.repairPassDuration)
         }
-        while let (group, after) = lap.next {
+        while let (group, after) = pass.next {
             guard self.environment.now < end else { return true }
             do throws(JanitorError) {
-                lap.passed(group, through: try await self.makeCopies(in: group, after, &lap))
+                pass.passed(group, through: try await self.makeCopies(in: group, after, &pass))
             } catch {
-                lap.passed(group, through: nil)
-                self.failed("copies have to wait", "\(error)")
+                pass.passed(group, through: nil)
+                self.failed("repair postponed", "\(error)")
             }
         }
         return false
     }
 
-    /// Makes a page of copies; says where the next one begins.
+    /// Repairs one page of copies and returns the next cursor.
     private func makeCopies(
-        in group: GroupID, _ after: OwedPlace?, _ lap: inout CopyLap
-    ) async throws(JanitorError) -> OwedPlace? {
-        // An old state names copies that are there, or no longer wanted. The first are found, and
-        // what is said of the others counts for nothing.
-        let list = ListOwedCopies(
+        in group: GroupID, _ after: PendingCopyCursor?, _ pass: inout RepairPass
+    ) async throws(JanitorError) -> PendingCopyCursor? {
+        // A stale list is harmless: existing copies are only verified, and the group ignores
+        // confirmations of unwanted ones.
+        let list = ListPendingCopies(
             node: self.node, after: after, limit: self.settings.copiesPerPage)
-        let page = try await self.query(OwedCopiesQuery(list), in: group, .led)
-        let made = await self.make(page.copies, &lap)
+        let page = try await self.query(PendingCopiesQuery(list), in: group, .leaderLocal)
+        let made = await self.make(page.copies, &pass)
         if !made.isEmpty {
             let confirm = ConfirmCopies(node: self.node, asOf: page.asOf, chunks: made)
             _ = try await self.propose(confirm, in: group)
@@ -47,23 +48,23 @@ extension Janitor {
         return page.next
     }
 
-    /// What came of one copy.
+    /// The result of repairing one copy.
     private struct Attempt {
         var isMade = false
-        /// Read here or fetched, whatever came of it.
+        /// The bytes read or fetched, even if the attempt failed.
         var bytes = 0
         var silent: Set<NodeID> = []
     }
 
-    /// The chunks of which a sound copy is here now, a few made at once, at a bounded rate.
-    private func make(_ copies: [OwedCopy], _ lap: inout CopyLap) async -> [ChunkKey] {
+    /// Repairs copies with bounded concurrency and rate, and returns those that are now intact.
+    private func make(_ copies: [PendingCopy], _ pass: inout RepairPass) async -> [ChunkKey] {
         var made: [ChunkKey] = []
         var rest = copies[...]
         while !rest.isEmpty {
-            let some = rest.prefix(self.settings.copiesAtOnce)
+            let some = rest.prefix(self.settings.maxConcurrentCopies)
             rest = rest.dropFirst(some.count)
             let begun = self.environment.now
-            let known = lap
+            let known = pass
             let attempts = await withTaskGroup(of: (ChunkKey, Attempt).self) { group in
                 for copy in some {
                     group.addTask { (copy.key, await self.make(copy, known)) }
@@ -71,7 +72,7 @@ extension Janitor {
                 return await group.reduce(into: []) { $0.append($1) }
             }
             made += attempts.filter(\.1.isMade).map(\.0)
-            lap.silent.formUnion(attempts.flatMap(\.1.silent))
+            pass.silent.formUnion(attempts.flatMap(\.1.silent))
             let bytes = attempts.reduce(0) { $0 + $1.1.bytes }
             let share = Duration.seconds(1) * bytes / max(1, self.settings.copyBytesPerSecond)
             do {
@@ -81,62 +82,64 @@ extension Janitor {
         return made.sorted()
     }
 
-    /// Looks for a sound copy here, and makes one if need be.
-    private func make(_ copy: OwedCopy, _ lap: CopyLap) async -> Attempt {
+    /// Verifies the local copy, and replaces it if necessary.
+    private func make(_ copy: PendingCopy, _ pass: RepairPass) async -> Attempt {
         let name = copy.key.name
         var attempt = Attempt()
-        var gathering = ChunkGathering()
+        var reassembly = ChunkReassembly()
         var isUnreadable = false
         switch await self.store.copy(of: name, fromDevice: true) {
         case (.found(_, let bad), let body) where bad.isEmpty:
-            self.counters.copiesProven.add()
+            self.counters.copiesVerified.add()
             attempt.isMade = true
             attempt.bytes = body.count
             return attempt
-        // What is left of it counts: no other copy need be whole.
+        // Keep the intact frames, since every other copy may be damaged too.
         case (.found(let frames, let bad), let body):
-            _ = gathering.take(frames, bad: bad, body: [body])
+            _ = reassembly.add(frames, bad: bad, body: [body])
         case (.missing, _): break
         case (.device, _): isUnreadable = true
         }
-        // Nothing is fetched to be thrown away: the copy waits for room.
-        guard await self.store.hasRoom(forBytes: UInt64(copy.sealedLength)) else { return attempt }
+        // Don't fetch a chunk that cannot be stored.
+        guard await self.store.hasFreeSpace(forBytes: UInt64(copy.sealedLength)) else {
+            return attempt
+        }
         let live = copy.sources.filter(self.cluster.isLive)
         for source in live + copy.sources.filter({ !live.contains($0) })
-        where !lap.silent.contains(source) {
+        where !pass.silent.contains(source) {
             guard let answer = await self.fetch(name, from: source) else {
                 attempt.silent.insert(source)
                 continue
             }
             guard case .found(let frames, let bad) = answer.head else { continue }
             attempt.bytes += answer.body.reduce(0) { $0 + $1.count }
-            guard let whole = gathering.take(frames, bad: bad, body: answer.body) else { continue }
-            let put = PutChunkRequest(name: name, slot: copy.key.slot, frames: gathering.frames)
+            guard let whole = reassembly.add(frames, bad: bad, body: answer.body) else { continue }
+            let put = PutChunkRequest(name: name, slot: copy.key.slot, frames: reassembly.frames)
             attempt.isMade = await self.store(put, whole, inPlaceOfUnreadable: isUnreadable)
             return attempt
         }
-        self.failed("no copy can be had", "\(name) from \(copy.sources)")
+        self.failed("no holder could supply the chunk", "\(name) from \(copy.sources)")
         return attempt
     }
 
-    /// Stores a whole chunk and reads it back.
+    /// Stores a chunk and reads it back.
     private func store(
         _ put: PutChunkRequest, _ body: [[UInt8]], inPlaceOfUnreadable isUnreadable: Bool
     ) async -> Bool {
         do throws(ChunkStoreError) {
-            // Where the device gives nothing back, nobody can say whether the chunk is there.
+            // A put fails if it cannot read the existing record, so delete that first.
             if isUnreadable { try await self.store.delete([put.name]) }
         } catch {
-            self.failed("an unreadable copy cannot be replaced", "\(error)")
+            self.failed("cannot replace an unreadable copy", "\(error)")
             return false
         }
         let answer = await self.store.put(put, body)
         guard answer == .stored else {
-            self.failed("a copy cannot be stored", "\(answer)")
+            self.failed("cannot store a copy", "\(answer)")
             return false
         }
-        guard case .sound(let sealedBytes) = await self.store.check(put.name) else {
-            self.failed("a copy does not read back", "\(put.name)")
+        guard case .intact(let sealedBytes) = await self.store.check(put.name) else {
+            self.failed("a new copy failed verification", "\(put.name)")
             return false
         }
         self.counters.copiesMade.add()
@@ -144,7 +147,7 @@ extension Janitor {
         return true
     }
 
-    /// What another node has of a chunk; nil when it does not answer.
+    /// Fetches another node's copy of a chunk. Returns `nil` if the call fails.
     private func fetch(
         _ name: ChunkName, from source: NodeID
     ) async -> (head: CopyChunkAnswer, body: [[UInt8]])? {

@@ -8,22 +8,21 @@ import Primitives
 import Synchronization
 import Telemetry
 
-/// Has a store hold what its groups say, no more and no less, in three loops that run as long as the node.
+/// Reconciles a store's contents with the catalog, in three background loops.
 ///
-/// *The pull* asks every data group what this node has been told to delete, deletes that durably, and
-/// says so; then it makes the copies that the node owes. It does one after the other, never both at
-/// once: see `ChunkRepair`. A store that was away for a week finds its rows when it is back. If it dies
-/// between doing and saying, it is told again, and finds its work done.
+/// *The pull* asks every data group for this node's deletions, performs them durably and confirms
+/// them. Then it repairs the node's pending copies. The two never overlap; see `ChunkRepair`.
+/// Instructions stay in the catalog until they are confirmed, so neither a long absence nor a crash
+/// loses any.
 ///
-/// *The walk* goes over the store's own chunks, at a bounded rate, and asks the groups about them.
-/// A copy that no row names and that is old is proposed; what becomes of it is the group's to say, and
-/// then it comes back through the pull. On its way it reads the chunks whose turn it is to the end.
+/// *The scan* looks up the store's chunks in the catalog at a bounded rate, and reports old copies
+/// that no row lists. The group decides about them, and any deletion arrives through the pull. The
+/// scan also scrubs the chunks that are due.
 ///
-/// *The stocktaking* goes the other way, over the chunks that the groups count on this store for, and finds
-/// those that its disk has lost.
+/// *The holdings check* goes the other way, and finds listed chunks that the disk has lost.
 ///
-/// Nothing here makes a chunk go that no group has named: no message of an edge, a peer or an
-/// operator does, and a store that lost its mind can harm nothing but what it holds itself.
+/// Only a group can order a deletion; an edge, a peer or an operator cannot. A faulty store can
+/// harm only its own copies.
 package final class Janitor: Sendable {
     let store: ChunkStore
     let cluster: ClusterClient
@@ -50,27 +49,29 @@ package final class Janitor: Sendable {
         self.logger = logger
     }
 
-    /// Begins the loops. They wait until the node has joined its cluster.
+    /// Starts the loops. They idle until the node has joined its cluster.
     package func start() {
         var jitter = SeededGenerator(
             seed: self.environment.randomBytes(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) })
         let pullSeed = jitter.next()
-        let walkSeed = jitter.next()
-        let stockSeed = jitter.next()
+        let scanSeed = jitter.next()
+        let holdingsSeed = jitter.next()
         let pull = self.loop.spawn { await self.pull(SeededGenerator(seed: pullSeed)) }
-        let walk = self.loop.spawn { await self.walk(SeededGenerator(seed: walkSeed)) }
-        let stocktaking = self.loop.spawn { await self.takeStock(SeededGenerator(seed: stockSeed)) }
-        self.loops.withLock { $0 = [pull, walk, stocktaking] }
+        let scan = self.loop.spawn { await self.scan(SeededGenerator(seed: scanSeed)) }
+        let holdings = self.loop.spawn {
+            await self.checkHoldings(SeededGenerator(seed: holdingsSeed))
+        }
+        self.loops.withLock { $0 = [pull, scan, holdings] }
     }
 
-    /// Ends the loops; when it returns nothing more is asked of the store.
+    /// Stops the loops and waits until they no longer use the store.
     package func stop() async {
         let loops = self.loops.withLock { $0 }
         for loop in loops { loop.cancel() }
         for loop in loops { await loop.finished() }
     }
 
-    /// So that the stores of a cluster do not come all at once.
+    /// Varies a period by up to 25%, so that stores don't act in lockstep.
     static func spread(_ period: Duration, _ jitter: inout SeededGenerator) -> Duration {
         period * 3 / 4 + period / 1024 * Int.random(in: 0...512, using: &jitter)
     }
@@ -78,7 +79,7 @@ package final class Janitor: Sendable {
     var deadline: Instant { self.environment.now + self.settings.callTimeout }
 
     func failed(_ what: String, _ reason: String) {
-        self.counters.faults.add()
+        self.counters.errors.add()
         self.logger.debug(what, ["reason": reason])
     }
 
@@ -87,49 +88,49 @@ package final class Janitor: Sendable {
     private func pull(_ jitter: SeededGenerator) async {
         var jitter = jitter
         var pause = Self.spread(self.settings.pullPeriod, &jitter)
-        var lap = CopyLap(over: [], until: self.environment.now)
+        var pass = RepairPass(over: [], until: self.environment.now)
         while true {
             do { try await self.loop.sleep(for: pause) } catch { return }
             pause = Self.spread(self.settings.pullPeriod, &jitter)
             guard self.cluster.incarnation != nil else { continue }
             var isQuiet = true
-            var owing: [GroupID] = []
+            var pending: [GroupID] = []
             for group in self.cluster.dataGroups {
                 do throws(JanitorError) {
-                    let (deleted, owesCopies) = try await self.deleteWhatIsDue(in: group)
-                    if deleted > 0 || owesCopies { isQuiet = false }
-                    if owesCopies { owing.append(group) }
+                    let (deleted, hasPendingCopies) = try await self.deleteWhatIsDue(in: group)
+                    if deleted > 0 || hasPendingCopies { isQuiet = false }
+                    if hasPendingCopies { pending.append(group) }
                 } catch {
                     isQuiet = false
-                    self.failed("deletions have to wait", "\(error)")
+                    self.failed("deletions postponed", "\(error)")
                 }
             }
             if isQuiet { pause = Self.spread(self.settings.quietPullPeriod, &jitter) }
-            if await self.makeCopies(for: owing, &lap) { pause = .zero }
+            if await self.makeCopies(for: pending, &pass) { pause = .zero }
         }
     }
 
-    /// Everything that one group has for this node now; says how many chunks that were, and whether the
-    /// node owes copies there.
+    /// Performs a group's pending deletions. Returns their number, and whether the group also has
+    /// pending copies for this node.
     private func deleteWhatIsDue(
         in group: GroupID
-    ) async throws(JanitorError) -> (deleted: Int, owesCopies: Bool) {
+    ) async throws(JanitorError) -> (deleted: Int, hasPendingCopies: Bool) {
         var after: ChunkKey?
         var count = 0
-        var owesCopies = false
+        var hasPendingCopies = false
         repeat {
             let page = try await self.deletions(in: group, after: after)
             after = page.next
-            owesCopies = page.owesCopies
+            hasPendingCopies = page.hasPendingCopies
             guard !page.chunks.isEmpty else { continue }
-            // The order is the promise: a confirmation says that the chunks are durably gone.
+            // Delete first: a confirmation promises that the chunks are durably gone.
             try await self.delete(page.chunks)
             self.counters.deleted.add(UInt64(page.chunks.count))
             count += page.chunks.count
             let confirm = ConfirmDeletions(node: self.node, chunks: page.chunks)
             _ = try await self.propose(confirm, in: group)
         } while after != nil
-        return (count, owesCopies)
+        return (count, hasPendingCopies)
     }
 
     private func deletions(
@@ -138,10 +139,10 @@ package final class Janitor: Sendable {
         let list = ListDeletions(
             node: self.node, after: after, limit: self.settings.chunksPerDeletion,
             isDiskFull: await self.store.status().freeBytes < self.settings.lowSpaceBytes)
-        // Most find nothing, and for that no majority is asked whether the leader still leads. Where
-        // there is something it is: an old state may name a copy that this node has been told to make
-        // since.
-        let page = try await self.deletions(list, in: group, .led)
+        // Most polls find nothing, so start with a cheap read. Confirm any deletions with a
+        // linearizable one: a stale state may list a copy that this node has since been told to
+        // create.
+        let page = try await self.deletions(list, in: group, .leaderLocal)
         return page.chunks.isEmpty ? page : try await self.deletions(list, in: group, .linearizable)
     }
 
@@ -157,26 +158,24 @@ package final class Janitor: Sendable {
         } catch { throw .store(error) }
     }
 
-    // MARK: The walk
+    // MARK: The scan
 
-    private func walk(_ jitter: SeededGenerator) async {
+    private func scan(_ jitter: SeededGenerator) async {
         var jitter = jitter
         var scrubbed: Timestamp?
         while true {
-            let pause = Self.spread(self.settings.walkPeriod, &jitter)
+            let pause = Self.spread(self.settings.scanPeriod, &jitter)
             do { try await self.loop.sleep(for: pause) } catch { return }
             guard self.cluster.incarnation != nil else { continue }
             let now = self.cluster.clock.verdict.boundedTime
-            guard await self.walkOnce(scrubbingSince: scrubbed, until: now) else { return }
+            guard await self.scanOnce(scrubbingSince: scrubbed, until: now) else { return }
             scrubbed = now ?? scrubbed
         }
     }
 
-    /// One walk from the first name to the last; false when the process ends.
-    ///
-    /// - Parameters:
-    ///   - since: when the last walk began; `now`: when this one does. Nil where no clock says so.
-    private func walkOnce(
+    /// Scans all chunks once, and scrubs those due between the starts of the previous scan and this
+    /// one. Returns `false` if cancelled. The times are `nil` if cluster time was unknown.
+    private func scanOnce(
         scrubbingSince since: Timestamp?, until now: Timestamp?
     ) async -> Bool {
         var after: ChunkName?
@@ -190,17 +189,17 @@ package final class Janitor: Sendable {
                 surplus += found
                 after = last.name
             } catch {
-                // The same step again: what cannot be asked about now is not passed over.
-                self.failed("a step of the walk has to wait", "\(error)")
+                // Retry the page instead of skipping it.
+                self.failed("chunk scan postponed", "\(error)")
             }
             do { try await self.loop.sleep(for: self.settings.stepPause) } catch { return false }
         }
-        self.counters.walks.add()
+        self.counters.scans.add()
         self.counters.surplus.set(Int64(surplus))
         return true
     }
 
-    /// Reads the chunks whose turn it is, and has those made anew that are no longer what was written.
+    /// Verifies the chunks that are due, and reports corrupt ones for repair.
     private func scrub(
         _ rows: [InventoryRow], since: Timestamp, now: Timestamp
     ) async throws(JanitorError) {
@@ -208,10 +207,10 @@ package final class Janitor: Sendable {
         where ScrubPlan.isDue(row.name, every: self.settings.scrubPeriod, since: since, now: now) {
             self.counters.scrubbed.add()
             switch await self.store.check(row.name) {
-            case .sound, .missing: break
+            case .intact, .missing: break
             case .bad, .device:
-                self.counters.rotten.add()
-                try await self.file(ChunkKey(slot: row.slot, name: row.name))
+                self.counters.corrupt.add()
+                try await self.reportBadCopy(ChunkKey(slot: row.slot, name: row.name))
             }
             let share =
                 Duration.seconds(1) * Int(row.sealedBytes) / self.settings.copyBytesPerSecond
@@ -226,9 +225,9 @@ package final class Janitor: Sendable {
         } catch { throw .store(error) }
     }
 
-    /// Asks about chunks and proposes the copies that no row names; says how many are surplus.
+    /// Looks up chunks and reports the orphaned ones. Returns the number of surplus copies.
     private func examine(_ rows: [InventoryRow]) async throws(JanitorError) -> Int {
-        // By a clock that may be wrong nothing is old.
+        // Ages cannot be trusted while cluster time is unknown.
         guard let now = self.cluster.clock.verdict.boundedTime else { return 0 }
         var byGroup: [GroupID: [InventoryRow]] = [:]
         for row in rows {
@@ -242,30 +241,30 @@ package final class Janitor: Sendable {
             let states = try await self.query(ChunkStatesQuery(keys), in: group)
             guard states.count == keys.count
             else {
-                throw .answer("no states of chunks")
+                throw .answer("wrong number of chunk states")
             }
             let answering = await self.otherHolders(of: states)
-            var unnamed: [ChunkKey] = []
+            var orphaned: [ChunkKey] = []
             for (place, state) in states.enumerated() {
                 switch JanitorPlan.finding(
                     state, on: self.node, age: now - held[place].storedAt,
                     orphanGrace: self.settings.orphanGrace, isLive: answering.contains)
                 {
-                case .inOrder, .elsewhere: break
+                case .expected, .elsewhere: break
                 case .surplus: surplus += 1
-                case .unnamed: unnamed.append(keys[place])
+                case .orphaned: orphaned.append(keys[place])
                 }
             }
-            try await self.condemn(unnamed, in: group)
+            try await self.mark(orphaned, in: group)
         }
         return surplus
     }
 
-    /// Of the stores that are counted on for chunks in place of this one, those that answer: a machine
-    /// without power is believed to live until somebody misses it.
+    /// Returns the responsive holders of the chunks that don't list this store. They are probed,
+    /// because `isLive` does not notice a machine that has lost power.
     private func otherHolders(of states: [ChunkState]) async -> Set<NodeID> {
         var holders: Set<NodeID> = []
-        for case .present(let row) in states where row.isLiving && !row.nodes.contains(self.node) {
+        for case .present(let row) in states where row.isLive && !row.nodes.contains(self.node) {
             holders.formUnion(row.holders)
         }
         let (cluster, deadline) = (self.cluster, self.deadline)
@@ -279,11 +278,11 @@ package final class Janitor: Sendable {
         }
     }
 
-    private func condemn(_ chunks: [ChunkKey], in group: GroupID) async throws(JanitorError) {
+    private func mark(_ chunks: [ChunkKey], in group: GroupID) async throws(JanitorError) {
         guard !chunks.isEmpty else { return }
-        let condemn = CondemnChunks(holder: self.node, chunks: chunks)
-        let verdicts = try await self.propose(condemn, in: group).verdicts
-        self.counters.condemned.add(UInt64(verdicts.count { $0 == .done }))
+        let mark = MarkChunksForDeletion(holder: self.node, chunks: chunks)
+        let verdicts = try await self.propose(mark, in: group).verdicts
+        self.counters.marked.add(UInt64(verdicts.count { $0 == .done }))
     }
 
     // MARK: The groups
@@ -294,28 +293,38 @@ package final class Janitor: Sendable {
         case store(ChunkStoreError)
     }
 
-    func query<Asked: Query>(
-        _ query: Asked, in group: GroupID, _ freshness: Freshness = .linearizable
-    ) async throws(JanitorError) -> Asked.Answer {
-        let result: QueryResult<Asked.Answer>
+    func query<Q: Query>(
+        _ query: Q, in group: GroupID, _ freshness: Freshness = .linearizable
+    ) async throws(JanitorError) -> Q.Answer {
+        let result: QueryResult<Q.Answer>
         do throws(ClusterError) {
             result = try await self.cluster.query(
                 query, in: group, freshness: freshness, deadline: self.deadline)
         } catch { throw .cluster(error) }
-        guard let answer = result.found else { throw .answer("\(result)") }
+        guard let answer = result.found else { throw .answer("no result from group \(group)") }
         return answer
     }
 
-    func propose<Asked: Command>(
-        _ command: Asked, in group: GroupID
-    ) async throws(JanitorError) -> Asked.Outcome {
-        let result: Result<Asked.Outcome, CommandRefusal>
+    func propose<C: Command>(
+        _ command: C, in group: GroupID
+    ) async throws(JanitorError) -> C.Outcome {
+        let result: Result<C.Outcome, CommandRefusal>
         do throws(ClusterError) {
             result = try await self.cluster.propose(command, in: group, deadline: self.deadline)
         } catch { throw .cluster(error) }
         switch result {
         case .success(let outcome): return outcome
         case .failure(let refusal): throw .answer("\(refusal)")
+        }
+    }
+}
+
+extension Janitor.JanitorError: CustomStringConvertible {
+    var description: String {
+        switch self {
+        case .cluster(let error): "\(error)"
+        case .answer(let reason): reason
+        case .store(let error): "\(error)"
         }
     }
 }

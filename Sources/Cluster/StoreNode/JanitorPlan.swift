@@ -2,46 +2,46 @@ import Catalog
 import ChunkStore
 import Primitives
 
-/// What a store makes of the chunks it holds and of what their groups say of them. Pure.
+/// Classifies a store's chunks by their state in the catalog. Pure.
 ///
-/// A store never decides that a chunk may go. It asks about what it holds, tells its groups of copies
-/// that no row names, and does what it finds in the rows that say so.
+/// A store never decides to delete a chunk. It only reports orphaned copies to their group.
 package enum JanitorPlan {
-    /// What becomes of one chunk on the walk over the store.
+    /// The scan's conclusion about one chunk.
     package enum Finding: Equatable, Sendable {
-        /// Its row names this store, or its time has not come.
-        case inOrder
-        /// No row names this copy, and it is too old to belong to an upload under way: tell the group,
-        /// which has it deleted. Or proven, where the chunk has lost all others.
-        case unnamed
-        /// No row names this copy of a chunk that lives, and not all of those that it names can be
-        /// reached: it stays for now.
+        /// The chunk's row lists this store, or the copy is too recent to judge.
+        case expected
+        /// No row lists this copy, and it is too old for an upload in progress. The group will
+        /// order its deletion, or its verification if all other copies are lost.
+        case orphaned
+        /// The copy is not listed, but is kept because a listed holder is unreachable.
         case surplus
-        /// Another group owns the slot; the next walk asks that one.
+        /// The slot has moved. The next scan asks its new owner.
         case elsewhere
     }
 
+    /// Classifies the copy on `node`.
+    ///
     /// - Parameters:
-    ///   - age: by the clock of the store, which wrote down when it stored the chunk.
-    ///   - isLive: whether the store of a node answers.
+    ///   - age: The time since the store wrote the chunk, by its own clock.
+    ///   - isLive: Whether a node's store responds.
     package static func finding(
         _ state: ChunkState, on node: NodeID, age: Duration, orphanGrace: Duration,
         isLive: (NodeID) -> Bool
     ) -> Finding {
         switch state {
         case .slotNotOwned: return .elsewhere
-        case .absent: return age >= orphanGrace ? .unnamed : .inOrder
+        case .absent: return age >= orphanGrace ? .orphaned : .expected
         case .present(let row):
-            switch row.life {
+            switch row.lifecycle {
             case .referenced, .unreferenced:
-                if row.nodes.contains(node) { return .inOrder }
-                // The last copy there is, perhaps.
-                if row.holders.isEmpty { return .unnamed }
-                guard age >= orphanGrace else { return .inOrder }
-                return row.holders.allSatisfy(isLive) ? .unnamed : .surplus
-            case .condemned: return row.nodes.contains(node) ? .inOrder : .unnamed
-            case .authorised(let holders): return holders.contains(node) ? .inOrder : .unnamed
-            case .deleted: return .unnamed
+                if row.nodes.contains(node) { return .expected }
+                // This may be the last copy.
+                if row.holders.isEmpty { return .orphaned }
+                guard age >= orphanGrace else { return .expected }
+                return row.holders.allSatisfy(isLive) ? .orphaned : .surplus
+            case .markedForDeletion: return row.nodes.contains(node) ? .expected : .orphaned
+            case .authorised(let holders): return holders.contains(node) ? .expected : .orphaned
+            case .deleted: return .orphaned
             }
         }
     }

@@ -1,11 +1,11 @@
 import Primitives
 
-/// When a store reads which of its chunks to the end, to find what has rotted before a reader does. Pure.
+/// Schedules scrubbing, which finds corrupt chunks before a reader does. Pure.
 ///
-/// The clock alone decides: every chunk has a moment of its own in each period, so that the work is spread
-/// and nothing need be remembered. A chunk whose moment passes while its node is down waits for the next.
+/// Each chunk has a fixed time within the period, derived from its name, so the work is spread
+/// evenly and needs no state. A chunk whose time passes while its node is down waits a period.
 package enum ScrubPlan {
-    /// Whether the chunk's moment lies behind `since` and not behind `now`.
+    /// Returns whether the chunk's time falls after `since` and no later than `now`.
     package static func isDue(
         _ chunk: ChunkName, every period: Duration, since: Timestamp, now: Timestamp
     ) -> Bool {

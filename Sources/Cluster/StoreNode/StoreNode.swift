@@ -1,25 +1,30 @@
+// StoreNode is a node's store role. `StoreNode` serves a `ChunkStore` to other nodes, and `Janitor`
+// keeps its contents in step with the catalog by deleting, repairing and scrubbing chunks. Start
+// with these two. `JanitorPlan`, `RepairPass` and `ScrubPlan` hold the janitor's pure decisions.
+
 import ChunkProtocol
 import ChunkStore
 import PeerTransport
 import Primitives
 import Wire
 
-/// The store role of a node: a chunk store behind the peer protocol.
+/// Serves a chunk store over the peer protocol.
 ///
-/// It does what it is told by nodes of its own cluster (the transport has proven who calls), holds
-/// sealed bytes that it cannot read, and decides nothing.
+/// The transport has authenticated the caller as a node of this cluster. The store cannot decrypt
+/// the chunks that it holds.
 package struct StoreNode: Sendable {
     private let store: ChunkStore
 
     package init(store: ChunkStore) { self.store = store }
 
-    /// Why a call was refused; raw values are for ever.
+    /// The codes with which a store refuses a call. The values are part of the wire protocol.
     package enum Refusal {
         package static let malformed: UInt16 = 0x0201
         package static let unknownKind: UInt16 = 0x0202
     }
 
-    package func answer(_ request: PeerRequest, from peer: NodeID) async -> PeerAnswer {
+    /// Handles a `StoreCallKind` call: put, read or copy a chunk, or report the store's status.
+    package func answer(_ request: PeerRequest, from peer: NodeID) async -> PeerReply {
         do throws(FormatError) {
             switch request.kind {
             case StoreCallKind.putChunk:
@@ -43,15 +48,15 @@ package struct StoreNode: Sendable {
             default:
                 return .refused(
                     code: Refusal.unknownKind,
-                    message: "a store does not answer calls of kind \(request.kind)")
+                    message: "a store does not support call \(request.kind)")
             }
         } catch {
             return .refused(
-                code: Refusal.malformed, message: "call of kind \(request.kind): \(error)")
+                code: Refusal.malformed, message: "malformed call \(request.kind): \(error)")
         }
     }
 
-    /// With frames that are ciphertext already.
+    /// Builds a response whose body is already encrypted.
     private static func response(_ head: [UInt8], _ frames: [UInt8]) -> PeerResponse {
         PeerResponse(head: head, body: frames.isEmpty ? [] : [frames], isSealed: true)
     }

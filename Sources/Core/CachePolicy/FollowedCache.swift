@@ -1,17 +1,22 @@
+// CachePolicy decides what an edge may cache and for how long, without any I/O. Start with
+// `FollowedCache`, which stays coherent by following each Raft group's invalidations. A replica
+// buffers them in an `InvalidationRing` and sends them as `InvalidationUpdate`s. `SieveCache` is
+// the general-purpose, size-bounded map underneath.
+
 import Primitives
 
-/// Caches what groups answered about names, until entries of their logs invalidate it.
+/// A cache of values read from Raft groups, kept coherent by following the invalidations in their
+/// logs.
 ///
-/// Each value was read from a group's state at some log index. It is valid from that index through
-/// the last one whose invalidations are known. A linearizable read may use a value that is valid at
-/// a read index, if that index was requested after the read began. A read that may be slightly
-/// stale may use a value that is valid at a recent read index. The absence of a name is cached like
-/// any other value.
+/// A value is valid from the log index at which it was read through the last index whose
+/// invalidations are known. A linearizable read may use a value that is valid at a read index
+/// requested after the read began. A bounded-staleness read may use one that is valid at a recent
+/// read index. The absence of a name is cached like any other value.
 public struct FollowedCache<Name: Hashable & Sendable, Value: Sendable>: Sendable {
-    /// The most buckets of one group whose names are cached. With one more, all names of the group
-    /// are dropped.
+    /// The maximum number of cached buckets per group. Exceeding it drops all of the group's names.
     package static var maxBuckets: Int { 16_384 }
-    /// The most read indexes that wait for the stream to reach them. One more replaces the latest.
+    /// The maximum number of read indexes waiting for the stream to reach them. A further one
+    /// replaces the latest.
     static var maxPending: Int { 16 }
 
     @usableFromInline
@@ -31,25 +36,25 @@ public struct FollowedCache<Name: Hashable & Sendable, Value: Sendable>: Sendabl
         @usableFromInline let name: Name
         @usableFromInline let bucket: NameHash
         @usableFromInline let value: Value
-        /// An index at which the value is known to be valid. Only later invalidations end it.
+        /// An index at which the value is known to be valid. Only later invalidations affect it.
         @usableFromInline let knownAt: LogIndex
     }
 
     @usableFromInline
     struct Group: Sendable {
-        @usableFromInline var memory = InvalidationMemory()
-        /// The buckets in which names were admitted. Entries of a bucket that were read before this
-        /// index are no longer valid.
+        @usableFromInline var history = InvalidationHistory()
+        /// The buckets with cached names. A bucket's entries are invalid if they were read before
+        /// its index.
         @usableFromInline var buckets: [NameHash: LogIndex] = [:]
-        /// When the edge asked for the latest read index that the stream has reached.
+        /// The time at which the edge requested the latest read index that the stream has reached.
         @usableFromInline var confirmed: Instant?
         var pending: [(index: LogIndex, asked: Instant)] = []
     }
 
-    /// A value, and through which index it is valid.
+    /// A cached value and the extent of its validity.
     public struct Found: Sendable {
         public let value: Value
-        /// The value is valid from the index at which it was read through this one.
+        /// The last index at which the value is known to be valid.
         public let through: LogIndex
 
         @inlinable
@@ -70,24 +75,24 @@ public struct FollowedCache<Name: Hashable & Sendable, Value: Sendable>: Sendabl
 
     // MARK: Invalidations
 
-    /// The last log index of a group through which all invalidations are known.
+    /// Returns the log index through which all of a group's invalidations are known.
     package func through(_ group: GroupID) -> LogIndex {
-        self.groups[group]?.memory.through ?? .zero
+        self.groups[group]?.history.through ?? .zero
     }
 
-    /// Applies news that a replica of a group sent.
+    /// Applies an update from one of the group's replicas.
     ///
-    /// - Returns: whether the replica reset a stream that was under way, which drops all names.
+    /// - Returns: Whether the replica reset an established stream, which invalidates older values.
     @discardableResult
-    package mutating func heard(_ news: InvalidationNews, of group: GroupID) -> Bool {
+    package mutating func apply(_ update: InvalidationUpdate, of group: GroupID) -> Bool {
         let wasFollowing = self.through(group) > .zero
-        guard let invalidated = self.groups[group, default: Group()].memory.learn(news) else {
+        guard let invalidated = self.groups[group, default: Group()].history.record(update) else {
             return false
         }
-        // Values that were read before a reset are dropped when they are looked up.
+        // Values read before a reset are dropped lazily, on lookup.
         for name in invalidated {
             let key = Key(group: group, hash: name.hash)
-            // A value that was read after the entry that invalidated the name stays valid.
+            // A value that was read after the invalidating entry stays valid.
             if let entry = self.entries.peek(key), entry.knownAt < name.index {
                 self.entries.remove(key)
             }
@@ -96,11 +101,11 @@ public struct FollowedCache<Name: Hashable & Sendable, Value: Sendable>: Sendabl
             }
         }
         self.settlePending(of: group)
-        if case .reset = news { return wasFollowing }
+        if case .reset = update { return wasFollowing }
         return false
     }
 
-    /// Records a read index: at `asked`, the group had committed no more than `index`.
+    /// Records a read index: at the time `asked`, the group had committed at most `index`.
     package mutating func confirmed(_ index: LogIndex, askedAt asked: Instant, of group: GroupID) {
         var state = self.groups[group] ?? Group()
         if state.pending.count == Self.maxPending { state.pending.removeLast() }
@@ -111,21 +116,21 @@ public struct FollowedCache<Name: Hashable & Sendable, Value: Sendable>: Sendabl
 
     private mutating func settlePending(of group: GroupID) {
         guard var state = self.groups[group], !state.pending.isEmpty else { return }
-        for (index, asked) in state.pending where index <= state.memory.through {
+        for (index, asked) in state.pending where index <= state.history.through {
             state.confirmed = max(state.confirmed ?? asked, asked)
         }
-        state.pending.removeAll { $0.index <= state.memory.through }
+        state.pending.removeAll { $0.index <= state.history.through }
         self.groups[group] = state
     }
 
-    /// All writes that were acknowledged before this time are known here. Nil if there is no such
-    /// time yet.
+    /// Returns a time before which all acknowledged writes are reflected in the cache, or `nil` if
+    /// there is none yet.
     @inlinable
-    public func knowsAll(of group: GroupID) -> Instant? { self.groups[group]?.confirmed }
+    public func confirmedTime(of group: GroupID) -> Instant? { self.groups[group]?.confirmed }
 
     // MARK: Names
 
-    /// The value of a name, if one is known. Inlinable, as `SieveCache` explains.
+    /// Returns the cached value of a name, if any. See `SieveCache` for why this is inlinable.
     @inlinable
     public mutating func find(
         _ name: Name, _ hashes: HashedName, in group: GroupID
@@ -134,31 +139,31 @@ public struct FollowedCache<Name: Hashable & Sendable, Value: Sendable>: Sendabl
         guard let entry = self.entries.value(for: key), entry.name == name,
             let state = self.groups[group]
         else { return nil }
-        // If the bucket isn't in the table, it was dropped with all names in it.
+        // A bucket that is missing from the table was dropped along with all its names.
         guard let bucketReset = state.buckets[entry.bucket], entry.knownAt >= bucketReset,
-            entry.knownAt >= state.memory.reset
+            entry.knownAt >= state.history.reset
         else {
             self.entries.remove(key)
             return nil
         }
-        return Found(value: entry.value, through: max(entry.knownAt, state.memory.through))
+        return Found(value: entry.value, through: max(entry.knownAt, state.history.through))
     }
 
-    /// Caches a value, if it is certain that the name was not invalidated since the value was read.
+    /// Caches a value, provided that the name has certainly not been invalidated since it was read.
     ///
-    /// - Parameter readAt: the state that was read had applied at least this index.
-    /// - Returns: whether the value was cached or a newer one is cached.
+    /// - Parameter readAt: A lower bound on the applied index of the state that was read.
+    /// - Returns: Whether this value or a newer one is now cached.
     package mutating func admit(
         _ value: Value, of name: Name, _ hashes: HashedName, in group: GroupID,
         readAt: LogIndex, sizeBytes: Int
     ) -> Bool {
         var state = self.groups[group] ?? Group()
-        guard state.memory.admits(hashes, readAt: readAt) else { return false }
+        guard state.history.admits(hashes, readAt: readAt) else { return false }
         let key = Key(group: group, hash: hashes.name)
         // Nothing has invalidated the name since, so the value is also valid at the last known
         // index.
-        let knownAt = max(readAt, state.memory.through)
-        // Answers may arrive out of order.
+        let knownAt = max(readAt, state.history.through)
+        // Responses may arrive out of order.
         if let known = self.entries.peek(key), known.name == name, known.knownAt > knownAt {
             return true
         }
@@ -166,7 +171,7 @@ public struct FollowedCache<Name: Hashable & Sendable, Value: Sendable>: Sendabl
             if state.buckets.count >= Self.maxBuckets { state.buckets.removeAll() }
             // The bucket may have been invalidated while it wasn't in the table, but not after this
             // index.
-            state.buckets[hashes.bucket] = state.memory.through
+            state.buckets[hashes.bucket] = state.history.through
         }
         self.groups[group] = state
         self.entries.insert(

@@ -1,27 +1,26 @@
 import Primitives
 
-/// The names that recent log entries invalidated. A replica keeps them for the edges that follow
-/// it.
+/// A replica's bounded buffer of the names invalidated by recent log entries.
 ///
-/// The replica adds every applied entry, in order, once its effects can be read. Entries without
-/// names, such as no-ops, only raise `through`. A slow edge doesn't hold anything back: if it asks
-/// for entries that are forgotten, it gets a reset.
+/// The replica appends every applied entry in order, once its effects are readable. Entries without
+/// names, such as no-ops, only advance `through`. A slow edge causes no backpressure: if it
+/// requests evicted entries, it gets a reset.
 package struct InvalidationRing: Sendable {
-    /// The most names that are remembered.
+    /// The maximum number of names retained.
     package static let capacity = 65_536
 
-    /// Every invalidation after this index, through `through`, is remembered.
+    /// The index after which all invalidations, up to `through`, are retained.
     package private(set) var floor: LogIndex
-    /// The last entry that was applied.
+    /// The last applied index.
     package private(set) var through: LogIndex
     private let capacity: Int
-    /// In log order, from `start` on. Names before `start` are forgotten and will be removed.
+    /// The names in log order. Those before `start` are evicted and await removal.
     private var invalidated: [InvalidatedName] = []
     private var start = 0
 
-    /// An empty ring for a state at `index`.
+    /// Creates an empty ring for a state machine at `index`.
     package init(at index: LogIndex, capacity: Int = InvalidationRing.capacity) {
-        invariant(capacity > 0, "a ring remembers something")
+        invariant(capacity > 0, "the capacity must be positive")
         self.floor = index
         self.through = index
         self.capacity = capacity
@@ -29,24 +28,24 @@ package struct InvalidationRing: Sendable {
 
     package var count: Int { self.invalidated.count - self.start }
 
-    /// Begins again, because the state was replaced by an older or newer one at `index`.
+    /// Clears the ring, after the state machine was replaced by one at `index`.
     package mutating func restart(at index: LogIndex) {
         self = Self(at: index, capacity: self.capacity)
     }
 
-    /// Adds the next applied entry and the names that it invalidated.
+    /// Appends the next applied entry and the names that it invalidated.
     package mutating func append(_ hashes: [NameHash], at index: LogIndex) {
-        invariant(index == self.through.next, "entries are applied without a gap")
+        invariant(index == self.through.next, "entries must be appended without gaps")
         self.through = index
-        let isTooMuch = hashes.count > min(InvalidationNews.maxNames, self.capacity)
-        let hashes = isTooMuch ? [.everything] : hashes
+        let isTooLarge = hashes.count > min(InvalidationUpdate.maxNames, self.capacity)
+        let hashes = isTooLarge ? [.everything] : hashes
         while self.count + hashes.count > self.capacity { self.forgetOldestEntry() }
         for hash in hashes {
             self.invalidated.append(InvalidatedName(index: index, hash: hash))
         }
     }
 
-    /// Moves on to an applied entry without remembering names, because no edge follows the group.
+    /// Advances to `index` without recording names, for use when no edge follows the group.
     package mutating func skip(to index: LogIndex) {
         self.restart(at: index)
     }
@@ -63,17 +62,17 @@ package struct InvalidationRing: Sendable {
         }
     }
 
-    /// The news for an edge that knows all invalidations through `after`. Nil if there is none. A
-    /// message contains only whole entries, as many as fit.
-    package func news(after: LogIndex) -> InvalidationNews? {
+    /// Returns the next update for an edge that is current through `after`, or `nil` if there is
+    /// nothing new. An update contains as many whole entries as fit.
+    package func invalidations(after: LogIndex) -> InvalidationUpdate? {
         guard after < self.through else { return nil }
         guard after >= self.floor else { return .reset(self.through) }
         let first = self.first(after: after)
         var end = first
         while end < self.invalidated.count {
             let entryEnd = self.end(ofEntryAt: end)
-            guard entryEnd - first <= InvalidationNews.maxNames else {
-                // At least one entry fits: none has more names than a message.
+            guard entryEnd - first <= InvalidationUpdate.maxNames else {
+                // At least one entry fits, since none has more names than a message.
                 return .names(
                     Array(self.invalidated[first..<end]), after: after,
                     through: self.invalidated[end - 1].index)

@@ -1,23 +1,24 @@
 import Primitives
 
-/// A 64-bit hash that stands for a name in invalidations. It is the same on every node.
+/// A 64-bit hash that represents a name in invalidations. It is the same on every node.
 ///
-/// Two names with the same hash are invalidated together. This is always safe, and costs one more
-/// read. Hashes keep rings, messages and memories small, and don't reveal keys between nodes.
+/// Colliding names are invalidated together, which is safe and costs one extra read. Hashes keep
+/// buffers and messages small, and don't reveal keys to other nodes.
 public struct NameHash: Hashable, Sendable, CustomStringConvertible {
     public let rawValue: UInt64
     package init(rawValue: UInt64) { self.rawValue = rawValue }
 
-    /// Stands for all names of a group: slots have moved, or an entry invalidated too many names.
+    /// The wildcard for all names of a group, used when slots move or an entry invalidates too many
+    /// names.
     package static let everything = NameHash(rawValue: 0)
 
-    /// The hash of a bucket itself.
+    /// Creates the hash of a bucket.
     @inlinable
     public init(bucket: some Sequence<UInt8>) {
         self.init(hash: StableHash.of(bucket))
     }
 
-    /// The hash of a key in the bucket that has the hash `bucket`.
+    /// Creates the hash of a key within a bucket.
     @inlinable
     public init(key: some Sequence<UInt8>, in bucket: NameHash) {
         // The addition makes the hash depend on the order of the two parts.
@@ -34,7 +35,7 @@ public struct NameHash: Hashable, Sendable, CustomStringConvertible {
 /// The hashes of a name and of its bucket.
 public struct HashedName: Hashable, Sendable {
     public let name: NameHash
-    /// Invalidating a bucket invalidates all names in it.
+    /// The bucket's hash. Invalidating a bucket invalidates all names in it.
     public let bucket: NameHash
 
     package init(name: NameHash, bucket: NameHash) {

@@ -1,14 +1,14 @@
 import Primitives
 
-/// A bounded map that evicts by SIEVE (Zhang et al., "SIEVE is Simpler than LRU", NSDI 2024). It
-/// has one queue, a visited mark for each entry, and one hand. The hand walks from the oldest entry
-/// to the newest, clears marks, and evicts the first entry without one. A hit only sets a mark.
+/// A size-bounded map with SIEVE eviction (Zhang et al., "SIEVE is Simpler than LRU", NSDI 2024).
 ///
-/// Entries don't expire. Their values never become wrong (blocks of immutable versions), or the
-/// caller removes them when they do.
+/// There is one queue, a visited bit per entry, and a hand. A hit only sets the bit. The hand moves
+/// from the oldest entry to the newest, clearing bits, and evicts the first unvisited entry.
 ///
-/// Lookups are public and inlinable. Otherwise the compiler doesn't specialise this generic code
-/// for other modules, and it hashes through witness tables.
+/// Entries don't expire: values are either immutable or removed by the caller.
+///
+/// Lookups are public and inlinable. Otherwise the compiler doesn't specialize this generic code
+/// for other modules, and hashes through witness tables.
 public struct SieveCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
     @usableFromInline
     struct Entry: Sendable {
@@ -16,57 +16,56 @@ public struct SieveCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
         @usableFromInline var value: Value
         var sizeBytes: Int
         @usableFromInline var isVisited: Bool
-        /// Towards the newest entry; -1 at the newest.
+        /// The index of the next newer entry, or -1.
         var newer: Int
-        /// Towards the oldest entry; -1 at the oldest.
+        /// The index of the next older entry, or -1.
         var older: Int
     }
 
-    /// The most bytes that all entries may take together. If it is lowered below `sizeBytes`,
-    /// entries are evicted.
+    /// The maximum total size of the entries. Lowering it below `sizeBytes` evicts entries.
     package var capacityBytes: Int {
         didSet {
-            invariant(self.capacityBytes >= 0, "a cache's capacity is not negative")
+            invariant(self.capacityBytes >= 0, "the capacity must not be negative")
             while self.sizeBytes > self.capacityBytes { self.evictOne() }
         }
     }
-    /// The bytes that all entries take now.
+    /// The current total size of the entries.
     package private(set) var sizeBytes = 0
     package private(set) var evictions = 0
 
     @usableFromInline var entries: [Entry?] = []
     private var free: [Int] = []
-    @usableFromInline var places: [Key: Int] = [:]
+    @usableFromInline var indexes: [Key: Int] = [:]
     private var newest = -1
     private var oldest = -1
     private var hand = -1
 
     package init(capacityBytes: Int) {
-        invariant(capacityBytes >= 0, "a cache's capacity is not negative")
+        invariant(capacityBytes >= 0, "the capacity must not be negative")
         self.capacityBytes = capacityBytes
     }
 
-    package var count: Int { self.places.count }
+    package var count: Int { self.indexes.count }
 
-    /// The value of `key`, marked as visited.
+    /// Returns the value for `key` and marks it as visited.
     @inlinable
     public mutating func value(for key: Key) -> Value? {
-        guard let place = self.places[key] else { return nil }
-        self.entries[place]?.isVisited = true
-        return self.entries[place]?.value
+        guard let index = self.indexes[key] else { return nil }
+        self.entries[index]?.isVisited = true
+        return self.entries[index]?.value
     }
 
-    /// The value of `key`; marks nothing.
+    /// Returns the value for `key` without marking it.
     package func peek(_ key: Key) -> Value? {
-        self.places[key].flatMap { self.entries[$0]?.value }
+        self.indexes[key].flatMap { self.entries[$0]?.value }
     }
 
-    /// Whether `key` is there; marks nothing.
+    /// Returns whether `key` is cached, without marking it.
     @inlinable
-    public func contains(_ key: Key) -> Bool { self.places[key] != nil }
+    public func contains(_ key: Key) -> Bool { self.indexes[key] != nil }
 
-    /// Adds or replaces an entry, and evicts others until all fit. An entry that is larger than the
-    /// whole cache isn't stored.
+    /// Adds or replaces an entry, evicting others as needed. An entry larger than the whole cache
+    /// isn't stored.
     package mutating func insert(_ value: Value, for key: Key, sizeBytes: Int) {
         self.remove(key)
         guard sizeBytes <= self.capacityBytes else { return }
@@ -74,41 +73,41 @@ public struct SieveCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
         let entry = Entry(
             key: key, value: value, sizeBytes: sizeBytes, isVisited: false, newer: -1,
             older: self.newest)
-        let place: Int
+        let index: Int
         if let reused = self.free.popLast() {
-            place = reused
-            self.entries[place] = entry
+            index = reused
+            self.entries[index] = entry
         } else {
-            place = self.entries.count
+            index = self.entries.count
             self.entries.append(entry)
         }
-        if self.newest >= 0 { self.entries[self.newest]?.newer = place }
-        if self.oldest < 0 { self.oldest = place }
-        self.newest = place
-        self.places[key] = place
+        if self.newest >= 0 { self.entries[self.newest]?.newer = index }
+        if self.oldest < 0 { self.oldest = index }
+        self.newest = index
+        self.indexes[key] = index
         self.sizeBytes += sizeBytes
     }
 
     public mutating func remove(_ key: Key) {
-        guard let place = self.places[key] else { return }
-        self.unlink(place)
+        guard let index = self.indexes[key] else { return }
+        self.unlink(index)
     }
 
     private mutating func evictOne() {
-        var place = self.hand >= 0 ? self.hand : self.oldest
-        while place >= 0, self.entries[place]?.isVisited == true {
-            self.entries[place]?.isVisited = false
-            let next = self.entries[place]?.newer ?? -1
-            place = next >= 0 ? next : self.oldest
+        var index = self.hand >= 0 ? self.hand : self.oldest
+        while index >= 0, self.entries[index]?.isVisited == true {
+            self.entries[index]?.isVisited = false
+            let next = self.entries[index]?.newer ?? -1
+            index = next >= 0 ? next : self.oldest
         }
-        invariant(place >= 0, "bytes are taken, so there is an entry to evict")
-        self.hand = place
-        self.unlink(place)
+        invariant(index >= 0, "a non-empty cache must have an entry to evict")
+        self.hand = index
+        self.unlink(index)
         self.evictions += 1
     }
 
-    private mutating func unlink(_ place: Int) {
-        guard let entry = self.entries[place] else { return }
+    private mutating func unlink(_ index: Int) {
+        guard let entry = self.entries[index] else { return }
         if entry.newer >= 0 {
             self.entries[entry.newer]?.older = entry.older
         } else {
@@ -119,11 +118,11 @@ public struct SieveCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
         } else {
             self.oldest = entry.newer
         }
-        // The hand moves on towards the newest, and wraps to the oldest when it falls off.
-        if self.hand == place { self.hand = entry.newer }
-        self.entries[place] = nil
-        self.free.append(place)
-        self.places[entry.key] = nil
+        // The hand moves towards the newest entry, then wraps around to the oldest.
+        if self.hand == index { self.hand = entry.newer }
+        self.entries[index] = nil
+        self.free.append(index)
+        self.indexes[entry.key] = nil
         self.sizeBytes -= entry.sizeBytes
     }
 }

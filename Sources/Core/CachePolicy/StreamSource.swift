@@ -1,46 +1,44 @@
 import Primitives
 
-/// Chooses the replica that an edge follows: the first choice, unless it was silent or lagged
-/// recently, and then the others in order.
+/// Chooses the replica whose invalidation stream an edge follows: the preferred one, failing over
+/// to the others in order if it is unresponsive or lags.
 package struct StreamSource: Sendable {
-    /// How long the edge follows another replica before it tries the first choice again.
-    package static let turnedAwayTime: Duration = .seconds(5)
+    /// How long the edge follows another replica before retrying the preferred one.
+    package static let failbackDelay: Duration = .seconds(5)
 
     private var replicas: [NodeID]
-    private var place = 0
-    private var turnedAway: Instant?
+    private var index = 0
+    private var failedOverAt: Instant?
 
-    /// - Parameter replicas: the first choice first; not empty.
+    /// Creates a source. `replicas` must not be empty, and lists the preferred replica first.
     package init(_ replicas: [NodeID]) {
-        invariant(!replicas.isEmpty, "there is a replica to follow")
+        invariant(!replicas.isEmpty, "there must be a replica to follow")
         self.replicas = replicas
     }
 
-    /// Sets the replicas that can be followed. The edge stays with its replica if possible, because
-    /// another one may reset the stream.
-    ///
-    /// - Parameter replicas: as with `init`.
+    /// Updates the replicas, given as in `init`. The edge stays with its current one if possible,
+    /// because switching may reset the stream.
     package mutating func replicasChanged(to replicas: [NodeID], at now: Instant) {
         guard replicas != self.replicas else { return }
-        invariant(!replicas.isEmpty, "there is a replica to follow")
-        let followed = self.replicas[self.place]
+        invariant(!replicas.isEmpty, "there must be a replica to follow")
+        let followed = self.replicas[self.index]
         self.replicas = replicas
-        self.place = replicas.firstIndex(of: followed) ?? 0
-        self.turnedAway = self.place == 0 ? nil : self.turnedAway ?? now
+        self.index = replicas.firstIndex(of: followed) ?? 0
+        self.failedOverAt = self.index == 0 ? nil : self.failedOverAt ?? now
     }
 
-    /// The replica to ask now.
+    /// Returns the replica to follow now.
     package mutating func target(at now: Instant) -> NodeID {
-        if let turnedAway, now - turnedAway >= Self.turnedAwayTime {
-            self.place = 0
-            self.turnedAway = nil
+        if let failedOverAt, now - failedOverAt >= Self.failbackDelay {
+            self.index = 0
+            self.failedOverAt = nil
         }
-        return self.replicas[self.place]
+        return self.replicas[self.index]
     }
 
-    /// Chooses the next replica, because the last one did not answer or lags.
+    /// Fails over to the next replica.
     package mutating func failed(at now: Instant) {
-        self.place = (self.place + 1) % self.replicas.count
-        self.turnedAway = self.place == 0 ? nil : now
+        self.index = (self.index + 1) % self.replicas.count
+        self.failedOverAt = self.index == 0 ? nil : now
     }
 }

@@ -1,19 +1,19 @@
 import Primitives
 
-/// Why a copy of a chunk, or one frame of it, could not be read.
+/// The reason why a copy of a chunk, or one of its frames, could not be read.
 package enum ChunkError: Error, Equatable, Sendable {
-    /// The store does not hold the chunk.
+    /// The store does not have the chunk.
     case missing(ChunkName)
-    /// A frame at rest is not what was written.
+    /// A stored frame does not match its checksum.
     case checksumMismatch(ChunkName, frame: Int)
-    /// A frame arrived that its tag does not prove.
+    /// A frame failed authentication.
     case notAuthentic(ChunkName, frame: Int)
-    /// The device failed.
+    /// The disk failed.
     case device(ChunkName, reason: String)
-    /// The node could not be reached, or did not answer in time.
+    /// The node was unreachable or timed out.
     case unreachable(ChunkName, NodeID)
 
-    /// What the reader does next; a new fault does not compile until it has an answer here.
+    /// The reader's next step. A new error case does not compile until it is handled here.
     package var remedy: Remedy {
         switch self {
         case .missing, .checksumMismatch, .notAuthentic: .readAnotherCopyAndRepair
@@ -22,42 +22,55 @@ package enum ChunkError: Error, Equatable, Sendable {
     }
 
     package enum Remedy: Equatable, Sendable {
-        /// The store may be well again soon; till then it is asked last.
+        /// The failure may be transient. The store is deprioritized meanwhile.
         case readAnotherCopy
-        /// This copy is bad for good: file it for repair as well. Its store answers as ever.
+        /// The copy is permanently bad and must be reported for repair. The store itself is
+        /// healthy.
         case readAnotherCopyAndRepair
     }
 }
 
-/// What a reader knows of one node that may hold a copy.
-package struct CopyStanding: Equatable, Sendable {
+extension ChunkError: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .missing: "chunk not found"
+        case .checksumMismatch(_, let frame): "checksum mismatch in frame \(frame)"
+        case .notAuthentic(_, let frame): "frame \(frame) failed authentication"
+        case .device(_, let reason): "disk error: \(reason)"
+        case .unreachable: "node unreachable"
+        }
+    }
+}
+
+/// A node that may have a copy, with what is needed to rank it.
+package struct CopyCandidate: Equatable, Sendable {
     package let node: NodeID
     package var isLocal = false
-    /// Whether the node's process is believed to run.
+    /// Whether the node is believed to be running.
     package var isLive = true
-    /// Whether it had a copy when the chunk was written, and is to have one now.
+    /// Whether the node received a copy when the chunk was written, and should still have it.
     package var isLikely = true
-    /// Whether it failed or was late a short while ago.
+    /// Whether the node recently failed or was slow.
     package var isSuspect = false
-    /// A running estimate of how long an answer takes; nil where none is fresh.
+    /// A running estimate of the node's latency, or `nil` without recent samples.
     package var expectedMicroseconds: Int?
 
     package init(node: NodeID) { self.node = node }
 
-    /// What a store is taken to need of which nothing is known: between one in the same process and
-    /// one under load, so that a stranger is tried before a store that is known to be slow.
-    static let strangerMicroseconds = 1000
+    /// The latency assumed for a store without samples. It lies between that of a local store and a
+    /// loaded one, so that an unknown store is tried before one that is known to be slow.
+    static let defaultMicroseconds = 1000
 
-    /// The reader's own store counts as twice as fast as it is: what it answers does not take the
-    /// network's time from others.
+    /// The latency used for ranking. The local store's is halved, since it uses no network
+    /// bandwidth.
     private var scoreMicroseconds: Int {
-        let expected = self.expectedMicroseconds ?? Self.strangerMicroseconds
+        let expected = self.expectedMicroseconds ?? Self.defaultMicroseconds
         return self.isLocal ? expected / 2 : expected
     }
 
-    /// Whether this copy is asked before another: a live one before one believed dead, a healthy one
-    /// before a suspect, one that is surely there before one that may have moved, then by score, the reader's own store where it is as good, then by number.
-    func isBetter(than other: CopyStanding) -> Bool {
+    /// Returns whether this copy should be tried before `other`. The criteria, in order: live, not
+    /// suspect, likely to have the chunk, lower score, local, lower node ID.
+    func isBetter(than other: CopyCandidate) -> Bool {
         if self.isLive != other.isLive { return self.isLive }
         if self.isSuspect != other.isSuspect { return other.isSuspect }
         if self.isLikely != other.isLikely { return self.isLikely }
@@ -68,15 +81,15 @@ package struct CopyStanding: Equatable, Sendable {
     }
 }
 
-/// One read of a run of a chunk's frames: a pure decision about whom to ask for which of them.
+/// The state machine for reading a range of a chunk's frames from its copies.
 ///
-/// Every copy is the same sealed bytes, so each frame may come from another copy. The reader asks
-/// the best copy for all of them. What it still lacks when an ask fails, or brings some frames that
-/// do not hold, it asks of the next copy; what is late it asks of another *beside* the first (Dean
-/// and Barroso, "The Tail at Scale", 2013: a hedged request).
+/// All copies are identical, so each frame may come from a different one. The reader requests all
+/// frames from the best copy. If that fails or returns bad frames, it requests the missing ones
+/// from the next copy. If it is slow, it sends a hedged request to another (Dean and Barroso, "The
+/// Tail at Scale", 2013).
 package struct ChunkRead: Sendable {
-    /// What the shell does next: ask this node for these frames.
-    package struct Ask: Equatable, Sendable {
+    /// A request for the caller to send.
+    package struct Request: Equatable, Sendable {
         package let node: NodeID
         package let frames: Range<Int>
 
@@ -88,131 +101,134 @@ package struct ChunkRead: Sendable {
 
     package enum Outcome: Equatable, Sendable {
         case undecided
-        /// Every frame is there.
+        /// Every frame was received.
         case complete
-        /// Some frame is in no copy that could be read; the last fault of each.
+        /// Some frame could not be read from any copy. The payload is each node's last error.
         case unreadable([NodeID: ChunkError])
     }
 
     private struct Waiting {
-        let ask: Ask
-        /// Whether it took so long that it no longer counts as coming.
+        let request: Request
+        /// Whether the response is so late that it is no longer counted on.
         var isOverdue = false
     }
 
-    /// Copies not yet asked, the next one last. Each is asked once: whatever is lacking later is part
-    /// of what it was asked for.
-    private var reserve: [NodeID]
+    /// The copies not yet tried, the next one last. Each is tried only once, since any frame that
+    /// is missing later was part of its request.
+    private var untried: [NodeID]
     private var waiting: [Waiting] = []
-    /// Frames that no copy has brought, ascending.
-    private var lacking: [Int]
-    private var faults: [NodeID: ChunkError] = [:]
+    /// The frames not yet received, in ascending order.
+    private var missing: [Int]
+    private var errors: [NodeID: ChunkError] = [:]
     package private(set) var outcome: Outcome = .undecided
-    /// Copies found bad on the way, in the order found: to be filed for repair.
+    /// The copies found to be bad, in order of discovery. The caller reports them for repair.
     package private(set) var badCopies: [NodeID] = []
 
-    /// - Parameter copies: the nodes that may hold the chunk, best first: see `ranked`.
+    /// Creates a read. `copies` lists the nodes that may have the chunk, best first (see `ranked`).
     package init(_ frames: Range<Int>, copies: [NodeID]) {
         var seen: [NodeID] = []
         for node in copies where !seen.contains(node) { seen.append(node) }
-        self.reserve = seen.reversed()
-        self.lacking = Array(frames)
+        self.untried = seen.reversed()
+        self.missing = Array(frames)
         if seen.isEmpty { self.outcome = .unreadable([:]) }
         if frames.isEmpty { self.outcome = .complete }
     }
 
-    /// The copies in the order to ask them.
-    package static func ranked(_ copies: [CopyStanding]) -> [NodeID] {
+    /// Returns the nodes in the order in which to try them.
+    package static func ranked(_ copies: [CopyCandidate]) -> [NodeID] {
         copies.sorted { $0.isBetter(than: $1) }.map(\.node)
     }
 
-    /// Whether there is a copy that could be asked beside those that were.
-    package var canHedge: Bool { self.outcome == .undecided && !self.reserve.isEmpty }
+    /// Whether an untried copy remains for a hedged request.
+    package var canHedge: Bool { self.outcome == .undecided && !self.untried.isEmpty }
 
     package func isWaiting(for node: NodeID) -> Bool {
-        self.waiting.contains { $0.ask.node == node }
+        self.waiting.contains { $0.request.node == node }
     }
 
-    /// Begins: whom to ask.
-    package mutating func start() -> Ask? { self.askForUncovered() }
+    /// Starts the read and returns the first request.
+    package mutating func start() -> Request? { self.requestUncovered() }
 
-    /// An answer takes longer than 19 of 20 do, and the budget for hedges has room: whom to ask
-    /// beside it. Nil also where every copy is asked already.
-    package mutating func isLate(_ node: NodeID) -> Ask? {
+    /// Returns a hedged request for the frames pending from `node`, or `nil` if no copy is left.
+    /// Call it when the node's latency exceeds the 95th percentile and the hedge budget allows.
+    package mutating func markLate(_ node: NodeID) -> Request? {
         guard self.outcome == .undecided,
-            let late = self.waiting.first(where: { $0.ask.node == node })?.ask
+            let late = self.waiting.first(where: { $0.request.node == node })?.request
         else { return nil }
-        return self.ask(for: self.lacking.filter(late.frames.contains))
+        return self.request(for: self.missing.filter(late.frames.contains))
     }
 
-    /// An answer takes so long that it is treated like a failure, except that it may still come:
-    /// whom to ask instead. Nil where somebody was asked beside it already.
-    package mutating func isOverdue(_ node: NodeID) -> Ask? {
-        guard let place = self.waiting.firstIndex(where: { $0.ask.node == node }) else {
+    /// Treats the request to `node` as failed, although its response is still accepted. Returns a
+    /// replacement request, or `nil` if a hedged request already covers its frames.
+    package mutating func markOverdue(_ node: NodeID) -> Request? {
+        guard let index = self.waiting.firstIndex(where: { $0.request.node == node }) else {
             return nil
         }
-        self.waiting[place].isOverdue = true
-        return self.askForUncovered()
+        self.waiting[index].isOverdue = true
+        return self.requestUncovered()
     }
 
-    /// A copy answered, and every frame asked for is proven but those in `bad`: whom to ask for what
-    /// is lacking now.
-    package mutating func answered(by node: NodeID, bad: [(frame: Int, error: ChunkError)]) -> Ask?
+    /// Records a response in which all frames except `bad` were verified. Returns the request for
+    /// any frames that are still missing.
+    package mutating func answered(by node: NodeID, bad: [(frame: Int, error: ChunkError)])
+        -> Request?
     {
-        guard self.outcome == .undecided, let ask = self.endWaiting(for: node) else { return nil }
-        let badFrames = bad.map(\.frame)
-        self.lacking.removeAll { ask.frames.contains($0) && !badFrames.contains($0) }
-        if let error = bad.last?.error { self.note(error, of: node) }
-        return self.goOn()
-    }
-
-    /// A copy could not be read at all: whom to ask instead.
-    package mutating func failed(_ node: NodeID, _ error: ChunkError) -> Ask? {
-        guard self.outcome == .undecided, self.endWaiting(for: node) != nil else { return nil }
-        self.note(error, of: node)
-        return self.goOn()
-    }
-
-    private mutating func endWaiting(for node: NodeID) -> Ask? {
-        guard let place = self.waiting.firstIndex(where: { $0.ask.node == node }) else {
+        guard self.outcome == .undecided, let request = self.endWaiting(for: node) else {
             return nil
         }
-        return self.waiting.remove(at: place).ask
+        let badFrames = bad.map(\.frame)
+        self.missing.removeAll { request.frames.contains($0) && !badFrames.contains($0) }
+        if let error = bad.last?.error { self.record(error, of: node) }
+        return self.advance()
     }
 
-    private mutating func note(_ error: ChunkError, of node: NodeID) {
-        self.faults[node] = error
+    /// Records that a copy could not be read at all, and returns a replacement request.
+    package mutating func failed(_ node: NodeID, _ error: ChunkError) -> Request? {
+        guard self.outcome == .undecided, self.endWaiting(for: node) != nil else { return nil }
+        self.record(error, of: node)
+        return self.advance()
+    }
+
+    private mutating func endWaiting(for node: NodeID) -> Request? {
+        guard let index = self.waiting.firstIndex(where: { $0.request.node == node }) else {
+            return nil
+        }
+        return self.waiting.remove(at: index).request
+    }
+
+    private mutating func record(_ error: ChunkError, of node: NodeID) {
+        self.errors[node] = error
         switch error.remedy {
         case .readAnotherCopyAndRepair: self.badCopies.append(node)
         case .readAnotherCopy: break
         }
     }
 
-    private mutating func goOn() -> Ask? {
-        if self.lacking.isEmpty {
+    private mutating func advance() -> Request? {
+        if self.missing.isEmpty {
             self.outcome = .complete
             return nil
         }
-        let ask = self.askForUncovered()
-        if self.waiting.isEmpty { self.outcome = .unreadable(self.faults) }
-        return ask
+        let request = self.requestUncovered()
+        if self.waiting.isEmpty { self.outcome = .unreadable(self.errors) }
+        return request
     }
 
-    /// Asks the next copy for what is lacking and on its way from nobody.
-    private mutating func askForUncovered() -> Ask? {
-        let coming = self.waiting.filter { !$0.isOverdue }.map(\.ask.frames)
-        return self.ask(
-            for: self.lacking.filter { frame in !coming.contains { $0.contains(frame) } })
+    /// Requests from the next copy the missing frames that no pending request covers.
+    private mutating func requestUncovered() -> Request? {
+        let coming = self.waiting.filter { !$0.isOverdue }.map(\.request.frames)
+        return self.request(
+            for: self.missing.filter { frame in !coming.contains { $0.contains(frame) } })
     }
 
-    /// One ask for all frames from the first to the last of `frames`: where two far apart are bad,
-    /// one request that brings the good ones between them again costs less than two.
-    private mutating func ask(for frames: [Int]) -> Ask? {
+    /// Requests the whole range spanned by `frames`. One request that refetches the good frames
+    /// between two bad ones is cheaper than two requests.
+    private mutating func request(for frames: [Int]) -> Request? {
         guard self.outcome == .undecided, let first = frames.first, let last = frames.last,
-            let node = self.reserve.popLast()
+            let node = self.untried.popLast()
         else { return nil }
-        let ask = Ask(node, first..<last + 1)
-        self.waiting.append(Waiting(ask: ask))
-        return ask
+        let request = Request(node, first..<last + 1)
+        self.waiting.append(Waiting(request: request))
+        return request
     }
 }

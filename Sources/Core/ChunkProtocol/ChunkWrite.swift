@@ -1,60 +1,62 @@
 import Placement
 import Primitives
 
-/// One chunk on its way to its copies: a pure decision, fed with what the stores answered.
+/// The state machine for writing the copies of one chunk.
 ///
-/// A chunk is durable when enough *different nodes* hold it: its homes, or, where a home refuses,
-/// is lost or is late, the next node of the partition's handoff order. A late home is not given up:
-/// whoever answers first counts, and a surplus copy does no harm.
+/// A chunk is durable once enough *distinct nodes* store it: its homes, or the next nodes in the
+/// partition's handoff order if a home refuses, fails or is slow. A slow home is not abandoned. The
+/// first responses count, and a surplus copy is harmless.
 package struct ChunkWrite: Sendable {
-    /// What the shell does next: send the sealed chunk to this node.
+    /// The nodes to which the caller must send the encrypted chunk.
     package typealias Sends = [NodeID]
 
     package enum Outcome: Equatable, Sendable {
         case undecided
-        /// Enough nodes hold the chunk durably; those among them that are not homes are named in
-        /// the commit, which makes that row the repair record.
-        case durable(holders: [NodeID], exceptions: [NodeID])
-        /// Too few nodes can hold it: 503, and nothing was promised.
+        /// Enough nodes store the chunk durably. `standIns` are the holders that are not homes; the
+        /// commit lists them, so its row doubles as the repair record.
+        case durable(holders: [NodeID], standIns: [NodeID])
+        /// Too few nodes can store the chunk (status 503). Nothing was acknowledged.
         case unavailable(holders: [NodeID])
-        /// As many nodes would do, but those that have no room for it: 507.
+        /// Enough nodes would be available, but some of their disks are full (status 507).
         case diskFull(holders: [NodeID])
     }
 
     private let homes: [NodeID]
-    /// Whom to ask at once: live homes, and stand-ins for those that are not.
+    /// The initial targets: the live homes, and stand-ins for the others.
     private let first: [NodeID]
     private let copies: Int
-    /// Nodes not yet asked, the next one last.
-    private var reserve: [NodeID]
-    /// Nodes asked that have not answered.
+    /// The spares not yet tried, the next one last.
+    private var untried: [NodeID]
+    /// The nodes with a request in flight.
     package private(set) var waiting: [NodeID] = []
-    /// Nodes whose lateness has already sent for a replacement.
+    /// The slow nodes for which a replacement was already started.
     private var late: [NodeID] = []
     private var holders: [NodeID] = []
-    /// How many nodes have refused for want of disk space.
+    /// The number of nodes that refused because their disk is full.
     private var fullCount = 0
 
+    /// Creates a write.
+    ///
     /// - Parameters:
-    ///   - set: where the copies go as things stand; as many copies are needed as it names nodes.
-    ///   - homes: the partition's nodes by the layout.
+    ///   - set: The nodes to write to. One copy is required for each of `set.nodes`.
+    ///   - homes: The partition's homes in the layout.
     package init(_ set: WriteSet, homes: [NodeID]) {
         invariant(!set.nodes.isEmpty, "a write needs at least one copy")
         self.homes = homes
         self.first = set.nodes
         self.copies = set.nodes.count
-        self.reserve = set.spares.filter { !set.nodes.contains($0) }.reversed()
+        self.untried = set.spares.filter { !set.nodes.contains($0) }.reversed()
     }
 
     package private(set) var outcome: Outcome = .undecided
 
-    /// Begins: whom to ask at once.
+    /// Starts the write and returns the initial targets.
     package mutating func start() -> Sends {
         self.waiting = self.first
         return self.first
     }
 
-    /// `node` has the chunk on durable storage.
+    /// Records that `node` has stored the chunk durably.
     package mutating func stored(by node: NodeID) -> Sends {
         guard self.waiting.contains(node) else { return [] }
         self.waiting.removeAll { $0 == node }
@@ -63,34 +65,34 @@ package struct ChunkWrite: Sendable {
         return []
     }
 
-    /// `node` said no, its connection broke, or its deadline passed: it may or may not hold the
-    /// chunk, and is not counted.
+    /// Records that `node` refused, disconnected or timed out. It may have the chunk, but is not
+    /// counted.
     package mutating func failed(_ node: NodeID) -> Sends {
         guard self.waiting.contains(node) else { return [] }
         self.waiting.removeAll { $0 == node }
         let wasReplaced = self.late.contains(node)
-        let sends = wasReplaced ? [] : self.callUp(1)
+        let sends = wasReplaced ? [] : self.takeSpares(1)
         self.decide()
         return sends
     }
 
-    /// `node` refused because its disk is full.
+    /// Records that `node` refused because its disk is full.
     package mutating func refusedFull(_ node: NodeID) -> Sends {
         if self.waiting.contains(node) { self.fullCount += 1 }
         return self.failed(node)
     }
 
-    /// `node` has taken longer than twice its usual 99th percentile: somebody else is asked as well.
-    package mutating func isLate(_ node: NodeID) -> Sends {
+    /// Records that `node` is taking more than twice its 99th percentile latency, and adds a spare.
+    package mutating func markLate(_ node: NodeID) -> Sends {
         guard self.waiting.contains(node), !self.late.contains(node) else { return [] }
         self.late.append(node)
-        return self.callUp(1)
+        return self.takeSpares(1)
     }
 
-    private mutating func callUp(_ count: Int) -> Sends {
+    private mutating func takeSpares(_ count: Int) -> Sends {
         guard self.outcome == .undecided else { return [] }
         var sends: [NodeID] = []
-        while sends.count < count, let node = self.reserve.popLast() { sends.append(node) }
+        while sends.count < count, let node = self.untried.popLast() { sends.append(node) }
         self.waiting += sends
         return sends
     }
@@ -98,10 +100,10 @@ package struct ChunkWrite: Sendable {
     private mutating func decide() {
         guard self.outcome == .undecided else { return }
         let holders = self.holders.sorted()
-        let possible = holders.count + self.waiting.count + self.reserve.count
+        let possible = holders.count + self.waiting.count + self.untried.count
         if holders.count >= self.copies {
             self.outcome = .durable(
-                holders: holders, exceptions: holders.filter { !self.homes.contains($0) })
+                holders: holders, standIns: holders.filter { !self.homes.contains($0) })
         } else if possible < self.copies {
             self.outcome =
                 possible + self.fullCount >= self.copies

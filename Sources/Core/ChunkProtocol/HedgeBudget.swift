@@ -1,16 +1,15 @@
-/// How many reads may ask a second copy only because the first is late: a token bucket that each
-/// read fills by a twentieth, so that hedges add at most five requests to a hundred. When every
-/// store is slow at once, it is load, and asking twice would make it worse (Dean and Barroso, "The
-/// Tail at Scale", 2013).
+/// A token bucket that limits hedged reads to 5% of all reads.
 ///
-/// A copy that failed, or is overdue, is replaced without asking here.
+/// If every store is slow at once, the cause is load, and duplicate requests would make it worse
+/// (Dean and Barroso, "The Tail at Scale", 2013). Retries of failed or overdue requests don't use
+/// this budget.
 package struct HedgeBudget: Equatable, Sendable {
-    /// Hedges that a hundred reads earn.
+    /// The number of hedges earned per hundred reads.
     package static let percent = 5
-    /// Hedges that can be saved up, so that a quiet time does not pay for a storm.
+    /// The maximum burst, so that an idle period can't fund a storm of hedges.
     package static let maxSaved = 10
 
-    /// In hundredths of a hedge.
+    /// The balance, in hundredths of a hedge.
     private var credit = Self.maxSaved * 100
 
     package init() {}
@@ -19,7 +18,7 @@ package struct HedgeBudget: Equatable, Sendable {
         self.credit = min(self.credit + Self.percent, Self.maxSaved * 100)
     }
 
-    /// Takes what one hedge costs; false where it is not there.
+    /// Spends one hedge. Returns `false` if the budget is exhausted.
     package mutating func takeHedge() -> Bool {
         guard self.credit >= 100 else { return false }
         self.credit -= 100

@@ -1,15 +1,16 @@
 import Primitives
 
-/// One sealed frame of a chunk, as stores know it: they hold no key, and check it by its checksum.
+/// The length and checksum of an encrypted frame. Stores have no keys, so they verify frames by
+/// checksum.
 ///
-/// Frames have lengths of their own, because each may be compressed before it is sealed.
+/// Lengths vary because a frame may be compressed before it is encrypted.
 package struct SealedFrame: Equatable, Sendable {
-    /// With the tag.
+    /// The encrypted length, including the authentication tag.
     package let sealedBytes: UInt32
-    /// CRC-32C of the sealed bytes, computed once where the chunk was sealed.
+    /// The CRC-32C of the encrypted bytes, computed once, on the node that encrypts them.
     package let checksum: UInt32
 
-    /// The lengths that a sealed frame can have: a byte and its tag, up to a whole frame and its tag.
+    /// The valid lengths: from one byte to a full frame, plus the tag.
     package static let lengths: ClosedRange<UInt32> =
         UInt32(
             SealedLayout.tagBytes + 1)...UInt32(
@@ -33,16 +34,16 @@ package struct SealedFrame: Equatable, Sendable {
         self.checksum = try reader.read()
         self.sealedBytes = try reader.read()
         guard Self.lengths.contains(self.sealedBytes) else {
-            throw .invalid(field: "sealed bytes of a frame", offset: reader.offset - 4)
+            throw .invalid(field: "frame length", offset: reader.offset - 4)
         }
     }
 }
 
 extension Array<SealedFrame> {
-    /// Of all frames together.
+    /// The total encrypted length.
     package var sealedBytes: Int { self.reduce(0) { $0 + Int($1.sealedBytes) } }
 
-    /// Where a run of frames lies in the sealed chunk.
+    /// Returns the byte range of consecutive frames within the encrypted chunk.
     package func sealedRange(ofFrames run: Range<Int>) -> Range<Int> {
         let start = self[..<run.lowerBound].reduce(0) { $0 + Int($1.sealedBytes) }
         return start..<self[run].reduce(start) { $0 + Int($1.sealedBytes) }

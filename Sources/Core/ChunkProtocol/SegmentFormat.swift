@@ -1,63 +1,63 @@
 import Primitives
 
-/// The bytes of a segment: an append-only file of records.
+/// The on-disk format of a segment, an append-only file of records.
 ///
-/// A record begins on a 4 KiB boundary. All numbers are little-endian; every header ends with a
-/// checksum that covers where the record stands, so that a misdirected write is not taken for data.
-/// What stands between the end of a record and the next boundary means nothing.
+/// Records start on 4 KiB boundaries, and the padding between them is undefined. Integers are
+/// little-endian. Every header ends with a checksum that also covers the record's location, so that
+/// a misdirected write is detected.
 ///
-/// A **chunk**: a header of fixed fields and eight bytes a frame; the sealed frames follow at once.
-/// A frame may be compressed before it is sealed, so each has a length of its own: 17...65,552.
-/// A store can scrub by the frames' checksums without any key.
+/// A **chunk** record is a header followed directly by the encrypted frames. A frame may be
+/// compressed before encryption, so its length varies in 17...65,552. The per-frame checksums let a
+/// store scrub without any key.
 ///
-///     offset  size  field
-///          0     4  magic "HFch"
-///          4     2  version, 1
-///          6     2  frames n, 1...256
-///          8     8  chunk name: incarnation
-///         16     8  chunk name: counter
-///         24     4  sealed bytes of all frames
-///         28     2  slot of the bucket that the chunk belongs to
-///         30     2  zero
-///         32     8  stored at: milliseconds since 1970 by the store's own clock
-///         40   8*n  for each frame: CRC-32C of its sealed bytes (4), their number (4)
-///     40 + 8n     4  CRC-32C over segment number (8 bytes), record offset (8 bytes) and the header
-///     44 + 8n        the sealed frames, one behind the other
+///      offset  size  field
+///           0     4  magic "HFch"
+///           4     2  version, 1
+///           6     2  frame count n, 1...256
+///           8     8  chunk name: incarnation
+///          16     8  chunk name: counter
+///          24     4  total encrypted size of the frames
+///          28     2  slot of the chunk's bucket
+///          30     2  zero
+///          32     8  time stored: milliseconds since 1970, by the store's clock
+///          40   8*n  per frame: CRC-32C of its encrypted bytes (4), their length (4)
+///     40 + 8n     4  CRC-32C of the segment number (8), record offset (8) and header
+///     44 + 8n        the encrypted frames
 ///
-/// **Tombstones**: chunks that were deleted by authority of a logged decision. Every record of these
-/// chunks that stands before this one, in this segment or in one of a lower number, is void.
+/// A **tombstone** record lists chunks whose deletion was authorized through the Raft log. It voids
+/// all earlier records of these chunks, in this segment and in those with lower numbers.
 ///
-///     offset  size  field
-///          0     4  magic "HFtb"
-///          4     2  version, 1
-///          6     2  chunks n, 1...200
-///          8     8  deleted at: milliseconds since 1970 by the store's own clock
-///         16  18*n  for each chunk: incarnation (8), counter (8), slot (2)
-///     16 + 18n    4  CRC-32C over segment number (8 bytes), record offset (8 bytes) and the header
+///       offset  size  field
+///            0     4  magic "HFtb"
+///            4     2  version, 1
+///            6     2  chunk count n, 1...200
+///            8     8  time deleted: milliseconds since 1970, by the store's clock
+///           16  18*n  per chunk: incarnation (8), counter (8), slot (2)
+///     16 + 18n     4  CRC-32C of the segment number (8), record offset (8) and header
 ///
-/// A segment's number is its file's name in hexadecimal, sixteen digits, `.segment` behind.
+/// A segment's file name is its number as 16 hexadecimal digits, followed by `.segment`.
 package enum SegmentFormat {
-    /// The largest a segment grows.
+    /// The maximum size of a segment.
     package static let segmentBytes: UInt64 = 256 << 20
-    /// Records begin on multiples of this.
+    /// The alignment of records, in bytes.
     package static let alignment = 4096
     package static let version: UInt16 = 1
     package static let chunkMagic: UInt32 = 0x6863_4648
     package static let tombstoneMagic: UInt32 = 0x6274_4648
     package static let maxFrames = 256
-    /// So that a record of tombstones fills one block.
+    /// The maximum number of tombstones per record, chosen so that the record fits in one block.
     package static let maxTombstones = 200
 
     private static let fixedChunkBytes = 40
     private static let fixedTombstoneBytes = 16
     private static let tombstoneBytes = 18
 
-    /// What stands at a boundary.
+    /// The header of a record.
     package enum Header: Equatable, Sendable {
         case chunk(Record)
         case tombstones(Tombstones)
 
-        /// With the padding up to the next boundary.
+        /// The size of the record, including padding.
         package var recordBytes: Int {
             switch self {
             case .chunk(let record): record.recordBytes
@@ -66,12 +66,12 @@ package enum SegmentFormat {
         }
     }
 
-    /// The record of a chunk.
+    /// The header of a chunk record.
     package struct Record: Equatable, Sendable {
         package let name: ChunkName
-        /// Of the chunk's bucket: says which group counts the references to the chunk.
+        /// The slot of the chunk's bucket, which determines the group that counts its references.
         package let slot: Slot
-        /// When the chunk came, by the wall clock of the store.
+        /// The time the chunk was stored, by the store's wall clock.
         package let storedAt: Timestamp
         package let frames: [SealedFrame]
         package let sealedBytes: Int
@@ -88,7 +88,7 @@ package enum SegmentFormat {
         package var headerBytes: Int {
             SegmentFormat.headerBytes(frameCount: self.frames.count)
         }
-        /// With the padding up to the next boundary.
+        /// The size of the record, including padding.
         package var recordBytes: Int {
             SegmentFormat.recordBytes(
                 frameCount: self.frames.count, sealedBytes: self.sealedBytes)
@@ -109,30 +109,30 @@ package enum SegmentFormat {
         package let deletedAt: Timestamp
         package let chunks: [Chunk]
 
-        /// - Parameter chunks: 1...`maxTombstones`.
+        /// Creates a record of 1...`maxTombstones` deletions.
         package init(deletedAt: Timestamp, chunks: [Chunk]) {
             self.deletedAt = deletedAt
             self.chunks = chunks
         }
     }
 
-    /// The first boundary at or behind `offset`.
+    /// Rounds `offset` up to a multiple of `alignment`.
     package static func alignedUp(_ offset: UInt64) -> UInt64 {
         let alignment = UInt64(Self.alignment)
         return (offset + alignment - 1) / alignment * alignment
     }
 
-    /// What a chunk's header has.
+    /// Returns the size of a chunk record's header.
     package static func headerBytes(frameCount: Int) -> Int {
         Self.fixedChunkBytes + 8 * frameCount + 4
     }
 
-    /// What a chunk's record takes, up to the next boundary.
+    /// Returns the size of a chunk record, including padding.
     package static func recordBytes(frameCount: Int, sealedBytes: Int) -> Int {
         Int(Self.alignedUp(UInt64(Self.headerBytes(frameCount: frameCount) + sealedBytes)))
     }
 
-    /// The most bytes a header has, of either kind.
+    /// The maximum size of a header of either kind.
     package static let maxHeaderBytes = max(
         Self.headerBytes(frameCount: Self.maxFrames),
         Self.fixedTombstoneBytes + Self.tombstoneBytes * Self.maxTombstones + 4)
@@ -141,7 +141,7 @@ package enum SegmentFormat {
 // MARK: - Writing
 
 extension SegmentFormat {
-    /// The header of a chunk's record that stands at `offset` of segment `segment`.
+    /// Encodes the header of a chunk record that will be written at `offset` in `segment`.
     package static func header(of record: Record, segment: UInt64, offset: UInt64) -> [UInt8] {
         var writer = ByteWriter(capacity: record.headerBytes)
         writer.write(Self.chunkMagic)
@@ -158,13 +158,13 @@ extension SegmentFormat {
         return writer.bytes
     }
 
-    /// A whole record of tombstones that stands at `offset` of segment `segment`.
+    /// Encodes a padded tombstone record that will be written at `offset` in `segment`.
     package static func record(
         of tombstones: Tombstones, segment: UInt64, offset: UInt64
     ) -> [UInt8] {
         invariant(
             (1...Self.maxTombstones).contains(tombstones.chunks.count),
-            "a record has 1...\(Self.maxTombstones) tombstones, not \(tombstones.chunks.count)")
+            "invalid number of tombstones in a record: \(tombstones.chunks.count)")
         var writer = ByteWriter(capacity: Self.alignment)
         writer.write(Self.tombstoneMagic)
         writer.write(Self.version)
@@ -184,8 +184,10 @@ extension SegmentFormat {
 // MARK: - Reading
 
 extension SegmentFormat {
-    /// Reads the header at the start of `bytes`, which were read at `offset` of segment `segment`.
-    /// `bytes` may end before the header does: then `.truncated`.
+    /// Decodes the header at the start of `bytes`, which were read at `offset` in `segment`.
+    ///
+    /// - Throws: `FormatError.truncated` if `bytes` ends within the header, or another
+    ///   `FormatError` if the header is corrupt or was written for a different location.
     package static func readHeader(
         _ bytes: ArraySlice<UInt8>, segment: UInt64, offset: UInt64
     ) throws(FormatError) -> Header {
@@ -209,7 +211,7 @@ extension SegmentFormat {
     }
 
     private static func readRecord(_ reader: inout ByteReader) throws(FormatError) -> Record {
-        let count = try Self.readCount(&reader, most: Self.maxFrames)
+        let count = try Self.readCount(&reader, maxCount: Self.maxFrames)
         let name = ChunkName(incarnation: try reader.read(), counter: try reader.read())
         let sealedBytes = Int(try reader.read(UInt32.self))
         let slot = Slot(rawValue: try reader.read())
@@ -227,7 +229,7 @@ extension SegmentFormat {
     private static func readTombstones(
         _ reader: inout ByteReader
     ) throws(FormatError) -> Tombstones {
-        let count = try Self.readCount(&reader, most: Self.maxTombstones)
+        let count = try Self.readCount(&reader, maxCount: Self.maxTombstones)
         let deletedAt = Timestamp(milliseconds: try reader.read())
         var chunks: [Tombstones.Chunk] = []
         chunks.reserveCapacity(count)
@@ -241,11 +243,13 @@ extension SegmentFormat {
     }
 
     private static func readCount(
-        _ reader: inout ByteReader, most: Int
+        _ reader: inout ByteReader, maxCount: Int
     ) throws(FormatError) -> Int {
         let count = Int(try reader.read(UInt16.self))
         guard count > 0 else { throw .invalid(field: "count", offset: 6) }
-        guard count <= most else { throw .tooLarge(field: "count", size: count, limit: most) }
+        guard count <= maxCount else {
+            throw .tooLarge(field: "count", size: count, limit: maxCount)
+        }
         return count
     }
 

@@ -1,7 +1,12 @@
+// ChunkProtocol defines how chunks are written to and read from store nodes, without any I/O. This
+// file has the messages that a store serves. `ChunkWrite` and `ChunkRead` are the client's state
+// machines for replicated writes and hedged reads. `SealedLayout` divides a chunk into encrypted
+// frames, and `SegmentFormat` specifies how a store keeps them on disk.
+
 import Primitives
 import Wire
 
-/// The kinds of calls that a store answers; raw values are for ever.
+/// The kinds of calls that a store serves. The values must never change.
 package enum StoreCallKind {
     package static let putChunk: UInt16 = 0x0201
     package static let readChunk: UInt16 = 0x0202
@@ -9,11 +14,11 @@ package enum StoreCallKind {
     package static let copyChunk: UInt16 = 0x0205
 }
 
-/// Asks a store to hold a chunk. The sealed frames follow as the call's body; the store checks each
-/// by its checksum before it writes, and answers when the chunk is durable.
+/// A request to store a chunk, whose encrypted frames follow as the call's body. The store verifies
+/// each checksum before writing, and responds once the chunk is durable.
 package struct PutChunkRequest: WireMessage, Equatable {
     package let name: ChunkName
-    /// Of the chunk's bucket: the store keeps it, to know whom to ask about the chunk.
+    /// The slot of the chunk's bucket, which the store records in order to find the chunk's group.
     package let slot: Slot
     package let frames: [SealedFrame]
 
@@ -44,16 +49,17 @@ package struct PutChunkRequest: WireMessage, Equatable {
     }
 }
 
+/// The response to a `PutChunkRequest`.
 package enum PutChunkAnswer: WireMessage, Equatable {
-    /// The chunk is on durable storage.
+    /// The chunk is durable.
     case stored
-    /// The bytes that arrived are not those that were sent.
+    /// A frame was corrupted in transit.
     case checksumMismatch(frame: UInt16)
-    /// The store's disk has no room beside its reserve.
+    /// The store's disk has no free space beyond its reserve.
     case full
-    /// The store is taking in as much as its budget allows; ask another.
+    /// The store has reached its limit on concurrent writes. Try another.
     case overloaded
-    /// The device refused; what it said.
+    /// The disk failed, with the given error message.
     case device(String)
 
     package func encode(into writer: inout ByteWriter) {
@@ -82,7 +88,7 @@ package enum PutChunkAnswer: WireMessage, Equatable {
     }
 }
 
-/// Asks a store for a run of a chunk's frames.
+/// A request for a range of a chunk's frames.
 package struct ReadChunkRequest: WireMessage, Equatable {
     package let name: ChunkName
     package let firstFrame: UInt16
@@ -117,10 +123,10 @@ package struct ReadChunkRequest: WireMessage, Equatable {
     }
 }
 
-/// What a store says to a read; with `.found`, sealed frames follow as the answer's body.
+/// The response to a `ReadChunkRequest`. With `.found`, the encrypted frames follow as its body.
 package enum ReadChunkAnswer: WireMessage, Equatable {
-    /// The sealed bytes of the whole chunk, and of each frame that was asked for: 0 where the frame
-    /// at rest is not what its checksum says. The body is the others, one behind the other.
+    /// The encrypted size of the whole chunk and of each requested frame. A frame that failed its
+    /// checksum has length 0 and is omitted from the body.
     case found(chunkSealedBytes: UInt32, frameLengths: [UInt32])
     case missing
     case device(String)
@@ -159,7 +165,7 @@ package enum ReadChunkAnswer: WireMessage, Equatable {
     }
 }
 
-/// Asks a store for a whole chunk as it rests there: what another store makes its copy from.
+/// A request for a whole chunk as stored, from which another store creates its copy.
 package struct CopyChunkRequest: WireMessage, Equatable {
     package let name: ChunkName
 
@@ -176,9 +182,10 @@ package struct CopyChunkRequest: WireMessage, Equatable {
     }
 }
 
+/// The response to a `CopyChunkRequest`.
 package enum CopyChunkAnswer: WireMessage, Equatable {
-    /// All frames as they were written, and which of them are no longer that, ascending. The body is
-    /// the others, one behind the other.
+    /// All frames as written, and the ascending indexes of those that are now corrupt. The body
+    /// contains the others, concatenated.
     case found(frames: [SealedFrame], bad: [UInt16])
     case missing
     case device(String)
@@ -213,13 +220,13 @@ package enum CopyChunkAnswer: WireMessage, Equatable {
     }
 }
 
-/// What a store says of itself.
+/// A store's usage and capacity.
 package struct StoreStatus: WireMessage, Equatable {
     package var chunks: UInt64
     package var sealedBytes: UInt64
     package var segments: UInt32
     package var freeBytes: UInt64
-    /// The size of its disk, whoever else fills it.
+    /// The total size of the disk, including space used by others.
     package var diskBytes: UInt64
 
     package init(
@@ -268,5 +275,17 @@ extension ByteReader {
     fileprivate mutating func expectVersion(_ version: UInt8) throws(FormatError) {
         let found: UInt8 = try self.read()
         guard found == version else { throw .unknownVersion(Int(found)) }
+    }
+}
+
+extension PutChunkAnswer: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .stored: "stored"
+        case .checksumMismatch(let frame): "checksum mismatch in frame \(frame)"
+        case .full: "the store's disk is full"
+        case .overloaded: "the store is overloaded"
+        case .device(let reason): reason
+        }
     }
 }

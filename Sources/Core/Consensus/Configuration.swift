@@ -1,24 +1,24 @@
 import Primitives
 import Wire
 
-/// The members of a group, and which of them vote.
+/// The membership of a Raft group: its voters and learners.
 ///
-/// A group changes its voters through a *joint* configuration, in which decisions need the old and
-/// the new voters (joint consensus, Raft thesis §4.3). It never changes them one voter at a time,
-/// which is unsafe around a change of leader without further rules (Ongaro, raft-dev, July 2015).
-/// Every configuration entry in a log contains the whole new configuration, so a replica can read
-/// it without earlier ones.
+/// Voters change through a *joint* configuration, in which every decision needs a majority of both
+/// the old and the new voters (joint consensus, Raft thesis §4.3). Single-server changes are not
+/// used, because they are unsafe across a leader change without extra rules (Ongaro, raft-dev, July
+/// 2015). Each configuration entry holds the complete configuration, so it can be read without
+/// earlier ones.
 package struct Configuration: Hashable, Sendable {
-    /// The voters, in order. During a change, the new voters.
+    /// The voters, sorted. In a joint configuration, the new voters.
     package let voters: [NodeID]
-    /// The voters before the current change, in order. Empty if no change is under way.
+    /// The old voters of a joint configuration, sorted. Otherwise empty.
     package let outgoingVoters: [NodeID]
-    /// Members that receive the log and don't vote, in order. A voter that becomes a learner is
-    /// here and in `outgoingVoters` until the change ends.
+    /// The non-voting members, sorted. A voter that is being demoted is listed both here and in
+    /// `outgoingVoters` until the change completes.
     package let learners: [NodeID]
 
-    /// The most members of a group, voters and learners together.
-    package static let maximumMembers = 64
+    /// The maximum number of members, including learners.
+    package static let maxMembers = 64
 
     package init(
         voters: some Sequence<NodeID>, outgoingVoters: some Sequence<NodeID> = [],
@@ -30,27 +30,27 @@ package struct Configuration: Hashable, Sendable {
     }
 
     /// The configuration of a replica that has not received one yet. Such a replica accepts entries
-    /// and answers vote requests, but never stands for election.
+    /// and responds to vote requests, but never campaigns.
     package static let unknown = Configuration(voters: [])
 
-    /// Whether a change of the voters is under way.
+    /// Whether a change of voters is in progress.
     package var isJoint: Bool { !self.outgoingVoters.isEmpty }
 
     package var quorum: Quorum { Quorum(voters: self.voters, leaving: self.outgoingVoters) }
 
-    /// All members, in order, each once.
+    /// All members, sorted and without duplicates.
     package var members: [NodeID] {
         Set(self.voters + self.outgoingVoters + self.learners).sorted()
     }
 
-    /// Whether a group can use this configuration.
+    /// Whether there is a voter, no voter is also a learner, and the group is within `maxMembers`.
     package var isWellFormed: Bool {
-        !self.voters.isEmpty && self.members.count <= Self.maximumMembers
+        !self.voters.isEmpty && self.members.count <= Self.maxMembers
             && self.learners.allSatisfy { !self.voters.contains($0) }
     }
 
-    /// The next configuration on the way to these members. It is the last one, unless the voters
-    /// change.
+    /// Returns the next configuration on the way to the given membership: a joint configuration if
+    /// the voters change, otherwise the final one.
     package func step(toVoters voters: [NodeID], learners: [NodeID]) -> Configuration {
         let goal = Configuration(voters: voters, learners: learners)
         return goal.voters == self.voters
@@ -59,26 +59,25 @@ package struct Configuration: Hashable, Sendable {
                 voters: voters, outgoingVoters: self.voters, learners: learners)
     }
 
-    /// The configuration that ends a joint one.
+    /// The configuration that follows a joint one.
     package var withoutOutgoing: Configuration {
         Configuration(voters: self.voters, learners: self.learners)
     }
 }
 
 extension Configuration: CustomStringConvertible {
-    /// The form in log lines and scripts: `1,2,4 out=1,2,3 learn=5`.
+    /// The format used in logs and test scripts: `1,2,4 out=1,2,3 learn=5`.
     package var description: String {
         func list(_ nodes: [NodeID]) -> String { nodes.map(\.description).joined(separator: ",") }
-        var words = [self.voters.isEmpty ? "nobody" : list(self.voters)]
+        var words = [self.voters.isEmpty ? "none" : list(self.voters)]
         if self.isJoint { words.append("out=" + list(self.outgoingVoters)) }
         if !self.learners.isEmpty { words.append("learn=" + list(self.learners)) }
         return words.joined(separator: " ")
     }
 }
 
-/// The bytes of a configuration, in entries, rows and answers: version u8 (1), then voters,
-/// outgoing voters and learners. Each list is its count and then its nodes as u32, in ascending
-/// order.
+/// The encoding of a configuration: version u8 (1), then the voters, outgoing voters and learners.
+/// Each list is a count followed by u32 node IDs in ascending order.
 extension Configuration: WireMessage {
     private static let version: UInt8 = 1
 
@@ -106,7 +105,7 @@ extension Configuration: WireMessage {
 extension ByteReader {
     fileprivate mutating func readNodes(field: String) throws(FormatError) -> [NodeID] {
         let at = self.offset
-        let nodes = try self.readArray(field: field, limit: Configuration.maximumMembers) {
+        let nodes = try self.readArray(field: field, limit: Configuration.maxMembers) {
             (reader) throws(FormatError) in NodeID(try reader.read(UInt32.self))
         }
         for (previous, next) in zip(nodes, nodes.dropFirst()) where previous >= next {

@@ -1,39 +1,38 @@
 import Primitives
 
-/// What the caller must do for a replica, in the order of the fields.
+/// The work that a replica asks its caller to perform, in the order of the fields.
 package struct Effects: Sendable {
-    /// Send these at once and first. They must not wait for data or a disk. The caller may combine
-    /// the heartbeats of many groups.
+    /// Heartbeats and their responses. Send them first; they must not wait behind data or disk I/O.
+    /// The caller may coalesce the heartbeats of many groups.
     package var heartbeats: [Outgoing] = []
-    /// Send these now, in order, before the write. So a leader's appends travel while its own disk
-    /// works (Raft thesis §10.2.1).
+    /// Messages to send in order, before the write, so that a leader replicates in parallel with
+    /// its own disk write (Raft thesis §10.2.1).
     package var messages: [Outgoing] = []
-    /// Make this durable, in order with earlier writes, and then report it with
+    /// The write to make durable, in order with earlier writes. Report it with
     /// `RaftInput.persisted`.
     package var write: LogWrite?
-    /// Entries that a follower needs and that are no longer in memory. Read them from the storage,
-    /// and answer each request once with `RaftInput.loaded`.
+    /// Requests for entries that a follower needs but that are no longer in memory. Read them from
+    /// storage, and complete each request exactly once with `RaftInput.loaded`.
     package var loads: [LoadRequest] = []
-    /// Committed entries that are durable here. Apply them in order, and report them with
-    /// `RaftInput.applied`. Store a configuration with the state, in the same write as its applied
-    /// index.
+    /// Entries that are committed and locally durable. Apply them in order and report them with
+    /// `RaftInput.applied`. Store a configuration in the same write as its applied index.
     package var apply: [Entry] = []
-    /// The answers to proposals, in the order of the proposals.
-    package var proposals: [ProposalAnswer] = []
-    /// The answers to requests for a read index.
-    package var reads: [ReadAnswer] = []
-    /// The current role, term and leader, if one of them has changed.
+    /// The results of proposals, in the order they were proposed.
+    package var proposals: [ProposalResult] = []
+    /// The results of read index requests.
+    package var reads: [ReadIndexResult] = []
+    /// The current role, term and leader, if any of them changed.
     package var roleChange: RoleChange?
-    /// Followers that need entries which the storage no longer has. This is repeated with every
-    /// periodic heartbeat. Replication to such a follower continues once it has a later state.
+    /// Followers that need entries which have been compacted. Repeated with every periodic
+    /// heartbeat, until the follower has a snapshot from which replication can resume.
     package var snapshotsNeeded: [NodeID] = []
-    /// A state that the leader offers, because it is ahead of the log here. Fetch it, unless that
-    /// is under way, and then call `RaftReplica.restart(installing:)`. The leader repeats the offer
+    /// A snapshot offered by the leader that is ahead of the local log. Fetch it, unless a fetch is
+    /// in progress, then call `RaftReplica.restart(installing:)`. The leader repeats the offer for
     /// as long as it is needed.
     package var snapshotOffered: OfferedSnapshot?
-    /// Proof that a log is damaged, here or at a peer. The replica ignored the input that showed
-    /// it. The caller must stop the group and treat its storage as damaged.
-    package var faults: [ReplicaError] = []
+    /// Evidence that the local log or a peer's is corrupt. The replica ignored the input that
+    /// revealed it. The caller must stop the group and treat its storage as corrupt.
+    package var errors: [ReplicaError] = []
 
     package init() {}
 
@@ -41,16 +40,16 @@ package struct Effects: Sendable {
         self.heartbeats.isEmpty && self.messages.isEmpty && self.write == nil
             && self.loads.isEmpty && self.apply.isEmpty && self.proposals.isEmpty
             && self.reads.isEmpty && self.roleChange == nil && self.snapshotsNeeded.isEmpty
-            && self.snapshotOffered == nil && self.faults.isEmpty
+            && self.snapshotOffered == nil && self.errors.isEmpty
     }
 }
 
-/// A message and its receiver.
+/// A message and its destination.
 package struct Outgoing: Hashable, Sendable {
     package let to: NodeID
     package let message: RaftMessage
-    /// Whether the message may arrive up to a heartbeat interval later. It can then be sent
-    /// together with other messages to the same node.
+    /// Whether the message may be delayed by up to a heartbeat interval, so that it can be batched
+    /// with others to the same node.
     package let canWait: Bool
 
     package init(to: NodeID, message: RaftMessage, canWait: Bool = false) {
@@ -60,17 +59,16 @@ package struct Outgoing: Hashable, Sendable {
     }
 }
 
-/// What must be durable, and the messages that must wait for that.
+/// State to persist, and the messages that must wait until it is durable.
 package struct LogWrite: Sendable {
-    /// Consecutive entries. They replace everything that is stored from the index of the first one
-    /// on.
+    /// Consecutive entries, which replace all stored entries from the first one's index on.
     package let entries: [Entry]
     package let hardState: HardState?
-    /// Send these once this write and all earlier ones are durable: votes, acknowledgements and
-    /// requests for votes. If they were sent earlier, a crash could make the replica vote twice, or
-    /// lose an entry that a commit relied on (thesis §3.8).
+    /// Votes, acknowledgements and vote requests, to send once this and all earlier writes are
+    /// durable. If they were sent earlier, a crash could make the replica vote twice or lose an
+    /// entry that counted towards a commit (thesis §3.8).
     package let messages: [Outgoing]
-    /// Pass this back with `RaftInput.persisted` after sending the messages.
+    /// The token to pass to `RaftInput.persisted` after sending the messages.
     package let token: WriteToken
 
     package init(
@@ -82,11 +80,11 @@ package struct LogWrite: Sendable {
         self.token = token
     }
 
-    /// Whether there is nothing to write, and the messages only wait for earlier writes.
+    /// Whether there is nothing to write, so that the messages only wait for earlier writes.
     package var isEmpty: Bool { self.entries.isEmpty && self.hardState == nil }
 }
 
-/// An offer of a state, and the node that made it.
+/// A snapshot offer and its sender.
 package struct OfferedSnapshot: Hashable, Sendable {
     package let offer: SnapshotOffer
     package let from: NodeID
@@ -97,14 +95,15 @@ package struct OfferedSnapshot: Hashable, Sendable {
     }
 }
 
+/// A request to read entries from storage on behalf of a follower.
 package struct LoadRequest: Hashable, Sendable {
     package let peer: NodeID
-    /// The first index wanted. The answer also contains the anchor before it.
+    /// The first index to load. The result also includes the anchor that precedes it.
     package let from: LogIndex
-    /// The last index wanted. All these entries are applied and durable, so they can't change, and
-    /// a late answer is still correct. Entries after this index may be replaced.
+    /// The last index to load. Entries up to here are applied and durable, so they can't change and
+    /// a late result is still correct. Later entries may be replaced.
     package let through: LogIndex
-    /// The answer may end once its entries reach this many bytes. It has at least one entry.
+    /// The size at which the result may be cut short. It always includes at least one entry.
     package let limitBytes: Int
 
     package init(peer: NodeID, from: LogIndex, through: LogIndex, limitBytes: Int) {
@@ -115,58 +114,60 @@ package struct LoadRequest: Hashable, Sendable {
     }
 }
 
-/// Why a replica refused a request. Refusals are values, not errors, because callers act on them.
-package enum Refusal: Hashable, Sendable {
-    /// Another replica leads, perhaps `hint`.
+/// The reason why a replica refused a request.
+package enum RaftRefusal: Hashable, Sendable {
+    /// This replica is not the leader. `hint` is the last known one.
     case notLeader(hint: NodeID?)
-    /// The leader is handing over to this node.
-    case handingOver(to: NodeID)
-    /// A limit is reached. Nothing was done, and the caller can retry later.
+    /// Leadership is being transferred to the given node.
+    case transferringLeadership(to: NodeID)
+    /// A limit was reached. The request had no effect and can be retried.
     case overloaded
-    /// The payload is larger than an entry may be.
+    /// The payload exceeds the maximum entry size.
     case tooLarge(limitBytes: Int)
-    /// For a configuration change: another change is under way, or the leader's term has only just
-    /// begun. For other proposals: a change is about to end, and the caller can retry then.
+    /// A membership change is blocked because another is in progress or the leader's term has only
+    /// just begun, or a proposal is blocked until the current change completes.
     case changing
-    /// No group can have this configuration.
+    /// The requested configuration is not well-formed.
     case malformedConfiguration
 }
 
-package struct ProposalAnswer: Hashable, Sendable {
+/// The result of `RaftInput.propose` or `RaftInput.changeConfiguration`.
+package struct ProposalResult: Hashable, Sendable {
     package enum Outcome: Hashable, Sendable {
-        /// The payloads are the entries from `first` on, in `term`. The outcome of each is known
-        /// when the entry at its index is applied. If that entry has this term, it is the payload.
-        /// If not, the payload will never be applied.
+        /// The payloads were appended in `term`, starting at `first`. A payload took effect if the
+        /// entry that is eventually applied at its index has this term. Otherwise it never will.
         case appended(term: Term, first: LogIndex)
-        case refused(Refusal)
+        case refused(RaftRefusal)
     }
 
     package let ticket: UInt64
     package let outcome: Outcome
 }
 
-package struct ReadAnswer: Hashable, Sendable {
+/// The result of `RaftInput.readIndex`.
+package struct ReadIndexResult: Hashable, Sendable {
     package enum Outcome: Hashable, Sendable {
-        /// A state that has applied this index contains everything that was acknowledged before the
-        /// request.
+        /// The read index. A state machine that has applied it reflects every write that was
+        /// acknowledged before the request.
         case ready(LogIndex)
-        case refused(Refusal)
+        case refused(RaftRefusal)
     }
 
     package let ticket: UInt64
     package let outcome: Outcome
 }
 
+/// The role of a replica (thesis §3.3).
 package enum RaftRole: Hashable, Sendable {
-    /// Follows the leader, if it knows one.
+    /// Follows the leader, if one is known.
     case follower
-    /// Asks the voters whether it could win, before it disturbs the group (thesis §9.6). Entered
-    /// after a timeout.
+    /// Checks whether it could win an election before disrupting the group (PreVote, thesis §9.6).
+    /// Entered after an election timeout.
     case preCandidate
-    /// Asks for votes. Entered with enough pre-votes, or at a leader's request.
+    /// Requests votes. Entered after winning the pre-vote, or by leadership transfer.
     case candidate
-    /// Entered with the votes of a quorum. Left when the replica sees a newer term, or no quorum
-    /// answers.
+    /// Entered after winning an election. Left on seeing a newer term, or when a quorum stops
+    /// responding.
     case leader
 }
 
@@ -176,18 +177,47 @@ package struct RoleChange: Hashable, Sendable {
     package let leader: NodeID?
 }
 
-/// Proof that a log is damaged, with the facts for the log line.
+/// Evidence that a log is corrupt.
 package enum ReplicaError: Hashable, Sendable {
-    /// Two logs have an entry at this position, but differ in it or before it.
+    /// Both logs have an entry at this position, but their chain hashes differ.
     case diverged(at: LogPosition, peer: NodeID, ours: UInt64, theirs: UInt64)
-    /// A leader sent entries that replace committed ones.
+    /// A leader sent entries that would replace committed ones.
     case commitContradicted(at: LogPosition, by: NodeID, commit: LogIndex)
-    /// Another replica claims to lead the term that this replica leads.
+    /// Another replica claims to be the leader of this leader's term.
     case secondLeader(NodeID, term: Term)
-    /// A leader relies on entries that the log here no longer has.
+    /// A leader relies on entries that are missing from the local log.
     case entriesLost(leader: NodeID, commit: LogIndex, last: LogPosition)
-    /// Entries in a message are not consecutive, or have a wrong chain hash.
+    /// The entries in a message are not consecutive or have a wrong chain hash.
     case malformedEntries(from: NodeID, after: LogPosition)
-    /// Entries from the storage here are not consecutive, or have a wrong chain hash.
+    /// The entries in local storage are not consecutive or have a wrong chain hash.
     case damagedStorage(after: LogPosition)
+}
+
+extension RaftRole: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .follower: "follower"
+        case .preCandidate: "pre-candidate"
+        case .candidate: "candidate"
+        case .leader: "leader"
+        }
+    }
+}
+
+extension ReplicaError: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .diverged(let position, let peer, let ours, let theirs):
+            "the log differs from node \(peer)'s at \(position) (hash \(ours), theirs \(theirs))"
+        case .commitContradicted(let position, let leader, let commit):
+            "node \(leader) sent entry \(position), which conflicts with commit index \(commit)"
+        case .secondLeader(let node, let term):
+            "node \(node) also claims to be the leader of term \(term)"
+        case .entriesLost(let leader, let commit, let last):
+            "leader \(leader) expects entries through index \(commit), but the log ends at \(last)"
+        case .malformedEntries(let node, let position):
+            "node \(node) sent invalid entries after \(position)"
+        case .damagedStorage(let position): "the stored entries after \(position) are corrupt"
+        }
+    }
 }

@@ -1,11 +1,12 @@
-/// When a replica next tries to replace its leader.
+/// The state of a replica's election timeout.
 struct ElectionTimer: Sendable {
-    /// Since the leader was heard from, or since the current attempt to replace it. For a leader,
-    /// since it last checked for a quorum.
+    /// Ticks since the last message from the leader or the start of the current campaign. On a
+    /// leader, ticks since the last quorum check.
     var elapsedTicks = 0
     var timeoutTicks = 0
-    /// How many of the next timeouts are short, because the leader's process has ended.
-    var hurriesLeft = 0
-    /// Timeouts since a leader was heard from, after which this replica did not stand for election.
-    var timeoutsLetPass = 0
+    /// The number of upcoming timeouts that are shortened because the leader's process has exited.
+    var fastTimeoutsLeft = 0
+    /// The number of timeouts since the last contact with a leader at which this replica did not
+    /// campaign.
+    var skippedTimeouts = 0
 }

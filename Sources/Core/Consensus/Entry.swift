@@ -1,11 +1,10 @@
 import Primitives
 import Wire
 
-/// The position of an entry. Its term and index identify it permanently (log matching, Raft thesis
-/// §3.5).
+/// The term and index of an entry, which identify it uniquely (Log Matching, Raft thesis §3.5).
 ///
-/// Positions are ordered by term first. Of two logs, the one with the greater last position is more
-/// up to date (thesis §3.6.1).
+/// Positions are ordered by term first, so the log with the greater last position is the more
+/// up-to-date one (thesis §3.6.1).
 package struct LogPosition: Hashable, Comparable, Sendable, CustomStringConvertible {
     package let term: Term
     package let index: LogIndex
@@ -15,7 +14,7 @@ package struct LogPosition: Hashable, Comparable, Sendable, CustomStringConverti
         self.index = index
     }
 
-    /// Before the first entry of every log.
+    /// The position before the first entry.
     package static let zero = LogPosition(term: .zero, index: .zero)
 
     package static func < (a: Self, b: Self) -> Bool {
@@ -25,8 +24,8 @@ package struct LogPosition: Hashable, Comparable, Sendable, CustomStringConverti
     package var description: String { "\(self.term)/\(self.index)" }
 }
 
-/// A position and the chain hash of the log up to and including it. A log can continue from an
-/// anchor without the entries before it.
+/// A position and the chain hash of the log through it. A log can continue from an anchor without
+/// the preceding entries.
 package struct LogAnchor: Hashable, Sendable, CustomStringConvertible {
     package let position: LogPosition
     package let chain: UInt64
@@ -36,7 +35,7 @@ package struct LogAnchor: Hashable, Sendable, CustomStringConvertible {
         self.chain = chain
     }
 
-    /// Before the first entry of every log.
+    /// The anchor before the first entry.
     package static let zero = LogAnchor(position: .zero, chain: 0)
 
     package var index: LogIndex { self.position.index }
@@ -44,32 +43,32 @@ package struct LogAnchor: Hashable, Sendable, CustomStringConvertible {
     package var description: String { self.position.description }
 }
 
-/// The kind of an entry. Raw values are stored and sent, so they never change.
+/// The kind of an entry. Raw values are persisted and must never change.
 package enum EntryKind: UInt8, Sendable {
-    /// The first entry of a leader's term. It commits the entries of earlier terms (thesis §3.6.2,
-    /// §6.4).
+    /// The first entry of a leader's term, which commits the entries of earlier terms (thesis
+    /// §3.6.2, §6.4).
     case noop = 0
-    /// Bytes for the state machine.
+    /// A command for the state machine.
     case command = 1
-    /// A `Configuration`. It is in force on a replica that has applied the entry.
+    /// A `Configuration`, which takes effect on a replica when the entry is applied.
     case configuration = 2
 }
 
-/// One entry of a group's log.
+/// A Raft log entry.
 package struct Entry: Hashable, Sendable {
     package let term: Term
     package let index: LogIndex
     package let kind: EntryKind
     package let payload: [UInt8]
-    /// A hash of the previous entry's chain hash and this entire entry. If two logs have the same
-    /// chain hash at an index, they are equal up to it. If they have different ones at the same
-    /// position, a disk or a replica is faulty.
+    /// The hash of this entry and the previous entry's chain hash. Logs with the same chain hash at
+    /// an index are identical up to it. Different hashes at the same position indicate a faulty
+    /// disk or replica.
     package let chain: UInt64
 
-    /// The format refuses larger payloads. `RaftConfiguration` sets a smaller limit for proposals.
-    package static let maximumPayloadBytes = 8 << 20
+    /// The maximum payload size of the format. `RaftSettings` sets a lower limit for proposals.
+    package static let maxPayloadBytes = 8 << 20
 
-    /// An entry whose chain hash was computed elsewhere.
+    /// Creates an entry with a precomputed chain hash.
     package init(term: Term, index: LogIndex, kind: EntryKind, payload: [UInt8], chain: UInt64) {
         self.term = term
         self.index = index
@@ -78,7 +77,7 @@ package struct Entry: Hashable, Sendable {
         self.chain = chain
     }
 
-    /// The entry that follows `previous`.
+    /// Creates the entry that follows `previous`, and computes its chain hash.
     package init(after previous: LogAnchor, term: Term, kind: EntryKind, payload: [UInt8]) {
         let index = previous.index.next
         self.init(
@@ -90,18 +89,18 @@ package struct Entry: Hashable, Sendable {
     package var position: LogPosition { LogPosition(term: self.term, index: self.index) }
     package var anchor: LogAnchor { LogAnchor(position: self.position, chain: self.chain) }
 
-    /// The configuration that the entry contains. Nil for other kinds.
+    /// The configuration in the entry, or `nil` if it is of another kind.
     package var configuration: Configuration? {
         guard self.kind == .configuration else { return nil }
         do throws(FormatError) { return try Configuration(decoding: self.payload) } catch {
-            brokenInvariant("the format refuses configuration entries that cannot be read")
+            brokenInvariant("a configuration entry that passed validation cannot be decoded")
         }
     }
 
-    /// What the entry counts towards limits in bytes: its payload and its frame.
+    /// The size that counts towards byte limits: the payload plus a fixed overhead.
     package var sizeBytes: Int { self.payload.count + 32 }
 
-    /// Whether the entry directly follows `previous` and has the right chain hash.
+    /// Returns whether the entry directly follows `previous` and has the right chain hash.
     package func follows(_ previous: LogAnchor) -> Bool {
         self.index == previous.index.next && self.term >= previous.term
             && self.chain
@@ -110,8 +109,8 @@ package struct Entry: Hashable, Sendable {
                     payload: self.payload)
     }
 
-    /// The chain hash. It takes eight bytes at a time, because it covers every replicated byte. It
-    /// doesn't protect against attackers. Chain hashes are stored, so this function never changes.
+    /// Computes the chain hash, eight bytes at a time because it covers every replicated byte. It
+    /// is not cryptographic. Chain hashes are persisted, so this function must never change.
     private static func chain(
         after previous: UInt64, term: Term, index: LogIndex, kind: EntryKind, payload: [UInt8]
     ) -> UInt64 {

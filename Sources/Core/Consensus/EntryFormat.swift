@@ -1,9 +1,8 @@
 import Primitives
 import Wire
 
-/// The bytes of an entry, in messages and in the log's rows: term u64, kind u8, chain u64, count of
-/// payload bytes, payload. The index is not included, because the message's first index or the
-/// row's key gives it.
+/// The encoding of an entry in messages and storage: term u64, kind u8, chain u64, payload length,
+/// payload. The index is implied by the message or the row's key.
 extension Entry {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.term.rawValue)
@@ -12,7 +11,9 @@ extension Entry {
         writer.writeBytes(self.payload)
     }
 
-    /// Reads the entry at `index`. Does not check the chain; `follows(_:)` does.
+    /// Decodes the entry at `index`. Use `follows(_:)` to verify its chain hash.
+    ///
+    /// - Throws: `FormatError` if the input is truncated, or the term, kind or payload is invalid.
     package init(at index: LogIndex, from reader: inout ByteReader) throws(FormatError) {
         let term = try reader.readTerm()
         let kindOffset = reader.offset
@@ -21,7 +22,7 @@ extension Entry {
         }
         let chain = try reader.read(UInt64.self)
         let payload = try reader.readBytes(
-            field: "entry payload", limit: Entry.maximumPayloadBytes)
+            field: "entry payload", limit: Entry.maxPayloadBytes)
         if kind == .configuration, try !Configuration(decoding: payload).isWellFormed {
             throw .invalid(field: "configuration entry", offset: kindOffset)
         }
@@ -29,7 +30,8 @@ extension Entry {
     }
 }
 
-/// Terms and indexes count up from zero. One that could overflow was never written by a replica.
+/// The bound on decoded terms and indexes. They count up from zero, so no replica ever wrote a
+/// value that is close to overflowing.
 private let counterLimit: UInt64 = 1 << 62
 
 extension ByteReader {

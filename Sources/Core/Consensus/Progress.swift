@@ -1,48 +1,48 @@
 import Primitives
 
-/// What a leader knows of one follower, and how it sends to it.
+/// A leader's replication state for one follower.
 package struct Progress: Sendable {
     package enum State: Sendable, Equatable {
-        /// The leader doesn't know the follower's log yet. It sends one append per round trip until
-        /// one is accepted. Entered at the start of a term, after a refusal, and when the follower
-        /// was unreachable.
+        /// The leader is looking for the point where the logs match, with one append per round
+        /// trip. Entered at the start of a term, after a rejection, and when the follower was
+        /// unreachable.
         case probe
-        /// The logs are equal up to `match`. The leader pipelines appends within the window.
+        /// The logs match up to `match`, and the leader pipelines appends within the window.
         case replicate
-        /// The follower needs entries that the leader's log no longer has. Left when the follower
-        /// acknowledges an entry from which the log can continue.
+        /// The follower needs entries that have been compacted. Left when it acknowledges an entry
+        /// from which the log can continue.
         case snapshot
     }
 
     package internal(set) var state: State = .probe
-    /// The highest index known to be durable on the follower, in a log equal to the leader's.
+    /// The highest index known to be durable on the follower and to match the leader's log.
     package internal(set) var match: LogIndex = .zero
     /// The index of the next entry to send.
     package internal(set) var next: LogIndex
-    /// Whether the follower has answered since the last check (CheckQuorum).
+    /// Whether the follower has responded since the last quorum check (CheckQuorum).
     package internal(set) var isRecentlyActive = false
-    /// The value of `isRecentlyActive` at that check.
+    /// The value of `isRecentlyActive` at the last quorum check.
     var wasActiveBefore = false
 
-    /// Whether the follower would stand for election if it was asked to, as it last said in this
-    /// term. False before it has said anything.
+    /// Whether the follower last reported, in this term, that it would accept a leadership
+    /// transfer. Initially `false`.
     package internal(set) var mayTakeOver = false
 
-    /// The commit index in the last append that was sent.
-    var toldCommit: LogIndex = .zero
+    /// The commit index in the last append sent.
+    var sentCommit: LogIndex = .zero
     /// The highest read position that the follower has confirmed in this term.
     var confirmedRead: UInt64 = 0
-    /// In `probe`: an append is under way. The next one waits until the follower answers it or a
-    /// heartbeat.
-    var isProbeUnderWay = false
-    /// A periodic heartbeat was sent and is not answered yet. Its answer allows one probe.
-    /// Heartbeats that only confirm reads don't allow one, because reads would then multiply
-    /// appends.
+    /// In `probe`, whether an append is in flight. The next one waits for the response to it or to
+    /// a heartbeat.
+    var isProbeInFlight = false
+    /// Whether a periodic heartbeat awaits its response, which allows one probe. Heartbeats that
+    /// only confirm reads don't allow one, or reads would multiply appends.
     var isProbeDue = false
-    /// In `replicate`: the follower answered a heartbeat but lacks entries. The leader sends one
-    /// append even if the window is full (then without entries), so that it notices a lost message.
-    var owesProbe = false
-    /// The first of the entries that the storage is loading for the follower. Nil if it loads none.
+    /// In `replicate`, whether the follower responded to a heartbeat but is missing entries. The
+    /// leader then sends one append even if the window is full (without entries in that case), to
+    /// detect lost messages.
+    var needsProbe = false
+    /// The first index being loaded from storage for the follower, if any.
     var loading: LogIndex?
     var window: InflightWindow
 
@@ -55,8 +55,8 @@ package struct Progress: Sendable {
     var isPaused: Bool {
         if self.loading != nil { return true }
         switch self.state {
-        case .probe: return self.isProbeUnderWay
-        case .replicate: return self.window.isFull && !self.owesProbe
+        case .probe: return self.isProbeInFlight
+        case .replicate: return self.window.isFull && !self.needsProbe
         case .snapshot: return true
         }
     }
@@ -69,21 +69,21 @@ package struct Progress: Sendable {
     mutating func becomeProbe() {
         self.state = .probe
         self.next = self.match.next
-        self.isProbeUnderWay = false
-        self.owesProbe = false
+        self.isProbeInFlight = false
+        self.needsProbe = false
         self.loading = nil
         self.window.clear()
     }
 
-    /// Sends no more appends until the follower answers a heartbeat.
+    /// Pauses appends until the follower responds to a heartbeat.
     mutating func waitForHeartbeat() {
         if self.state != .probe { self.becomeProbe() }
-        self.isProbeUnderWay = true
+        self.isProbeInFlight = true
     }
 
-    /// Records that the follower's storage has lost entries after `index` that the follower had
-    /// acknowledged. If an old answer causes this, it takes back too much, which costs a probe.
-    mutating func lost(behind index: LogIndex) {
+    /// Records that the follower has lost acknowledged entries after `index`. A stale response
+    /// lowers `match` too far, which only costs a probe.
+    mutating func lost(after index: LogIndex) {
         guard index < self.match else { return }
         self.match = index
         if self.state != .snapshot { self.becomeProbe() }
@@ -92,8 +92,8 @@ package struct Progress: Sendable {
     mutating func becomeReplicate() {
         self.state = .replicate
         self.next = self.match.next
-        self.isProbeUnderWay = false
-        self.owesProbe = false
+        self.isProbeInFlight = false
+        self.needsProbe = false
         self.loading = nil
         self.window.clear()
     }
@@ -104,42 +104,43 @@ package struct Progress: Sendable {
         self.window.clear()
     }
 
-    /// Records that an append was sent. `last` is the index of its last entry, or of the entry
-    /// before it if it is empty.
+    /// Records a sent append. `last` is the index of its last entry, or of the preceding entry if
+    /// it is empty.
     mutating func sent(through last: LogIndex, sizeBytes: Int, commit: LogIndex) {
-        self.toldCommit = commit
+        self.sentCommit = commit
         switch self.state {
         case .probe:
-            self.isProbeUnderWay = true
+            self.isProbeInFlight = true
         case .replicate:
-            self.owesProbe = false
+            self.needsProbe = false
             if last >= self.next {
                 self.next = last.next
                 self.window.add(last: last, sizeBytes: sizeBytes)
             }
         case .snapshot:
-            brokenInvariant("no append goes to a follower that waits for a snapshot")
+            brokenInvariant("an append was sent to a follower that needs a snapshot")
         }
     }
 
-    /// Records the answer to a heartbeat. `last` is the last entry that the follower should have.
-    mutating func heartbeatAnswered(readPosition: UInt64, last: LogIndex) {
+    /// Records a heartbeat response. `last` is the last index that the follower should have.
+    mutating func handleHeartbeatResponse(readPosition: UInt64, last: LogIndex) {
         self.isRecentlyActive = true
         self.confirmedRead = max(self.confirmedRead, readPosition)
         guard self.isProbeDue else { return }
         self.isProbeDue = false
-        self.isProbeUnderWay = false
-        self.owesProbe = self.match < last
+        self.isProbeInFlight = false
+        self.needsProbe = self.match < last
     }
 
-    /// Records that the follower has everything up to `index`. Returns false if that was known.
+    /// Records that the follower's log matches through `index`, and returns whether `match`
+    /// advanced.
     mutating func accepted(through index: LogIndex) -> Bool {
-        let isNews = index > self.match
-        if isNews { self.match = index }
+        let isAdvance = index > self.match
+        if isAdvance { self.match = index }
         switch self.state {
         case .probe:
-            // The answer may be an old one that says nothing about the current probe. But it is
-            // true, and a pipeline that starts from there finds out the rest.
+            // The response may predate the current probe, but it is still true, and pipelining from
+            // there will discover the rest.
             if index >= self.match { self.becomeReplicate() }
         case .replicate:
             self.window.free(through: index)
@@ -147,12 +148,12 @@ package struct Progress: Sendable {
         case .snapshot:
             break
         }
-        return isNews
+        return isAdvance
     }
 
-    /// Records that the follower refused an append after `previous`. Both logs may be equal up to
-    /// the index `resume`. Returns false if the answer is an old one.
-    mutating func refused(behind previous: LogIndex, resumingAfter resume: LogIndex) -> Bool {
+    /// Records that the follower rejected the append after `previous`, and that the logs may match
+    /// up to `resume`. Returns `false` if the rejection is stale.
+    mutating func rejected(after previous: LogIndex, resumingAfter resume: LogIndex) -> Bool {
         switch self.state {
         case .replicate:
             guard previous > self.match else { return false }
@@ -161,7 +162,7 @@ package struct Progress: Sendable {
         case .probe:
             guard self.next == previous.next else { return false }
             self.next = max(min(previous, resume.next), self.match.next)
-            self.isProbeUnderWay = false
+            self.isProbeInFlight = false
             return true
         case .snapshot:
             return false
@@ -169,24 +170,24 @@ package struct Progress: Sendable {
     }
 }
 
-/// The appends on their way to one follower, bounded in number and in bytes.
+/// The appends in flight to one follower, limited by count and size.
 struct InflightWindow: Sendable {
-    private let maximumMessages: Int
-    private let maximumBytes: Int
+    private let maxMessages: Int
+    private let maxBytes: Int
     private var messages: [(last: LogIndex, sizeBytes: Int)] = []
     private var bytes = 0
 
-    init(maximumMessages: Int, maximumBytes: Int) {
-        self.maximumMessages = maximumMessages
-        self.maximumBytes = maximumBytes
+    init(maxMessages: Int, maxBytes: Int) {
+        self.maxMessages = maxMessages
+        self.maxBytes = maxBytes
     }
 
     var isFull: Bool {
-        self.messages.count >= self.maximumMessages || self.bytes >= self.maximumBytes
+        self.messages.count >= self.maxMessages || self.bytes >= self.maxBytes
     }
 
-    /// There is no check of the limits here: an empty append, which may be sent despite a full
-    /// window, is never added.
+    /// Adds an append without checking the limits. Only empty appends are sent through a full
+    /// window, and those are never added.
     mutating func add(last: LogIndex, sizeBytes: Int) {
         self.messages.append((last, sizeBytes))
         self.bytes += sizeBytes

@@ -1,11 +1,11 @@
 import Primitives
 
-/// The voters that decide. During a change of the configuration, these are the new and the old
-/// voters (joint consensus, Raft thesis §4.3). Every decision needs a majority of each.
+/// The voters of a configuration. In a joint configuration, every decision needs a majority of both
+/// the new and the old voters (Raft thesis §4.3).
 package struct Quorum: Hashable, Sendable {
-    /// The voters of the configuration, in order.
+    /// The new voters, sorted.
     package let incoming: [NodeID]
-    /// The voters of the old configuration during a change, in order. Otherwise empty.
+    /// The old voters of a joint configuration, sorted. Otherwise empty.
     package let outgoing: [NodeID]
 
     package init(
@@ -15,7 +15,7 @@ package struct Quorum: Hashable, Sendable {
         self.outgoing = Set(outgoing).sorted()
     }
 
-    /// All voters, in order, each once.
+    /// All voters, sorted and without duplicates.
     package var members: [NodeID] {
         self.outgoing.isEmpty ? self.incoming : Set(self.incoming + self.outgoing).sorted()
     }
@@ -24,7 +24,7 @@ package struct Quorum: Hashable, Sendable {
         self.incoming.contains(node) || self.outgoing.contains(node)
     }
 
-    /// The highest value that a quorum has reached. `value` returns what each voter has reached.
+    /// Returns the highest value that a quorum has reached, given each voter's `value`.
     package func reached<Value: Comparable>(_ value: (NodeID) -> Value) -> Value {
         let incoming = Self.reached(by: self.incoming, value)
         guard !self.outgoing.isEmpty else { return incoming }
@@ -35,7 +35,7 @@ package struct Quorum: Hashable, Sendable {
         by voters: [NodeID], _ value: (NodeID) -> Value
     ) -> Value {
         let values = voters.map(value).sorted()
-        // With n values in rising order, all from position (n - 1) / 2 on are a majority.
+        // Of n ascending values, those from index (n - 1) / 2 on form a majority.
         return values[(values.count - 1) / 2]
     }
 
@@ -45,7 +45,8 @@ package struct Quorum: Hashable, Sendable {
         case open
     }
 
-    /// The result of an election so far. `answer` returns nil for voters that have not answered.
+    /// Returns the result of an election so far. `answer` returns a voter's vote, or `nil` if it
+    /// has not voted.
     package func verdict(_ answer: (NodeID) -> Bool?) -> Verdict {
         let incoming = Self.verdict(of: self.incoming, answer)
         guard !self.outgoing.isEmpty else { return incoming }

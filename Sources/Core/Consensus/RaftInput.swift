@@ -1,84 +1,81 @@
 import Primitives
 
-/// What can happen to a replica.
+/// An input to `RaftReplica.step(_:)`.
 package enum RaftInput: Sendable {
-    /// One more tick has passed.
+    /// Advances the logical clock by one tick.
     case tick
-    /// The node sends the heartbeats of all its groups now, so that they travel together. A leader
-    /// that sent its own with the last tick sends none.
-    case beat
-    /// Sets whether this replica stands for election from now on. A leader goes on leading until
-    /// leadership is handed over.
+    /// Makes a leader send its heartbeats now, so that the node can coalesce those of all its
+    /// groups. Ignored if it already sent them on the last tick.
+    case heartbeatDue
+    /// Sets whether this replica campaigns. A leader keeps leading until it transfers leadership.
     case candidacy(Candidacy)
     /// A message from another replica of the group. The transport has authenticated the sender.
     case message(RaftMessage)
-    /// Append these payloads, in order, as one entry each. `Effects.proposals` answers the ticket.
+    /// Appends one entry per payload, in order. The result appears in `Effects.proposals`.
     case propose(payloads: [[UInt8]], ticket: UInt64)
-    /// Asks which index must be applied here before a linearizable read. `Effects.reads` answers.
+    /// Requests the index that must be applied locally before a linearizable read. The result
+    /// appears in `Effects.reads`.
     case readIndex(ticket: UInt64)
-    /// This write and all earlier ones are durable, and its messages were sent.
+    /// Reports that this and all earlier writes are durable, and that their messages were sent.
     case persisted(WriteToken)
-    /// The entries from `Effects.apply` are applied through this index.
+    /// Reports that the entries from `Effects.apply` have been applied through this index.
     case applied(through: LogIndex)
-    /// The storage's answer to one of `Effects.loads`.
+    /// Completes a request from `Effects.loads`.
     case loaded(LoadedEntries)
-    /// The storage has deleted the entries through this one. They must be applied, and durable in
-    /// the state machine. The caller decides how many to keep for followers.
+    /// Reports that storage has deleted the entries through this one. They must be applied, and
+    /// durable in the state machine. The caller decides how many to retain for followers.
     case truncated(through: LogAnchor)
-    /// This node has a state ready for a follower in `Effects.snapshotsNeeded`. Ignored if this
-    /// replica doesn't lead, if the follower no longer needs a state, or if it could not continue
-    /// from this one.
+    /// Offers a snapshot to a follower listed in `Effects.snapshotsNeeded`. Ignored if this replica
+    /// is not the leader, the follower no longer needs one, or the snapshot is too old to resume
+    /// replication from.
     case offerSnapshot(SnapshotOffer, to: NodeID)
-    /// The process of this node has ended: its connection was reset *and* a new one was refused. If
-    /// the node was the leader, this replica stands for election after a short random delay instead
-    /// of a timeout. This is safe even if the report is wrong, because terms decide. It would be
-    /// unsafe with leader leases, which this implementation doesn't have.
+    /// Reports that a node's process has exited: its connection was reset *and* a new one was
+    /// refused. If it was the leader, this replica campaigns after a short random delay instead of
+    /// a full timeout. A wrong report is safe because this implementation has no leader leases.
     case forgetLeader(NodeID)
-    /// Messages to this node were lost. The leader stops pipelining to it.
+    /// Reports that messages to a node were lost. The leader stops pipelining to it.
     case unreachable(NodeID)
-    /// Changes the members of the group. This takes one entry, or two if the voters change.
-    /// Whichever replica leads then adds the second one by itself. `Effects.proposals` answers the
-    /// ticket with the position of the first.
+    /// Changes the membership. This takes one entry, or two if the voters change; the leader at the
+    /// time appends the second automatically. The position of the first appears in
+    /// `Effects.proposals`.
     case changeConfiguration(voters: [NodeID], learners: [NodeID], ticket: UInt64)
-    /// Hands leadership over to this voter, once it says that it would take over. Ignored if this
-    /// replica doesn't lead, if the node is not a voter or won't be one after the current change,
-    /// and while a handover is under way. Given up when the voter refuses, and after an election
-    /// timeout.
+    /// Transfers leadership to a voter once it agrees. Ignored if this replica is not the leader,
+    /// the node is not among the new voters, or a transfer is in progress. Aborted if the target
+    /// declines, or after an election timeout.
     case transferLeadership(to: NodeID)
-    /// Makes this replica stand for election now, unless it leads. The caller can use this at the
-    /// start of a group, for its preferred or only voter, to save the timeout. Voters that hear
-    /// from a leader don't answer.
+    /// Campaigns now, unless this replica is the leader. Use it on a new group's preferred or only
+    /// voter to skip the election timeout. Voters with an active leader don't respond.
     case campaign
 }
 
-/// Whether a replica stands for election.
+/// A replica's willingness to become the leader.
 package enum Candidacy: Hashable, Sendable {
-    /// Stands when no leader has sent it a message for an election timeout, or when a leader hands over to it.
+    /// Campaigns after an election timeout, or when leadership is transferred to it.
     case eager
-    /// Stands only if no replica was elected within several election timeouts. Others would lead
-    /// better, but a group without a leader is worse.
+    /// Campaigns only after several election timeouts without a leader. Another replica would be a
+    /// better leader, but any leader is better than none.
     case reluctant
-    /// Never stands, because its answers as a leader could not be trusted. It still votes and
-    /// accepts entries.
+    /// Never campaigns, because it could not be trusted as a leader. It still votes and accepts
+    /// entries.
     case barred
 }
 
-/// Identifies a write of `Effects.write`. Writes are numbered in the order they are handed out.
+/// The identifier of an `Effects.write`. Writes are numbered in the order they are emitted.
 package struct WriteToken: Hashable, Sendable {
     package let number: UInt64
 
     package init(number: UInt64) { self.number = number }
 }
 
-/// The answer to a `LoadRequest`.
+/// The result of a `LoadRequest`.
 package struct LoadedEntries: Sendable {
     package enum Outcome: Sendable {
-        /// The anchor before the first entry that was asked for, and consecutive entries from there
-        /// on. None is after the last entry that was asked for.
+        /// The anchor before the first requested entry, and consecutive entries from there, up to
+        /// at most the last requested one.
         case entries(previous: LogAnchor, [Entry])
-        /// The storage no longer has the first one.
+        /// The first requested entry has been compacted.
         case truncated
-        /// The storage could not answer now. The leader asks again after the next heartbeat.
+        /// Storage failed temporarily. The leader retries after the next heartbeat.
         case failed
     }
 

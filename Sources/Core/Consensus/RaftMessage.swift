@@ -1,6 +1,6 @@
 import Primitives
 
-/// A message from one replica of a group to another. The transport's envelope names the group.
+/// A message between the replicas of a group. The transport's envelope identifies the group.
 package struct RaftMessage: Hashable, Sendable {
     /// The sender's current term.
     package let term: Term
@@ -16,52 +16,54 @@ package struct RaftMessage: Hashable, Sendable {
     package enum Body: Hashable, Sendable {
         /// Asks whether the receiver would vote for the sender in the next term (Raft thesis §9.6).
         case preVoteRequest(VoteRequest)
-        case preVoteAnswer(PreVoteAnswer)
-        /// Asks for a vote in the sender's term (thesis §3.4).
+        case preVoteResponse(PreVoteResponse)
+        /// Requests a vote in the sender's term (RequestVote, thesis §3.4).
         case voteRequest(VoteRequest)
-        case voteAnswer(VoteAnswer)
+        case voteResponse(VoteResponse)
         case append(Append)
         case appendAccepted(AppendAccepted)
-        case appendRefused(AppendRefused)
+        case appendRejected(AppendRejected)
         case heartbeat(Heartbeat)
-        case heartbeatAnswer(HeartbeatAnswer)
-        /// Asks the receiver to stand for election at once, because the leader hands over (thesis
-        /// §3.10). If it won't, it says so at once in a heartbeat's answer.
+        case heartbeatResponse(HeartbeatResponse)
+        /// Tells the target of a leadership transfer to campaign immediately (thesis §3.10). It
+        /// declines by sending a heartbeat response.
         case timeoutNow
-        /// Answers a request from an older term, which is over.
+        /// Tells the sender of a request from an older term about the current one.
         case newerTerm
-        /// Offers a state to a follower whose log ends before the leader's begins (thesis §5). This
-        /// has no answer. A follower that has such a state, from any source, accepts the next
-        /// append.
+        /// Offers a snapshot to a follower whose log ends before the leader's begins (thesis §5).
+        /// There is no response: once the follower has a snapshot, from any source, it accepts the
+        /// next append.
         case snapshotOffer(SnapshotOffer)
     }
 
-    /// Whether this is a heartbeat or its answer. They are sent separately from data, combined for
-    /// all groups of two nodes, and never wait for it.
+    /// Whether this is a heartbeat or its response. These are coalesced across all groups that two
+    /// nodes share, and never wait behind data.
     package var isHeartbeat: Bool {
         switch self.body {
-        case .heartbeat, .heartbeatAnswer: true
-        case .preVoteRequest, .preVoteAnswer, .voteRequest, .voteAnswer, .append, .appendAccepted,
-            .appendRefused, .timeoutNow, .newerTerm, .snapshotOffer:
+        case .heartbeat, .heartbeatResponse: true
+        case .preVoteRequest, .preVoteResponse, .voteRequest, .voteResponse, .append,
+            .appendAccepted,
+            .appendRejected, .timeoutNow, .newerTerm, .snapshotOffer:
             false
         }
     }
 }
 
 package struct VoteRequest: Hashable, Sendable {
-    /// The candidate's last entry.
+    /// The position of the candidate's last entry.
     package let last: LogPosition
-    /// The leader asked for this election. So voters answer although they hear from a leader.
-    package let isHandover: Bool
+    /// Whether the election is a leadership transfer, in which voters respond despite having an
+    /// active leader.
+    package let isTransfer: Bool
 
-    package init(last: LogPosition, isHandover: Bool) {
+    package init(last: LogPosition, isTransfer: Bool) {
         self.last = last
-        self.isHandover = isHandover
+        self.isTransfer = isTransfer
     }
 }
 
-package struct PreVoteAnswer: Hashable, Sendable {
-    /// The term in which the asking replica would stand for election.
+package struct PreVoteResponse: Hashable, Sendable {
+    /// The term in which the pre-candidate would campaign.
     package let campaignTerm: Term
     package let granted: Bool
 
@@ -71,17 +73,17 @@ package struct PreVoteAnswer: Hashable, Sendable {
     }
 }
 
-package struct VoteAnswer: Hashable, Sendable {
+package struct VoteResponse: Hashable, Sendable {
     package let granted: Bool
 
     package init(granted: Bool) { self.granted = granted }
 }
 
-/// Entries for a follower's log (AppendEntries, Raft thesis §3.5).
+/// An AppendEntries request (Raft thesis §3.5).
 package struct Append: Hashable, Sendable {
     package let previous: LogAnchor
-    /// Consecutive entries that directly follow `previous`. At most the configured bytes, or one
-    /// entry.
+    /// Consecutive entries that directly follow `previous`: at most `RaftSettings.maxAppendBytes`,
+    /// or a single entry.
     package let entries: [Entry]
     /// The leader's commit index.
     package let commit: LogIndex
@@ -92,27 +94,26 @@ package struct Append: Hashable, Sendable {
         self.commit = commit
     }
 
-    /// The index up to which both logs are equal once the append is accepted.
+    /// The index through which both logs match once the append is accepted.
     package var last: LogIndex { self.entries.last?.index ?? self.previous.index }
 }
 
-/// Says that the follower's log is durable, and equal to the leader's, up to `match`.
+/// A response stating that the follower's log is durable and matches the leader's through `match`.
 package struct AppendAccepted: Hashable, Sendable {
     package let match: LogIndex
 
     package init(match: LogIndex) { self.match = match }
 }
 
-/// Says that the follower doesn't have the entry before those of an append.
-package struct AppendRefused: Hashable, Sendable {
-    /// The index of the entry before those of the refused append. It identifies the append.
+/// A response stating that the follower lacks the entry that precedes an append.
+package struct AppendRejected: Hashable, Sendable {
+    /// The index of the entry before the rejected append, which identifies the append.
     package let previous: LogIndex
-    /// The highest position in the follower's log, at or below `previous`, whose term is not above
-    /// that of the append's previous entry. Entries after it can't match, so the leader skips whole
-    /// terms.
+    /// The follower's highest position at or below `previous` whose term is at most that of the
+    /// append's previous entry. Later entries can't match, so the leader can skip whole terms.
     package let hint: LogPosition
-    /// The follower's storage has lost entries. It no longer has what it acknowledged after the
-    /// hint.
+    /// Whether the follower's storage has lost entries, including any that it acknowledged after
+    /// `hint`.
     package let hasLostEntries: Bool
 
     package init(previous: LogIndex, hint: LogPosition, hasLostEntries: Bool = false) {
@@ -122,17 +123,17 @@ package struct AppendRefused: Hashable, Sendable {
     }
 }
 
-/// Says that the sender still leads.
+/// A message by which the leader maintains its leadership.
 package struct Heartbeat: Hashable, Sendable {
-    /// The commit index, but not above the index up to which the receiver is known to have the log.
+    /// The commit index, capped at the receiver's match index.
     package let commit: LogIndex
-    /// The chain hash of the leader's log at `commit`. Nil if that entry is not in memory. If the
-    /// receiver has another hash there, one of the two logs is damaged.
+    /// The leader's chain hash at `commit`, or `nil` if that entry is not in memory. If the
+    /// receiver's hash differs, one of the logs is corrupt.
     package let chain: UInt64?
-    /// The highest read position that waits to be confirmed.
+    /// The highest read position awaiting confirmation.
     package let readPosition: UInt64
-    /// Whether the leader waits for the answer, because a read or entries that the receiver lacks
-    /// depend on it. Other answers may wait until the receiver has something else to send.
+    /// Whether the leader is waiting for the response, because a read or a lagging log depends on
+    /// it. Otherwise the response may be delayed until there is something else to send.
     package let isUrgent: Bool
 
     package init(
@@ -145,10 +146,10 @@ package struct Heartbeat: Hashable, Sendable {
     }
 }
 
-package struct HeartbeatAnswer: Hashable, Sendable {
+package struct HeartbeatResponse: Hashable, Sendable {
     /// The read position of the heartbeat.
     package let readPosition: UInt64
-    /// Whether the sender would stand for election at once if it was asked to: see `timeoutNow`.
+    /// Whether the sender would campaign immediately on `timeoutNow`.
     package let mayTakeOver: Bool
 
     package init(readPosition: UInt64, mayTakeOver: Bool) {
@@ -157,11 +158,11 @@ package struct HeartbeatAnswer: Hashable, Sendable {
     }
 }
 
-/// A state of the group that the sender holds ready to be fetched.
+/// A snapshot that can be fetched from the sender.
 package struct SnapshotOffer: Hashable, Sendable {
-    /// Identifies the state at its sender.
+    /// The snapshot's ID at the sender.
     package let snapshot: SnapshotID
-    /// The last entry that is in it.
+    /// The last entry included in the snapshot.
     package let anchor: LogAnchor
 
     package init(snapshot: SnapshotID, anchor: LogAnchor) {
@@ -170,7 +171,7 @@ package struct SnapshotOffer: Hashable, Sendable {
     }
 }
 
-/// Identifies a snapshot among all that its node has ever made.
+/// An identifier that is unique among all snapshots that a node has ever created.
 package struct SnapshotID: Hashable, Sendable, CustomStringConvertible {
     package let rawValue: UInt64
     package init(_ rawValue: UInt64) { self.rawValue = rawValue }

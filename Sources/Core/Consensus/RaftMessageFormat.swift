@@ -1,24 +1,24 @@
 import Primitives
 import Wire
 
-/// A message's bytes: version u8 (1), kind u8, term u64, sender u32, then the fields of the kind.
-/// Kinds never change.
+/// The encoding of a message: version u8 (1), kind u8, term u64, sender u32, then the fields of the
+/// kind. The raw values of kinds must never change.
 extension RaftMessage: WireMessage {
     private static let version: UInt8 = 1
 
-    /// How many entries one append may carry on the wire.
-    package static let maximumEntries = 65_536
+    /// The maximum number of entries in one append.
+    package static let maxEntries = 65_536
 
     private enum Kind: UInt8 {
         case preVoteRequest = 1
-        case preVoteAnswer = 2
+        case preVoteResponse = 2
         case voteRequest = 3
-        case voteAnswer = 4
+        case voteResponse = 4
         case append = 5
         case appendAccepted = 6
-        case appendRefused = 7
+        case appendRejected = 7
         case heartbeat = 8
-        case heartbeatAnswer = 9
+        case heartbeatResponse = 9
         case timeoutNow = 10
         case newerTerm = 11
         case snapshotOffer = 12
@@ -32,32 +32,32 @@ extension RaftMessage: WireMessage {
         switch self.body {
         case .preVoteRequest(let request), .voteRequest(let request):
             writer.write(request.last)
-            writer.write(request.isHandover)
-        case .preVoteAnswer(let answer):
-            writer.write(answer.campaignTerm.rawValue)
-            writer.write(answer.granted)
-        case .voteAnswer(let answer):
-            writer.write(answer.granted)
+            writer.write(request.isTransfer)
+        case .preVoteResponse(let response):
+            writer.write(response.campaignTerm.rawValue)
+            writer.write(response.granted)
+        case .voteResponse(let response):
+            writer.write(response.granted)
         case .append(let append):
             writer.write(append.previous.position)
             writer.write(append.previous.chain)
             writer.write(append.commit.rawValue)
             writer.writeArray(append.entries) { $1.encode(into: &$0) }
-        case .appendAccepted(let answer):
-            writer.write(answer.match.rawValue)
-        case .appendRefused(let answer):
-            writer.write(answer.previous.rawValue)
-            writer.write(answer.hint)
-            writer.write(answer.hasLostEntries)
+        case .appendAccepted(let response):
+            writer.write(response.match.rawValue)
+        case .appendRejected(let response):
+            writer.write(response.previous.rawValue)
+            writer.write(response.hint)
+            writer.write(response.hasLostEntries)
         case .heartbeat(let heartbeat):
             writer.write(heartbeat.commit.rawValue)
             writer.write(heartbeat.readPosition)
             writer.write(heartbeat.isUrgent)
             writer.write(heartbeat.chain != nil)
             if let chain = heartbeat.chain { writer.write(chain) }
-        case .heartbeatAnswer(let answer):
-            writer.write(answer.readPosition)
-            writer.write(answer.mayTakeOver)
+        case .heartbeatResponse(let response):
+            writer.write(response.readPosition)
+            writer.write(response.mayTakeOver)
         case .snapshotOffer(let offer):
             writer.write(offer.snapshot.rawValue)
             writer.write(offer.anchor.position)
@@ -70,14 +70,14 @@ extension RaftMessage: WireMessage {
     private var kind: Kind {
         switch self.body {
         case .preVoteRequest: .preVoteRequest
-        case .preVoteAnswer: .preVoteAnswer
+        case .preVoteResponse: .preVoteResponse
         case .voteRequest: .voteRequest
-        case .voteAnswer: .voteAnswer
+        case .voteResponse: .voteResponse
         case .append: .append
         case .appendAccepted: .appendAccepted
-        case .appendRefused: .appendRefused
+        case .appendRejected: .appendRejected
         case .heartbeat: .heartbeat
-        case .heartbeatAnswer: .heartbeatAnswer
+        case .heartbeatResponse: .heartbeatResponse
         case .timeoutNow: .timeoutNow
         case .newerTerm: .newerTerm
         case .snapshotOffer: .snapshotOffer
@@ -101,24 +101,25 @@ extension RaftMessage: WireMessage {
     ) throws(FormatError) -> Body {
         switch kind {
         case .preVoteRequest: .preVoteRequest(try Self.readVoteRequest(from: &reader))
-        case .preVoteAnswer:
-            .preVoteAnswer(
-                PreVoteAnswer(
+        case .preVoteResponse:
+            .preVoteResponse(
+                PreVoteResponse(
                     campaignTerm: try reader.readTerm(),
                     granted: try reader.readBool(field: "granted")))
         case .voteRequest: .voteRequest(try Self.readVoteRequest(from: &reader))
-        case .voteAnswer: .voteAnswer(VoteAnswer(granted: try reader.readBool(field: "granted")))
+        case .voteResponse:
+            .voteResponse(VoteResponse(granted: try reader.readBool(field: "granted")))
         case .append: .append(try Self.readAppend(from: &reader))
         case .appendAccepted: .appendAccepted(AppendAccepted(match: try reader.readIndex()))
-        case .appendRefused:
-            .appendRefused(
-                AppendRefused(
+        case .appendRejected:
+            .appendRejected(
+                AppendRejected(
                     previous: try reader.readIndex(), hint: try reader.readPosition(),
                     hasLostEntries: try reader.readBool(field: "has lost entries")))
         case .heartbeat: .heartbeat(try Self.readHeartbeat(from: &reader))
-        case .heartbeatAnswer:
-            .heartbeatAnswer(
-                HeartbeatAnswer(
+        case .heartbeatResponse:
+            .heartbeatResponse(
+                HeartbeatResponse(
                     readPosition: try reader.read(),
                     mayTakeOver: try reader.readBool(field: "may take over")))
         case .timeoutNow: .timeoutNow
@@ -136,7 +137,8 @@ extension RaftMessage: WireMessage {
         from reader: inout ByteReader
     ) throws(FormatError) -> VoteRequest {
         VoteRequest(
-            last: try reader.readPosition(), isHandover: try reader.readBool(field: "handover"))
+            last: try reader.readPosition(),
+            isTransfer: try reader.readBool(field: "leadership transfer"))
     }
 
     private static func readHeartbeat(
@@ -156,7 +158,7 @@ extension RaftMessage: WireMessage {
         let previous = LogAnchor(position: position, chain: try reader.read())
         let commit = try reader.readIndex()
         var index = previous.index
-        let entries = try reader.readArray(field: "entries", limit: Self.maximumEntries) {
+        let entries = try reader.readArray(field: "entries", limit: Self.maxEntries) {
             (reader: inout ByteReader) throws(FormatError) -> Entry in
             index = index.next
             return try Entry(at: index, from: &reader)

@@ -2,17 +2,16 @@ import Primitives
 
 /// Elections (thesis §3.4) with PreVote (§9.6) and CheckQuorum (§6.2).
 extension RaftReplica {
-    /// How many timeouts are short after the leader's process has ended. Each is longer than the
-    /// one before, so that candidates that collide once are less likely to do so again.
-    private static let hurriedAttempts = 4
-    /// After how many election timeouts without a leader a reluctant replica stands for election
-    /// anyway.
+    /// The number of shortened timeouts after the leader's process has exited. Each is longer than
+    /// the last, so that candidates that collide once are less likely to collide again.
+    private static let fastAttempts = 4
+    /// The number of leaderless election timeouts after which a reluctant replica campaigns.
     private static let reluctantTimeouts = 4
 
-    /// Whether a leader was heard from within the shortest election timeout (for a leader: whether
-    /// it still leads). If so, this replica ignores elections that others want.
-    var hearsLeader: Bool {
-        self.leader != nil && self.electionTimer.elapsedTicks < self.configuration.electionTicks
+    /// Whether a leader has been in contact within the minimum election timeout, or this replica is
+    /// the leader. If so, it ignores vote requests.
+    var hasActiveLeader: Bool {
+        self.leader != nil && self.electionTimer.elapsedTicks < self.settings.electionTicks
     }
 
     mutating func tick() {
@@ -27,8 +26,8 @@ extension RaftReplica {
         }
     }
 
-    /// After how many ticks, at the earliest, a tick does more than count. At least 1. The caller
-    /// may pass in this many ticks together without missing anything.
+    /// The number of ticks, at least 1, until a tick does more than advance counters. The caller
+    /// may deliver this many ticks at once without missing a deadline.
     package var ticksUntilDue: Int {
         switch self.role {
         case .follower, .preCandidate, .candidate:
@@ -37,35 +36,35 @@ extension RaftReplica {
             return max(
                 1,
                 min(
-                    self.configuration.electionTicks - self.electionTimer.elapsedTicks,
-                    self.ticksUntilHandoverEnds,
-                    self.configuration.heartbeatTicks - self.leadership.heartbeatElapsed))
+                    self.settings.electionTicks - self.electionTimer.elapsedTicks,
+                    self.ticksUntilTransferExpires,
+                    self.settings.heartbeatTicks - self.leadership.heartbeatElapsed))
         }
     }
 
-    /// No leader was heard from for an election timeout.
+    /// Handles an election timeout.
     private mutating func timedOut() {
-        guard self.mayStand else { return self.letOthersStand() }
+        guard self.canCampaign else { return self.skipCampaign() }
         switch self.candidacy {
-        case .eager: self.askForPreVotes()
-        case .reluctant where self.electionTimer.timeoutsLetPass >= Self.reluctantTimeouts:
-            self.askForPreVotes()
-        case .reluctant, .barred: self.letOthersStand()
+        case .eager: self.startPreVote()
+        case .reluctant where self.electionTimer.skippedTimeouts >= Self.reluctantTimeouts:
+            self.startPreVote()
+        case .reluctant, .barred: self.skipCampaign()
         }
     }
 
-    /// Forgets the leader, so that other candidates get this replica's vote. Doesn't stand for
-    /// election itself.
-    private mutating func letOthersStand() {
-        self.electionTimer.timeoutsLetPass += 1
-        self.electionTimer.hurriesLeft = 0
+    /// Forgets the leader without campaigning, so that other candidates can get this replica's
+    /// vote.
+    private mutating func skipCampaign() {
+        self.electionTimer.skippedTimeouts += 1
+        self.electionTimer.fastTimeoutsLeft = 0
         self.becomeFollower(in: self.term, of: nil)
     }
 
     mutating func setCandidacy(_ candidacy: Candidacy) {
         guard candidacy != self.candidacy else { return }
         self.candidacy = candidacy
-        self.electionTimer.timeoutsLetPass = 0
+        self.electionTimer.skippedTimeouts = 0
         switch self.role {
         case .preCandidate, .candidate:
             if candidacy != .eager { self.becomeFollower(in: self.term, of: nil) }
@@ -74,27 +73,27 @@ extension RaftReplica {
     }
 
     private mutating func tickAsLeader() {
-        if self.electionTimer.elapsedTicks >= self.configuration.electionTicks {
+        if self.electionTimer.elapsedTicks >= self.settings.electionTicks {
             self.electionTimer.elapsedTicks = 0
-            guard self.hasQuorumAnswered() else {
+            guard self.checkQuorum() else {
                 self.becomeFollower(in: self.term, of: nil)
                 return
             }
         }
-        self.leadership.handover?.elapsed += 1
-        if self.ticksUntilHandoverEnds <= 0 { self.leadership.handover = nil }
+        self.leadership.transfer?.elapsed += 1
+        if self.ticksUntilTransferExpires <= 0 { self.leadership.transfer = nil }
         self.leadership.heartbeatElapsed += 1
-        if self.leadership.heartbeatElapsed >= self.configuration.heartbeatTicks {
+        if self.leadership.heartbeatElapsed >= self.settings.heartbeatTicks {
             self.sendPeriodicHeartbeats()
         }
     }
 
-    /// A handover gets the time of one election timeout to begin, and one to succeed.
-    private var ticksUntilHandoverEnds: Int {
-        self.leadership.handover.map { self.configuration.electionTicks - $0.elapsed } ?? .max
+    /// A transfer has one election timeout to start and another to complete.
+    private var ticksUntilTransferExpires: Int {
+        self.leadership.transfer.map { self.settings.electionTicks - $0.elapsed } ?? .max
     }
 
-    mutating func beat() {
+    mutating func heartbeatDue() {
         guard self.role == .leader, self.leadership.heartbeatElapsed > 0 else { return }
         self.sendPeriodicHeartbeats()
     }
@@ -105,9 +104,9 @@ extension RaftReplica {
         self.sendHeartbeats()
     }
 
-    /// Whether a quorum has answered since the last call. If not, the leader may have been
-    /// replaced, and its clients should look for another one.
-    private mutating func hasQuorumAnswered() -> Bool {
+    /// Returns whether a quorum has responded since the last check. If not, the leader may have
+    /// been deposed, and its clients should look for another one.
+    private mutating func checkQuorum() -> Bool {
         let verdict = self.quorum.verdict { node in
             node == self.node || self.leadership.progress[node]?.isRecentlyActive == true
         }
@@ -115,222 +114,224 @@ extension RaftReplica {
         return verdict == .won
     }
 
-    /// Restarts the election timer with a new random timeout. So candidates that split the vote
-    /// once don't continue to do so (thesis §3.4).
+    /// Restarts the election timer with a new random timeout, so that split votes don't repeat
+    /// (thesis §3.4).
     mutating func resetElectionTimer() {
         func draw(below count: Int) -> Int { Int(self.generator.next() % UInt64(count)) }
         self.electionTimer.elapsedTicks = 0
-        if self.electionTimer.hurriesLeft > 0 {
-            let attempt = Self.hurriedAttempts - self.electionTimer.hurriesLeft
-            let jitter = self.configuration.hurriedElectionTicks
-            self.electionTimer.hurriesLeft -= 1
+        if self.electionTimer.fastTimeoutsLeft > 0 {
+            let attempt = Self.fastAttempts - self.electionTimer.fastTimeoutsLeft
+            let jitter = self.settings.fastElectionTicks
+            self.electionTimer.fastTimeoutsLeft -= 1
             self.electionTimer.timeoutTicks =
                 attempt * jitter + 1 + draw(below: jitter * (attempt + 1))
         } else {
-            let ticks = self.configuration.electionTicks
+            let ticks = self.settings.electionTicks
             self.electionTimer.timeoutTicks = ticks + 1 + draw(below: ticks)
         }
     }
 
-    // MARK: Changing role
+    // MARK: Role changes
 
     mutating func becomeFollower(in term: Term, of leader: NodeID?) {
-        invariant(term >= self.term, "terms only grow")
+        invariant(term >= self.term, "the term must not decrease")
         if term > self.term {
             self.term = term
             self.vote = nil
         }
-        let hasLed = self.role == .leader
+        let wasLeader = self.role == .leader
         self.role = .follower
         self.leader = leader
-        self.ballot = [:]
+        self.votes = [:]
         self.ownVoteWrite = nil
         if leader != nil {
-            self.electionTimer.hurriesLeft = 0
-            self.electionTimer.timeoutsLetPass = 0
+            self.electionTimer.fastTimeoutsLeft = 0
+            self.electionTimer.skippedTimeouts = 0
         }
         self.resetElectionTimer()
-        if hasLed { self.endLeadership() }
+        if wasLeader { self.endLeadership() }
     }
 
     private mutating func endLeadership() {
         let reads = self.leadership.reads
-        self.leadership = Leadership()
-        for ticket in reads.rounds.flatMap(\.tickets) + reads.newcomers {
-            self.answer(read: ticket, .refused(.notLeader(hint: self.leader)))
+        self.leadership = LeaderState()
+        for ticket in reads.rounds.flatMap(\.tickets) + reads.queued {
+            self.complete(read: ticket, .refused(.notLeader(hint: self.leader)))
         }
     }
 
     private mutating func becomeLeader() {
         self.role = .leader
         self.leader = self.node
-        self.ballot = [:]
+        self.votes = [:]
         self.electionTimer.elapsedTicks = 0
-        self.electionTimer.hurriesLeft = 0
+        self.electionTimer.fastTimeoutsLeft = 0
 
-        self.leadership = Leadership()
+        self.leadership = LeaderState()
         let next = self.log.last.index.next
         for peer in self.peers { self.leadership.progress[peer] = self.newProgress(next: next) }
         self.leadership.firstIndex = next
-        // Entries of earlier terms are committed by a later entry of this term, never by counting
-        // their copies (Raft paper, figure 8). Until this entry is committed, the leader doesn't
-        // know what is committed, so it answers no reads (thesis §6.4).
+        // Entries of earlier terms are only committed through an entry of the current term, never
+        // by counting replicas (Raft paper, figure 8). Until this entry is committed, the leader
+        // doesn't know the commit index and serves no reads (thesis §6.4).
         self.log.append([Entry(after: self.log.last, term: self.term, kind: .noop, payload: [])])
     }
 
-    /// The progress of a follower whose log is not known yet.
+    /// Returns the initial progress for a follower whose log is unknown.
     func newProgress(next: LogIndex) -> Progress {
         Progress(
             next: next,
             window: InflightWindow(
-                maximumMessages: self.configuration.maximumInflightAppends,
-                maximumBytes: self.configuration.maximumInflightBytes))
+                maxMessages: self.settings.maxInflightAppends,
+                maxBytes: self.settings.maxInflightBytes))
     }
 
-    /// Handles the end of the process of `node`.
+    /// Handles the exit of `node`'s process.
     mutating func forgetLeader(_ node: NodeID) {
         guard self.role == .follower, self.leader == node else { return }
         self.leader = nil
-        self.electionTimer.hurriesLeft = Self.hurriedAttempts
+        self.electionTimer.fastTimeoutsLeft = Self.fastAttempts
         self.resetElectionTimer()
     }
 
-    // MARK: Asking
+    // MARK: Campaigning
 
-    mutating func campaignWhenAsked() {
-        if self.role != .leader, self.mayStand, self.candidacy == .eager { self.askForPreVotes() }
+    mutating func campaignOnRequest() {
+        if self.role != .leader, self.canCampaign, self.candidacy == .eager { self.startPreVote() }
     }
 
-    private mutating func askForPreVotes() {
+    private mutating func startPreVote() {
         self.role = .preCandidate
         self.leader = nil
-        self.ballot = [:]
+        self.votes = [:]
         self.ownVoteWrite = nil
         self.resetElectionTimer()
-        let request = VoteRequest(last: self.log.last.position, isHandover: false)
+        let request = VoteRequest(last: self.log.last.position, isTransfer: false)
         for voter in self.otherVoters { self.send(.preVoteRequest(request), to: voter) }
         self.count(true, from: self.node)
     }
 
-    private mutating func campaign(isHandover: Bool) {
+    private mutating func campaign(isTransfer: Bool) {
         self.term = self.term.next
         self.vote = self.node
         self.role = .candidate
         self.leader = nil
-        self.ballot = [:]
+        self.votes = [:]
         self.ownVoteWrite = self.log.lastWrite + 1
         self.resetElectionTimer()
-        // Sent only once the write is durable: a candidate that forgets its term could win it
-        // twice, with two different logs.
-        let request = VoteRequest(last: self.log.last.position, isHandover: isHandover)
+        // Wait for the write: a candidate that forgot its term could win it twice, with different
+        // logs.
+        let request = VoteRequest(last: self.log.last.position, isTransfer: isTransfer)
         for voter in self.otherVoters { self.sendAfterPersist(.voteRequest(request), to: voter) }
     }
 
-    /// Counts an answer. Only the first answer of each voter counts.
+    /// Counts a vote. Only the first from each voter counts.
     mutating func count(_ granted: Bool, from voter: NodeID) {
-        if self.ballot[voter] == nil { self.ballot[voter] = granted }
-        switch self.quorum.verdict({ self.ballot[$0] }) {
+        if self.votes[voter] == nil { self.votes[voter] = granted }
+        switch self.quorum.verdict({ self.votes[$0] }) {
         case .open:
             break
         case .lost:
             self.becomeFollower(in: self.term, of: nil)
         case .won:
             if self.role == .preCandidate {
-                self.campaign(isHandover: false)
+                self.campaign(isTransfer: false)
             } else {
                 self.becomeLeader()
             }
         }
     }
 
-    mutating func preVoteAnswered(_ answer: PreVoteAnswer, by voter: NodeID) {
-        guard self.role == .preCandidate, answer.campaignTerm == self.term.next else { return }
-        self.count(answer.granted, from: voter)
+    mutating func handlePreVoteResponse(_ response: PreVoteResponse, by voter: NodeID) {
+        guard self.role == .preCandidate, response.campaignTerm == self.term.next else { return }
+        self.count(response.granted, from: voter)
     }
 
-    mutating func voteAnswered(_ answer: VoteAnswer, by voter: NodeID) {
+    mutating func handleVoteResponse(_ response: VoteResponse, by voter: NodeID) {
         guard self.role == .candidate else { return }
-        self.count(answer.granted, from: voter)
+        self.count(response.granted, from: voter)
     }
 
-    // MARK: Answering
+    // MARK: Voting
 
-    /// Says whether this replica would vote for the sender. This promises nothing and changes
-    /// nothing.
-    mutating func answerPreVote(_ request: VoteRequest, of message: RaftMessage) {
+    /// Tells the sender whether it would get this replica's vote, without changing any state.
+    mutating func handlePreVoteRequest(_ request: VoteRequest, of message: RaftMessage) {
         let campaignTerm = message.term.next
-        let isLate = campaignTerm <= self.term
-        if !isLate, self.hearsLeader { return }
-        let granted = !isLate && request.last >= self.longestHeld
+        let isStale = campaignTerm <= self.term
+        if !isStale, self.hasActiveLeader { return }
+        let granted = !isStale && request.last >= self.minCandidatePosition
         self.send(
-            .preVoteAnswer(PreVoteAnswer(campaignTerm: campaignTerm, granted: granted)),
+            .preVoteResponse(PreVoteResponse(campaignTerm: campaignTerm, granted: granted)),
             to: message.from)
     }
 
-    /// Answers a request for this replica's vote (thesis §3.4; §3.6.1 for what "up to date" means).
-    /// A replica votes even if it is not a voter in its own configuration, because the candidate's
-    /// may be newer. Otherwise the vote of a learner would be missing that was promoted and doesn't
-    /// know it yet.
-    mutating func answerVote(_ request: VoteRequest, from candidate: NodeID) {
-        let isFree = self.vote == candidate || (self.vote == nil && self.leader == nil)
-        guard isFree, request.last >= self.longestHeld else {
-            self.send(.voteAnswer(VoteAnswer(granted: false)), to: candidate)
+    /// Handles a vote request (thesis §3.4; §3.6.1 defines "up-to-date").
+    ///
+    /// A replica votes even if it is not a voter in its own configuration, since the candidate's
+    /// may be newer. Otherwise a learner that doesn't know of its promotion yet would withhold a
+    /// needed vote.
+    mutating func handleVoteRequest(_ request: VoteRequest, from candidate: NodeID) {
+        let canVote = self.vote == candidate || (self.vote == nil && self.leader == nil)
+        guard canVote, request.last >= self.minCandidatePosition else {
+            self.send(.voteResponse(VoteResponse(granted: false)), to: candidate)
             return
         }
         self.vote = candidate
         self.resetElectionTimer()
-        // Sent only once the write is durable: a vote that is lost in a crash could be given twice.
-        self.sendAfterPersist(.voteAnswer(VoteAnswer(granted: true)), to: candidate)
+        // Wait for the write: a vote that is lost in a crash could be granted twice.
+        self.sendAfterPersist(.voteResponse(VoteResponse(granted: true)), to: candidate)
     }
 
-    // MARK: Handing over (thesis §3.10)
+    // MARK: Leadership transfer (thesis §3.10)
 
-    /// Whether this replica stands for election when a leader asks it to.
-    var mayTakeOver: Bool { self.mayStand && self.candidacy == .eager }
+    /// Whether this replica would campaign on `timeoutNow`.
+    var mayTakeOver: Bool { self.canCampaign && self.candidacy == .eager }
 
-    /// Begins a handover by asking the voter whether it would take over. A voter that is
-    /// recovering, is fetching a state or has a wrong clock acknowledges entries like any other,
-    /// but doesn't stand for election. Without the question, the leader could refuse proposals for
-    /// nothing.
+    /// Starts a leadership transfer by asking the target whether it would take over.
     ///
-    /// Doesn't change or prolong a handover that has begun. So repeated requests can't keep the
-    /// group from its work.
+    /// A voter that is recovering, fetching a snapshot or has a bad clock acknowledges entries
+    /// normally but doesn't campaign. Asking first avoids refusing proposals for a transfer that
+    /// can't succeed.
+    ///
+    /// Once a target has agreed, further requests neither change nor extend the transfer, so they
+    /// can't stall the group.
     mutating func transferLeadership(to node: NodeID) {
         guard self.role == .leader, self.leadership.progress[node] != nil,
-            self.members.voters.contains(node), self.leadership.successor == nil
+            self.members.voters.contains(node), self.leadership.transferTarget == nil
         else { return }
-        self.leadership.handover = Leadership.Handover(to: node)
+        self.leadership.transfer = LeaderState.Transfer(to: node)
         self.sendHeartbeat(to: node, isUrgent: true)
     }
 
-    /// Handles a voter's answer to the question whether it would take over.
-    mutating func mayTakeOver(_ mayTakeOver: Bool, says peer: NodeID) {
+    /// Records whether a peer would take over, and starts or aborts a transfer to it accordingly.
+    mutating func updateTransfer(mayTakeOver: Bool, of peer: NodeID) {
         self.leadership.progress[peer]?.mayTakeOver = mayTakeOver
-        guard let handover = self.leadership.handover, handover.node == peer else { return }
+        guard let transfer = self.leadership.transfer, transfer.node == peer else { return }
         guard mayTakeOver else {
-            self.leadership.handover = nil
+            self.leadership.transfer = nil
             return
         }
-        if !handover.hasBegun { self.leadership.handover?.begin() }
-        self.handOverWhenReady()
+        if !transfer.hasBegun { self.leadership.transfer?.begin() }
+        self.sendTimeoutNowIfReady()
     }
 
-    /// Tells the successor to stand for election once it has the whole log. Repeats this with each
-    /// of its answers, because the first message may have been lost.
-    mutating func handOverWhenReady() {
-        guard let successor = self.leadership.successor,
-            self.leadership.progress[successor]?.match == self.log.last.index
+    /// Sends `timeoutNow` to the transfer target if its log is complete. Called on each of its
+    /// responses, because the message may be lost.
+    mutating func sendTimeoutNowIfReady() {
+        guard let transferTarget = self.leadership.transferTarget,
+            self.leadership.progress[transferTarget]?.match == self.log.last.index
         else { return }
-        self.send(.timeoutNow, to: successor)
+        self.send(.timeoutNow, to: transferTarget)
     }
 
-    mutating func takeOver(from leader: NodeID) {
+    mutating func handleTimeoutNow(from leader: NodeID) {
         guard self.role == .follower else { return }
         guard self.mayTakeOver else {
             self.send(
-                .heartbeatAnswer(HeartbeatAnswer(readPosition: 0, mayTakeOver: false)), to: leader)
+                .heartbeatResponse(HeartbeatResponse(readPosition: 0, mayTakeOver: false)),
+                to: leader)
             return
         }
-        self.campaign(isHandover: true)
+        self.campaign(isTransfer: true)
     }
 }

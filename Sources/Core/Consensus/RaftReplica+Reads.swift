@@ -1,44 +1,43 @@
 import Primitives
 
-/// Linearizable reads without log entries (ReadIndex, thesis §6.4). The read index is the commit
-/// index of a leader that still led after the read began. This needs no clock.
+/// Linearizable reads without log entries or clocks (ReadIndex, thesis §6.4). The read index is the
+/// commit index of a leader that confirmed its leadership after the read began.
 ///
-/// Rounds are numbered, and every heartbeat carries the highest number. The leader counts the
-/// numbers that followers answered in the same way as match indexes. Each number is used once. If a
-/// retry used the same number, it would accept confirmations of the first try, and answer with an
-/// index that is too old (etcd #20418).
+/// Rounds are numbered, and every heartbeat carries the latest number. The leader tallies the
+/// numbers that followers echo in the same way as match indexes. A number is never reused: a retry
+/// with the same number would accept confirmations of the first attempt and return a stale index
+/// (etcd #20418).
 extension RaftReplica {
     mutating func requestRead(ticket: UInt64) {
         guard self.role == .leader else {
-            self.answer(read: ticket, .refused(.notLeader(hint: self.leader)))
+            self.complete(read: ticket, .refused(.notLeader(hint: self.leader)))
             return
         }
-        guard self.leadership.reads.waiting < self.configuration.maximumWaitingReads else {
-            self.answer(read: ticket, .refused(.overloaded))
+        guard self.leadership.reads.waiting < self.settings.maxWaitingReads else {
+            self.complete(read: ticket, .refused(.overloaded))
             return
         }
-        self.leadership.reads.newcomers.append(ticket)
+        self.leadership.reads.queued.append(ticket)
     }
 
-    /// Starts a round for the reads that came since the last one. They wait until the leader has
-    /// committed an entry of its term. Before that, it doesn't know how far earlier leaders had
-    /// committed (etcd #7331).
+    /// Starts a round for the queued reads. They wait until the leader has committed an entry of
+    /// its term, because until then it doesn't know what earlier leaders committed (etcd #7331).
     mutating func startReadRound() {
-        guard !self.leadership.reads.newcomers.isEmpty,
-            self.leadership.reads.rounds.count < self.configuration.maximumReadRounds,
+        guard !self.leadership.reads.queued.isEmpty,
+            self.leadership.reads.rounds.count < self.settings.maxReadRounds,
             self.log.anchor(at: self.commit)?.term == self.term
         else { return }
         self.leadership.reads.position += 1
         let round = WaitingReads.Round(
             position: self.leadership.reads.position, index: self.commit,
-            tickets: self.leadership.reads.newcomers)
+            tickets: self.leadership.reads.queued)
         self.leadership.reads.rounds.append(round)
-        self.leadership.reads.newcomers.removeAll()
+        self.leadership.reads.queued.removeAll()
         self.sendHeartbeats()
         self.confirmReads()
     }
 
-    /// Answers the rounds that a quorum has confirmed.
+    /// Completes the rounds that a quorum has confirmed.
     mutating func confirmReads() {
         guard !self.leadership.reads.rounds.isEmpty else { return }
         let confirmed = self.quorum.reached { node in
@@ -48,7 +47,7 @@ extension RaftReplica {
         }
         let done = self.leadership.reads.rounds.prefix { $0.position <= confirmed }
         for round in done {
-            for ticket in round.tickets { self.answer(read: ticket, .ready(round.index)) }
+            for ticket in round.tickets { self.complete(read: ticket, .ready(round.index)) }
         }
         self.leadership.reads.rounds.removeFirst(done.count)
     }

@@ -1,71 +1,71 @@
 import Primitives
 
-/// A replica is *recovering* if its storage lost entries of its log, but still has its term, its
-/// vote and the position where the log ended (Alagappan et al., "Protocol-Aware Recovery for
-/// Consensus-Based Storage", FAST '18). As in that paper, a lost entry is one that the replica had,
-/// and may have acknowledged.
+/// Recovery from lost log entries.
 ///
-/// Elections compare logs only by their last position. So a replica can judge others correctly
-/// without having its entries. A recovering replica uses the position that it remembers:
+/// A replica is *recovering* if its storage lost entries but kept its term, its vote and the
+/// position where the log ended, the *recovery target* (Alagappan et al., "Protocol-Aware Recovery
+/// for Consensus-Based Storage", FAST '18). As in that paper, a lost entry is one that the replica
+/// had and may have acknowledged.
 ///
-/// - It doesn't stand for election or lead, because it could not send the entries that it lacks.
-/// - It grants votes and pre-votes only to replicas that have at least what it had itself.
-/// - It accepts and acknowledges appends, and has what it acknowledges.
-/// - It has recovered when its durable log ends at or after the remembered position.
+/// Elections compare only the last positions of logs, so a replica can vote correctly without its
+/// entries. A recovering replica:
 ///
-/// **Why no committed entry is lost.** Compare the replica with one that lost nothing, the *whole*
-/// replica. The proof of leader completeness (Raft thesis §3.6.3) requires two things of a voter:
-/// it had a committed entry when it voted, and it voted for a log at least as up to date as its
-/// own. It doesn't require that the voter still has the entry later. So the whole replica's votes
-/// are safe. The recovering replica gives only votes that the whole replica would have given, too:
+/// - doesn't campaign or lead, because it could not send the missing entries;
+/// - grants votes and pre-votes only to replicas whose logs reach its recovery target;
+/// - accepts and acknowledges appends normally;
+/// - has recovered once its durable log reaches the recovery target.
 ///
-/// 1. *Before it accepts new entries*, the whole replica's log ends at the remembered position. The
-///    storage keeps this position in the same write as the entries themselves.
-/// 2. *While it accepts entries from a leader*, the whole replica accepts the same ones. Those that
-///    the recovering replica refuses count as lost messages. If the new entries contradict nothing,
-///    the whole replica's log still ends at the remembered position. If they contradict something,
-///    both logs end with them. Then there are two cases. If they are of a later term than all
-///    remembered entries, the end of the log is the greater position. If not, the recovering
-///    replica still requires the remembered position, which is more than the whole replica would.
-///    `longestHeld` is the greater of the two positions.
-/// 3. *When the durable log reaches the remembered position*, the two replicas are the same. If the
-///    last terms are equal, one leader made both ends, and its log is the only one of that term
-///    (§3.5). So the recovering replica has every entry that the whole replica had up to there. If
-///    the last term is later, the first entry of that term contradicted everything that the whole
-///    replica had after it.
+/// **Why no committed entry is lost.** Compare the replica with an *intact* one that lost nothing.
+/// The proof of Leader Completeness (Raft thesis §3.6.3) requires that a voter had the committed
+/// entry when it voted, and voted for a log at least as up-to-date as its own. It doesn't require
+/// the voter to keep the entry. So the intact replica's votes are safe, and the recovering replica
+/// grants only votes that the intact one would have granted:
 ///
-/// Earlier votes are in the hard state. A replica that lost its hard state must not return (§3.8).
-/// A leader of the same term may rely on entries that this replica acknowledged and lost. Then a
-/// commit has one copy fewer than it seems, as with any damage, but no candidate without the entry
-/// gets this replica's vote. The leader learns of the loss from the first append that is refused,
-/// or the first heartbeat, and sends the entries again.
+/// 1. *Before it accepts new entries*, the intact replica's log ends at the recovery target, which
+///    storage persists in the same write as the entries.
+/// 2. *While it accepts entries from a leader*, the intact replica accepts the same ones; appends
+///    that the recovering replica rejects count as lost messages. If the new entries conflict with
+///    nothing, the intact log still ends at the target. If they conflict, both logs end with them.
+///    They then either have a later term than all lost entries, so the end of the log is the
+///    greater position, or they don't, and the recovering replica still demands the target, which
+///    is stricter than the intact one. `minCandidatePosition` is the greater of the two positions.
+/// 3. *When the durable log reaches the target*, the two replicas are the same. If the last terms
+///    are equal, one leader created both ends, and there is only one log for that term (§3.5), so
+///    the recovering replica has every entry that the intact one had. If the last term is later,
+///    that term's first entry conflicted with everything that the intact replica had after it.
 ///
-/// **When a majority is recovering**, a leader is elected as soon as a candidate has what a
-/// majority remembers. If there is none, entries that may have been acknowledged are missing on all
-/// running replicas. No rule may give them up, so the group waits for the other replicas or for an
-/// operator.
+/// Earlier votes are in the hard state; a replica that lost its hard state must not rejoin (§3.8).
+/// A leader of the same term may rely on entries that this replica acknowledged and lost. Such a
+/// commit has one copy fewer than it appears to, as with any corruption, but no candidate without
+/// the entry gets this replica's vote. The leader learns of the loss from the next rejected append
+/// or heartbeat, and resends the entries.
+///
+/// **If a majority is recovering**, a leader is elected as soon as a candidate reaches the targets
+/// of a majority. If none does, possibly acknowledged entries are missing from all running
+/// replicas. They must never be dropped automatically, so the group waits for the other replicas or
+/// an operator.
 extension RaftReplica {
-    /// Whether the log lacks entries that this replica had.
-    package var isRecovering: Bool { self.remembered != nil }
+    /// Whether the log is missing entries that this replica once had.
+    package var isRecovering: Bool { self.recoveryTarget != nil }
 
-    /// The end of the log or the remembered position, whichever is greater. A candidate's log must
-    /// reach it to get this replica's vote.
-    var longestHeld: LogPosition {
-        max(self.log.last.position, self.remembered ?? .zero)
+    /// The position that a candidate's log must reach to get this replica's vote: the end of the
+    /// log or the recovery target, whichever is greater.
+    var minCandidatePosition: LogPosition {
+        max(self.log.last.position, self.recoveryTarget ?? .zero)
     }
 
-    mutating func endRecoveryWhenWhole() {
-        guard let remembered = self.remembered,
-            let held = self.log.anchor(at: self.log.persisted), held.position >= remembered
+    mutating func endRecoveryIfComplete() {
+        guard let recoveryTarget = self.recoveryTarget,
+            let held = self.log.anchor(at: self.log.persisted), held.position >= recoveryTarget
         else { return }
-        self.remembered = nil
+        self.recoveryTarget = nil
     }
 
-    /// Tells a leader that this replica has lost entries on which the leader relies.
-    mutating func refuseForLoss(behind commit: LogIndex, from leader: NodeID) {
+    /// Tells the leader that this replica has lost entries on which it relies.
+    mutating func rejectForLostEntries(after commit: LogIndex, from leader: NodeID) {
         self.send(
-            .appendRefused(
-                AppendRefused(
+            .appendRejected(
+                AppendRejected(
                     previous: commit, hint: self.log.last.position, hasLostEntries: true)),
             to: leader)
     }

@@ -1,152 +1,158 @@
+// Consensus implements Raft as a deterministic state machine, without I/O, clocks or threads. Start
+// with `RaftReplica`: the caller feeds it a `RaftInput` and performs the resulting `Effects`. Its
+// extensions each cover one part of the protocol: elections, replication, reads, membership
+// changes, snapshots and recovery from lost entries. The scripts in
+// `Tests/Core/ConsensusTests/Scripts` show it at work, message by message.
+
 import Primitives
 
-/// One replica of one Raft group, as a value: elections with PreVote and CheckQuorum, pipelined
-/// replication, batched ReadIndex, asynchronous storage writes (Ongaro, "Consensus: Bridging Theory
-/// and Practice", 2014, called *the thesis* in these files). The design follows etcd's raft.
+/// One replica of a Raft group, as a state machine without I/O or a clock.
 ///
-/// It does no I/O and has no clock. The caller passes in what happened with `step(_:)`, and gets
-/// what it must do from `drain()`. One `drain` may serve many `step`s, so a busier replica batches
-/// more. The same inputs from the same state give the same effects: the only randomness is a seeded
-/// generator inside.
+/// It implements elections with PreVote and CheckQuorum, pipelined replication, batched ReadIndex
+/// and asynchronous storage writes (Ongaro, "Consensus: Bridging Theory and Practice", 2014, called
+/// *the thesis* here). The design follows etcd's raft.
 ///
-/// **What the caller does with `Effects`**, in the order of the fields:
+/// Feed it inputs with `step(_:)` and collect the resulting work with `drain()`. One `drain` may
+/// cover many `step`s, so a busier replica batches more. It is deterministic: its only randomness
+/// is a seeded generator.
 ///
-/// 1. Sends `heartbeats` and `messages` at once. They may be lost, repeated and reordered. Keeping
-///    the order between two replicas saves work.
-/// 2. Queues `write`. Writes of a group become durable in the order of their tokens. Many writes,
-///    also of different groups, may share one sync. Entries replace everything stored from the
-///    first one's index on. An empty write still waits for the ones before it.
-/// 3. When a write is durable: sends its messages, then steps `.persisted(token)`. Tokens may be
-///    skipped: the last one of a batch also counts for all before it. A write that fails is never
-///    retried and never reported: the process ends (Rebello et al., "Can Applications Recover from
-///    fsync Failures?", ATC '20).
-/// 4. Answers each of `loads` once with `.loaded`, at any later time.
-/// 5. Applies the entries of `apply` in order, one batch after the other. Steps
-///    `.applied(through:)` after any number of them. The entries need not be durable in the state
-///    machine by then, but `.truncated` must name only durable ones.
-/// 6. Delivers `proposals`, `reads` and `roleChange`. Offers a state to the followers in
-///    `snapshotsNeeded`, and fetches the one in `snapshotOffered`. Stops the group if there are
-///    `faults`.
+/// **Handling `Effects`**, in the order of the fields:
 ///
-/// **What the caller must ensure**:
+/// 1. Send `heartbeats` and `messages` immediately. They may be lost, duplicated or reordered,
+///    though in-order delivery is more efficient.
+/// 2. Queue `write`. A group's writes must become durable in token order. Many writes, even of
+///    different groups, may share one sync. An empty write still waits for earlier ones.
+/// 3. Once a write is durable, send its messages and step `.persisted(token)`. The last token of a
+///    batch covers all earlier ones. Never retry or report a failed write: exit the process
+///    (Rebello et al., "Can Applications Recover from fsync Failures?", ATC '20).
+/// 4. Complete each of `loads` exactly once with `.loaded`, at any later time.
+/// 5. Apply the entries of `apply` in order, and step `.applied(through:)` after any number of
+///    them. They need not be durable in the state machine yet, but `.truncated` must name only
+///    durable ones.
+/// 6. Deliver `proposals`, `reads` and `roleChange`. Offer a snapshot to the followers in
+///    `snapshotsNeeded`, and fetch the one in `snapshotOffered`. Stop the group if there are
+///    `errors`.
 ///
-/// - Ticks come at an even pace.
-/// - Messages come from the replica that they name, and are of the same group.
-/// - After a crash, the caller makes the replica again from what the last durable write left. It
-///   has checked that the log is consecutive and has the right chain hashes. The applied index is
-///   durable together with its effects.
-/// - If entries are lost, the caller makes the replica from those that are left, and from the
-///   position where the log ended (`HardState.remembered`).
-/// - A replica whose storage was lost never returns under its old identity, because it could vote
-///   twice.
-/// - The caller steps nothing between taking a `drain` and queueing its `write`.
+/// **The caller must ensure that**:
+///
+/// - Ticks arrive at a steady rate.
+/// - Messages come from the replica that they name, and belong to this group.
+/// - After a crash, the replica is recreated from the last durable write, with a log that was
+///   verified to be consecutive and to have the right chain hashes. The applied index is persisted
+///   atomically with its effects.
+/// - If entries were lost, the replica is recreated from the remaining ones and the position where
+///   the log ended (`HardState.recoveryTarget`).
+/// - A replica that lost its storage never rejoins under its old ID, because it could vote twice.
+/// - No input is stepped between a `drain` and queueing its `write`.
 package struct RaftReplica: Sendable {
-    let configuration: RaftConfiguration
-    /// The configuration in force: that of the last configuration entry applied.
+    let settings: RaftSettings
+    /// The current configuration, from the last applied configuration entry.
     package internal(set) var members: Configuration
     private(set) var quorum: Quorum
-    /// The other members, in order. Messages to several members are sent in this order.
+    /// The other members, sorted. Broadcasts go out in this order.
     private(set) var peers: [NodeID]
 
     package internal(set) var term: Term
     var vote: NodeID?
     package internal(set) var role: RaftRole = .follower
-    /// The leader of the current term, if this replica knows it.
+    /// The leader of the current term, if known.
     package internal(set) var leader: NodeID?
 
     var log: RaftLog
-    /// Where the log ended before its storage lost entries. Nil once the log reaches as far again.
-    package internal(set) var remembered: LogPosition?
-    /// False after `loseState`. The replica then hands out nothing to be applied, and doesn't lead.
+    /// The position where the log ended before storage lost entries, or `nil` once it has
+    /// recovered.
+    package internal(set) var recoveryTarget: LogPosition?
+    /// Whether the state machine is valid. After `loseState()`, the replica neither applies entries
+    /// nor leads.
     package internal(set) var hasState = true
-    /// The highest index that is known to be committed.
+    /// The highest index known to be committed.
     package internal(set) var commit: LogIndex
-    /// The highest index that was reported as applied.
+    /// The highest index reported as applied.
     package internal(set) var applied: LogIndex
-    /// The highest index that was handed out to be applied.
-    var handedToApply: LogIndex
+    /// The highest index emitted in `Effects.apply`.
+    var applying: LogIndex
 
     var electionTimer = ElectionTimer()
     var candidacy = Candidacy.eager
     var generator: SeededGenerator
 
-    /// The answers to the current pre-vote or vote.
-    var ballot: [NodeID: Bool] = [:]
-    /// The write that makes a candidate's own vote durable; the vote counts from then on.
+    /// The responses in the current pre-vote or election.
+    var votes: [NodeID: Bool] = [:]
+    /// The write that persists a candidate's own vote, which counts only once it is durable.
     var ownVoteWrite: UInt64?
-    /// Empty unless leading.
-    var leadership = Leadership()
+    /// Empty unless this replica is the leader.
+    var leadership = LeaderState()
 
     private var pending = Effects()
     private var pendingAfterPersist: [Outgoing] = []
-    /// The hard state, as the last write contains it.
+    /// The hard state as of the last write.
     private var written: HardState
     private var drainedRole: RoleChange
 
-    /// Makes a replica from what its storage has: `.initial` and `.empty` at its very first start.
+    /// Creates a replica from its persisted state. On first start, pass `.initial` and `.empty`.
     ///
-    /// - Parameter applied: the durable applied index of the state machine.
+    /// - Parameter applied: The state machine's durable applied index.
     package init(
-        configuration: RaftConfiguration, hardState: HardState, log: RestoredLog, applied: LogIndex
+        settings: RaftSettings, hardState: HardState, log: RestoredLog, applied: LogIndex
     ) {
-        configuration.check()
-        self.configuration = configuration
-        self.members = configuration.members
-        self.quorum = configuration.members.quorum
-        self.peers = configuration.members.members.filter { $0 != configuration.node }
+        settings.check()
+        self.settings = settings
+        self.members = settings.members
+        self.quorum = settings.members.quorum
+        self.peers = settings.members.members.filter { $0 != settings.node }
         self.term = hardState.term
         self.vote = hardState.vote
         self.log = RaftLog(restored: log)
-        self.remembered = hardState.remembered
+        self.recoveryTarget = hardState.recoveryTarget
         self.commit = max(hardState.commit, applied)
         self.applied = applied
-        self.handedToApply = applied
-        self.generator = SeededGenerator(seed: configuration.seed)
+        self.applying = applied
+        self.generator = SeededGenerator(seed: settings.seed)
         self.written = hardState
         self.drainedRole = RoleChange(role: .follower, term: hardState.term, leader: nil)
 
         invariant(
             log.before.index <= applied && self.commit <= self.log.last.index,
-            "the storage holds every entry that is not applied, and all that are committed")
-        invariant(self.term >= self.log.last.term, "no entry is of a later term than the replica")
+            "the restored log must contain all unapplied and all committed entries")
+        invariant(self.term >= self.log.last.term, "no entry's term may exceed the current term")
         _ = self.log.takeConfigurations(through: applied)
-        self.endRecoveryWhenWhole()
+        self.endRecoveryIfComplete()
         self.resetElectionTimer()
     }
 
-    package var node: NodeID { self.configuration.node }
+    package var node: NodeID { self.settings.node }
 
     /// Handles one input.
     package mutating func step(_ input: RaftInput) {
         switch input {
         case .tick: self.tick()
-        case .beat: self.beat()
+        case .heartbeatDue: self.heartbeatDue()
         case .candidacy(let candidacy): self.setCandidacy(candidacy)
         case .message(let message): self.receive(message)
         case .propose(let payloads, let ticket): self.propose(payloads, ticket: ticket)
         case .readIndex(let ticket): self.requestRead(ticket: ticket)
         case .persisted(let token): self.persisted(token)
         case .applied(let index): self.applied(through: index)
-        case .loaded(let answer): self.loaded(answer)
+        case .loaded(let response): self.loaded(response)
         case .truncated(let anchor): self.truncated(through: anchor)
         case .changeConfiguration(let voters, let learners, let ticket):
             self.changeConfiguration(toVoters: voters, learners: learners, ticket: ticket)
         case .forgetLeader(let node): self.forgetLeader(node)
         case .unreachable(let node): self.peerUnreachable(node)
         case .transferLeadership(let node): self.transferLeadership(to: node)
-        case .campaign: self.campaignWhenAsked()
+        case .campaign: self.campaignOnRequest()
         case .offerSnapshot(let offer, let node): self.offer(offer, to: node)
         }
     }
 
-    /// Returns what the caller must do, since the last call.
+    /// Returns and clears the effects accumulated since the last call.
     package mutating func drain() -> Effects {
         if self.role == .leader {
             self.startReadRound()
             self.sendAppends()
         }
-        self.handOutWrite()
-        self.handOutCommitted()
+        self.emitWrite()
+        self.emitCommitted()
 
         let now = RoleChange(role: self.role, term: self.term, leader: self.leader)
         if now != self.drainedRole {
@@ -160,48 +166,48 @@ package struct RaftReplica: Sendable {
 
     // MARK: Messages
 
-    /// Compares a message's term with the replica's own, and then handles the message (thesis §3.3,
-    /// and §9.6 for the exceptions of PreVote). The sender may be unknown here, because other
-    /// replicas may have applied more of the log.
+    /// Applies the term rules to a message, then dispatches it (thesis §3.3; §9.6 for the PreVote
+    /// exceptions). The sender may be unknown here, because other replicas may have applied a newer
+    /// configuration.
     private mutating func receive(_ message: RaftMessage) {
         guard message.from != self.node else { return }
         if message.term > self.term {
             guard self.adoptTerm(of: message) else { return }
         } else if message.term < self.term {
-            guard self.outlives(message) else { return }
+            guard self.acceptsOlderTerm(message) else { return }
         }
         self.dispatch(message)
     }
 
-    /// Whether to handle a message of a later term. Adopts the term, unless the message only asks
-    /// for a pre-vote.
+    /// Adopts a message's newer term, unless it is a pre-vote request. Returns whether to handle
+    /// the message.
     private mutating func adoptTerm(of message: RaftMessage) -> Bool {
         switch message.body {
         case .preVoteRequest:
             break
         case .voteRequest(let request):
-            // A replica that has a leader ignores vote requests (thesis §4.2.3).
-            if self.hearsLeader, !request.isHandover { return false }
+            // A replica with an active leader ignores vote requests (thesis §4.2.3).
+            if self.hasActiveLeader, !request.isTransfer { return false }
             self.becomeFollower(in: message.term, of: nil)
         case .append, .heartbeat, .snapshotOffer:
             self.becomeFollower(in: message.term, of: message.from)
-        case .preVoteAnswer, .voteAnswer, .appendAccepted, .appendRefused, .heartbeatAnswer,
+        case .preVoteResponse, .voteResponse, .appendAccepted, .appendRejected, .heartbeatResponse,
             .timeoutNow, .newerTerm:
             self.becomeFollower(in: message.term, of: nil)
         }
         return true
     }
 
-    /// Whether to handle a message of an earlier term. Tells a sender that acts in the old term
-    /// about the newer one. With PreVote, a replica with a later term has no other way to tell it.
-    private mutating func outlives(_ message: RaftMessage) -> Bool {
+    /// Returns whether to handle a message from an older term. Senders of stale requests are told
+    /// the current term, since with PreVote they have no other way to learn it.
+    private mutating func acceptsOlderTerm(_ message: RaftMessage) -> Bool {
         switch message.body {
-        case .preVoteRequest, .preVoteAnswer:
+        case .preVoteRequest, .preVoteResponse:
             return true
         case .append, .heartbeat, .voteRequest, .snapshotOffer:
             self.send(.newerTerm, to: message.from)
             return false
-        case .voteAnswer, .appendAccepted, .appendRefused, .heartbeatAnswer, .timeoutNow,
+        case .voteResponse, .appendAccepted, .appendRejected, .heartbeatResponse, .timeoutNow,
             .newerTerm:
             return false
         }
@@ -210,22 +216,22 @@ package struct RaftReplica: Sendable {
     private mutating func dispatch(_ message: RaftMessage) {
         let from = message.from
         switch message.body {
-        case .preVoteRequest(let request): self.answerPreVote(request, of: message)
-        case .preVoteAnswer(let answer): self.preVoteAnswered(answer, by: from)
-        case .voteRequest(let request): self.answerVote(request, from: from)
-        case .voteAnswer(let answer): self.voteAnswered(answer, by: from)
+        case .preVoteRequest(let request): self.handlePreVoteRequest(request, of: message)
+        case .preVoteResponse(let response): self.handlePreVoteResponse(response, by: from)
+        case .voteRequest(let request): self.handleVoteRequest(request, from: from)
+        case .voteResponse(let response): self.handleVoteResponse(response, by: from)
         case .append(let append): self.follow(append, from: from)
-        case .appendAccepted(let answer): self.appendAccepted(answer, by: from)
-        case .appendRefused(let answer): self.appendRefused(answer, by: from)
+        case .appendAccepted(let response): self.appendAccepted(response, by: from)
+        case .appendRejected(let response): self.appendRejected(response, by: from)
         case .heartbeat(let heartbeat): self.follow(heartbeat, from: from)
-        case .heartbeatAnswer(let answer): self.heartbeatAnswered(answer, by: from)
-        case .timeoutNow: self.takeOver(from: from)
+        case .heartbeatResponse(let response): self.handleHeartbeatResponse(response, by: from)
+        case .timeoutNow: self.handleTimeoutNow(from: from)
         case .newerTerm: break
         case .snapshotOffer(let offer): self.follow(offer, from: from)
         }
     }
 
-    /// Sets the configuration. `enter` does what follows from the change.
+    /// Sets the configuration. `enter(_:)` also handles the consequences of the change.
     mutating func setMembers(_ members: Configuration) {
         self.members = members
         self.quorum = members.quorum
@@ -238,7 +244,7 @@ package struct RaftReplica: Sendable {
         RaftMessage(term: self.term, from: self.node, body: body)
     }
 
-    /// Sends a message that stays true after a crash. For all others, see `sendAfterPersist`.
+    /// Sends a message that remains true after a crash. Use `sendAfterPersist` for all others.
     mutating func send(_ body: RaftMessage.Body, to peer: NodeID, canWait: Bool = false) {
         let outgoing = Outgoing(to: peer, message: self.message(body), canWait: canWait)
         if outgoing.message.isHeartbeat {
@@ -248,17 +254,17 @@ package struct RaftReplica: Sendable {
         }
     }
 
-    /// Sends a message on which others rely, once the current term, vote and log are durable.
+    /// Sends a message once the current term, vote and log are durable.
     mutating func sendAfterPersist(_ body: RaftMessage.Body, to peer: NodeID) {
         self.pendingAfterPersist.append(Outgoing(to: peer, message: self.message(body)))
     }
 
-    mutating func answer(proposal ticket: UInt64, _ outcome: ProposalAnswer.Outcome) {
-        self.pending.proposals.append(ProposalAnswer(ticket: ticket, outcome: outcome))
+    mutating func complete(proposal ticket: UInt64, _ outcome: ProposalResult.Outcome) {
+        self.pending.proposals.append(ProposalResult(ticket: ticket, outcome: outcome))
     }
 
-    mutating func answer(read ticket: UInt64, _ outcome: ReadAnswer.Outcome) {
-        self.pending.reads.append(ReadAnswer(ticket: ticket, outcome: outcome))
+    mutating func complete(read ticket: UInt64, _ outcome: ReadIndexResult.Outcome) {
+        self.pending.reads.append(ReadIndexResult(ticket: ticket, outcome: outcome))
     }
 
     mutating func load(_ request: LoadRequest) { self.pending.loads.append(request) }
@@ -269,21 +275,21 @@ package struct RaftReplica: Sendable {
         }
     }
 
-    /// Reports an offer. A newer one replaces an older one.
-    mutating func take(_ offer: SnapshotOffer, from leader: NodeID) {
+    /// Reports a snapshot offer, replacing any earlier one.
+    mutating func report(_ offer: SnapshotOffer, from leader: NodeID) {
         self.pending.snapshotOffered = OfferedSnapshot(offer: offer, from: leader)
     }
 
-    mutating func error(_ error: ReplicaError) { self.pending.faults.append(error) }
+    mutating func report(_ error: ReplicaError) { self.pending.errors.append(error) }
 
     // MARK: The storage and the state machine
 
-    private mutating func handOutWrite() {
+    private mutating func emitWrite() {
         let mustWriteState =
             self.written.term != self.term || self.written.vote != self.vote
-            || self.written.remembered != self.remembered
+            || self.written.recoveryTarget != self.recoveryTarget
         let isEmpty = !mustWriteState && !self.log.hasUnwritten
-        if isEmpty, !self.log.hasWritesUnderWay {
+        if isEmpty, !self.log.hasWritesInFlight {
             self.pending.messages += self.pendingAfterPersist
             self.pendingAfterPersist.removeAll()
             return
@@ -292,13 +298,14 @@ package struct RaftReplica: Sendable {
 
         var hardState: HardState?
         if !isEmpty {
-            // The commit index is written with other changes. Alone it isn't worth a write.
+            // The commit index piggybacks on other changes; it isn't worth a write of its own.
             let now = HardState(
-                term: self.term, vote: self.vote, commit: self.commit, remembered: self.remembered)
+                term: self.term, vote: self.vote, commit: self.commit,
+                recoveryTarget: self.recoveryTarget)
             if now != self.written { hardState = now }
             self.written = now
         }
-        let (entries, number) = self.log.handOut()
+        let (entries, number) = self.log.takeUnwritten()
         self.pending.write = LogWrite(
             entries: entries, hardState: hardState, messages: self.pendingAfterPersist,
             token: WriteToken(number: number))
@@ -307,31 +314,31 @@ package struct RaftReplica: Sendable {
 
     private mutating func persisted(_ token: WriteToken) {
         self.log.persisted(write: token.number)
-        self.endRecoveryWhenWhole()
+        self.endRecoveryIfComplete()
         if let own = self.ownVoteWrite, own <= token.number {
             self.ownVoteWrite = nil
             if self.role == .candidate { self.count(true, from: self.node) }
         }
-        if self.role == .leader { self.commitWhatAQuorumHolds() }
+        if self.role == .leader { self.advanceCommit() }
         self.trimLog()
     }
 
-    /// Hands out entries that are committed *and* durable here. If they were only committed, the
-    /// state machine could be ahead of its log after a crash.
-    private mutating func handOutCommitted() {
+    /// Emits the entries that are both committed and locally durable. Applying entries that are
+    /// only committed could leave the state machine ahead of the log after a crash.
+    private mutating func emitCommitted() {
         let end = min(self.commit, self.log.persisted)
-        guard self.handedToApply < end, self.hasState else { return }
-        let applying = self.log.sizeBytes(after: self.applied, through: self.handedToApply)
-        let room = self.configuration.maximumApplyingBytes - applying
-        guard room > 0 else { return }
+        guard self.applying < end, self.hasState else { return }
+        let applyingBytes = self.log.sizeBytes(after: self.applied, through: self.applying)
+        let budgetBytes = self.settings.maxApplyingBytes - applyingBytes
+        guard budgetBytes > 0 else { return }
         let entries = self.log.entries(
-            from: self.handedToApply.next, through: end, limitBytes: room)
+            from: self.applying.next, through: end, limitBytes: budgetBytes)
         self.pending.apply = entries
-        self.handedToApply = entries.last?.index ?? self.handedToApply
+        self.applying = entries.last?.index ?? self.applying
     }
 
     private mutating func applied(through index: LogIndex) {
-        invariant(index <= self.handedToApply, "only what was handed out is applied")
+        invariant(index <= self.applying, "only emitted entries may be reported as applied")
         self.applied = max(self.applied, index)
         for configuration in self.log.takeConfigurations(through: index) {
             self.enter(configuration)
@@ -343,6 +350,6 @@ package struct RaftReplica: Sendable {
     private mutating func trimLog() {
         self.log.trim(
             through: min(self.applied, self.log.persisted),
-            limitBytes: self.configuration.maximumCachedBytes)
+            limitBytes: self.settings.maxCachedBytes)
     }
 }

@@ -1,6 +1,6 @@
 import Primitives
 
-/// A replica as an operator sees it.
+/// A summary of a replica's state, for monitoring.
 package struct RaftStatus: Sendable {
     package let node: NodeID
     package let members: Configuration
@@ -13,16 +13,17 @@ package struct RaftStatus: Sendable {
     package let commit: LogIndex
     package let persisted: LogIndex
     package let last: LogAnchor
-    /// Where the log ended before its storage lost entries of it; nil once it is whole.
-    package let remembered: LogPosition?
-    /// The bytes of the entries that are not applied yet.
+    /// The position where the log ended before storage lost entries, or `nil` once it has
+    /// recovered.
+    package let recoveryTarget: LogPosition?
+    /// The size of the unapplied entries.
     package let unappliedBytes: Int
     package let waitingReads: Int
-    /// Whether the log holds a configuration that is not applied yet.
+    /// Whether the log has an unapplied configuration.
     package let isChanging: Bool
-    /// The voter that is taking over leadership. Proposals are refused meanwhile.
-    package let handingOverTo: NodeID?
-    /// The followers, in order; empty unless leading.
+    /// The target of a leadership transfer in progress, during which proposals are refused.
+    package let transferTarget: NodeID?
+    /// The followers, sorted. Empty unless this replica is the leader.
     package let peers: [Peer]
 
     package struct Peer: Sendable {
@@ -30,20 +31,20 @@ package struct RaftStatus: Sendable {
         package let state: Progress.State
         package let match: LogIndex
         package let next: LogIndex
-        /// Whether it was heard from within the last two election timeouts.
+        /// Whether it responded within the last two election timeouts.
         package let isRecentlyActive: Bool
-        /// Whether it is recently active, and last said that it would take over leadership.
+        /// Whether it is recently active and last reported that it would take over.
         package let mayTakeOver: Bool
     }
 }
 
 extension RaftStatus {
-    /// The members who vote, in order.
+    /// The voting members, sorted.
     package var voters: [NodeID] { self.members.quorum.members }
 }
 
 extension RaftReplica {
-    /// The chain hash of the log at `index`. Nil if that entry is not in memory.
+    /// Returns the chain hash at `index`, or `nil` if that entry is not in memory.
     package func chain(at index: LogIndex) -> UInt64? { self.log.anchor(at: index)?.chain }
 
     package var status: RaftStatus {
@@ -52,11 +53,11 @@ extension RaftReplica {
             vote: self.vote,
             leader: self.leader, truncated: self.log.truncated.index, applied: self.applied,
             commit: self.commit, persisted: self.log.persisted, last: self.log.last,
-            remembered: self.remembered,
+            recoveryTarget: self.recoveryTarget,
             unappliedBytes: self.log.sizeBytes(after: self.applied, through: self.log.last.index),
             waitingReads: self.leadership.reads.waiting,
             isChanging: !self.log.configurations.isEmpty,
-            handingOverTo: self.leadership.successor,
+            transferTarget: self.leadership.transferTarget,
             peers: self.peers.compactMap { node in
                 self.leadership.progress[node].map {
                     RaftStatus.Peer(

@@ -1,36 +1,36 @@
 import Primitives
 
-/// What a replica must persist besides its log (Raft thesis figure 3.1).
+/// The state that a replica must persist besides its log (Raft thesis figure 3.1).
 package struct HardState: Hashable, Sendable {
     package let term: Term
-    /// The candidate for which the replica voted in `term`.
+    /// The candidate that the replica voted for in `term`.
     package let vote: NodeID?
-    /// The highest index that is known to be committed. It is only written with other changes. If
-    /// it is too low at start, this costs only a repeated message.
+    /// The highest index known to be committed. It is only written along with other changes; a
+    /// stale value at startup costs only a repeated message.
     package let commit: LogIndex
-    /// Where the log ended before its storage lost entries of it: the replica is *recovering* (see
-    /// `RaftReplica+Recovery`). Nil while the log is whole.
-    package let remembered: LogPosition?
+    /// The position where the log ended before storage lost entries, or `nil` if the log is intact.
+    /// See `RaftReplica+Recovery.swift`.
+    package let recoveryTarget: LogPosition?
 
-    package init(term: Term, vote: NodeID?, commit: LogIndex, remembered: LogPosition? = nil) {
+    package init(term: Term, vote: NodeID?, commit: LogIndex, recoveryTarget: LogPosition? = nil) {
         self.term = term
         self.vote = vote
         self.commit = commit
-        self.remembered = remembered
+        self.recoveryTarget = recoveryTarget
     }
 
-    /// The hard state of a replica that starts for the first time.
+    /// The hard state of a new replica.
     package static let initial = HardState(term: .zero, vote: nil, commit: .zero)
 }
 
-/// The log as its storage has it at start.
+/// The log as read from storage at startup.
 package struct RestoredLog: Hashable, Sendable {
-    /// The last entry that was truncated away; zero if none was.
+    /// The last compacted entry, or zero if there is none.
     package let truncated: LogAnchor
-    /// The entry before the first of `entries`. It is not before `truncated`, and not after the
-    /// last applied entry.
+    /// The entry before the first of `entries`. It lies between `truncated` and the last applied
+    /// entry, inclusive.
     package let before: LogAnchor
-    /// All stored entries after `before`. The caller has checked that they are consecutive.
+    /// All stored entries after `before`. The caller must have verified that they are consecutive.
     package let entries: [Entry]
 
     package init(truncated: LogAnchor, before: LogAnchor, entries: [Entry]) {
@@ -39,6 +39,6 @@ package struct RestoredLog: Hashable, Sendable {
         self.entries = entries
     }
 
-    /// The log of a replica that starts for the first time.
+    /// The log of a new replica.
     package static let empty = RestoredLog(truncated: .zero, before: .zero, entries: [])
 }

@@ -1,8 +1,10 @@
 import Primitives
 
 extension ISOTime {
-    /// The nanoseconds since 1970 of `2026-11-20T09:00:00.123456789Z`, or with an offset such as `+01:00`
-    /// (RFC 3339). Times that 64 bits can't hold are clamped. Nil for any other text.
+    /// Parses an RFC 3339 time, such as `2026-11-20T09:00:00.123456789Z` or one with an offset like
+    /// `+01:00`.
+    ///
+    /// - Returns: Nanoseconds since 1970, clamped to 64 bits, or `nil` if the text is malformed.
     package static func nanoseconds(of text: String) -> Int64? {
         var rest = Array(text.utf8)[...]
         func number(_ digits: Int, then mark: UInt8?) -> Int? {

@@ -1,8 +1,8 @@
 import Primitives
 
-/// Times in the form of ISO 8601 that documents use, in UTC.
+/// ISO 8601 timestamps in UTC.
 package enum ISOTime {
-    /// `2026-11-20T09:00:00.000Z`.
+    /// Formats a time as `2026-11-20T09:00:00.000Z`.
     package static func text(_ time: Timestamp) -> String {
         let at = CalendarTime(time)
         var text = Self.seconds(at)
@@ -12,7 +12,7 @@ package enum ISOTime {
         return String(decoding: text, as: UTF8.self)
     }
 
-    /// `2026-11-20T09:00:00.123456789Z`, for nanoseconds since 1970.
+    /// Formats nanoseconds since 1970 as `2026-11-20T09:00:00.123456789Z`.
     package static func text(nanoseconds: Int64) -> String {
         var (seconds, rest) = nanoseconds.quotientAndRemainder(dividingBy: 1_000_000_000)
         if rest < 0 { (seconds, rest) = (seconds - 1, rest + 1_000_000_000) }
@@ -25,7 +25,7 @@ package enum ISOTime {
         return String(decoding: text, as: UTF8.self)
     }
 
-    /// `2026-11-20T09:00:00Z`.
+    /// Formats a time as `2026-11-20T09:00:00Z`.
     package static func textInSeconds(_ time: Timestamp) -> String {
         String(decoding: Self.seconds(CalendarTime(time)) + [UInt8(ascii: "Z")], as: UTF8.self)
     }
@@ -43,7 +43,7 @@ package enum ISOTime {
         return text
     }
 
-    /// - Parameter width: at most four digits. Years before 0 and after 9999 have none.
+    /// Writes a zero-padded number of at most four digits, clamped to 0...9999.
     private static func write(_ number: Int, _ width: Int, to text: inout [UInt8]) {
         let number = min(max(number, 0), 9_999)
         for unit in [1_000, 100, 10, 1].suffix(width) {

@@ -1,6 +1,7 @@
-/// Texts that show nothing on a screen.
+/// Detects text that renders as blank.
 package enum InvisibleText {
-    /// Whether all characters are spaces, or have no shape. An empty text has none.
+    /// Returns whether `text` is non-empty and consists only of whitespace and invisible
+    /// characters.
     package static func matches(_ text: String) -> Bool {
         !text.isEmpty
             && text.unicodeScalars.allSatisfy {

@@ -1,11 +1,11 @@
 import Primitives
 
 extension JSONValue {
-    /// Reads a document that holds one value (RFC 8259). Nil for anything else, for a document
-    /// beyond the limits, and for an object with the same name twice, which two readers could
-    /// understand in two ways.
+    /// Parses a JSON document (RFC 8259). Returns `nil` if it is malformed, exceeds a limit or has
+    /// duplicate member names, which parsers interpret differently.
     ///
-    /// - Parameter maxValues: A value takes some fifty bytes of memory, and two of the document.
+    /// - Parameter maxValues: The maximum number of values. Each takes about 50 bytes of memory,
+    ///   but as few as 2 bytes of input.
     package init?(_ document: [UInt8], maxValues: Int = 1 << 20) {
         var reader = JSONReader(bytes: document, maxValues: maxValues)
         guard let value = reader.readValue(depth: 0), reader.isAtEnd else { return nil }
@@ -14,9 +14,9 @@ extension JSONValue {
 }
 
 private struct JSONReader {
-    /// The status of a node has five levels, and a policy too.
+    /// The maximum nesting depth. Node status documents and policies have five levels.
     private static let depthLimit = 16
-    /// Comparing so many names costs less than hashing them.
+    /// The member count below which a linear search for duplicates is cheaper than hashing.
     private static let fewMembers = 16
 
     private let bytes: [UInt8]
@@ -31,13 +31,13 @@ private struct JSONReader {
 
     var isAtEnd: Bool {
         mutating get {
-            self.skipBlanks()
+            self.skipWhitespace()
             return self.position == self.bytes.count
         }
     }
 
     mutating func readValue(depth: Int) -> JSONValue? {
-        self.skipBlanks()
+        self.skipWhitespace()
         self.valueCount += 1
         guard depth < Self.depthLimit, self.valueCount <= self.maxValues,
             self.position < self.bytes.count
@@ -56,8 +56,8 @@ private struct JSONReader {
     private mutating func readObject(depth: Int) -> JSONValue? {
         var names: Set<String> = []
         var members: [JSONValue.Member] = []
-        let isWhole = self.readList(until: UInt8(ascii: "}")) { reader in
-            reader.skipBlanks()
+        let isComplete = self.readList(until: UInt8(ascii: "}")) { reader in
+            reader.skipWhitespace()
             guard let name = reader.readText(), reader.takeMark(UInt8(ascii: ":")),
                 let value = reader.readValue(depth: depth + 1)
             else { return false }
@@ -68,20 +68,20 @@ private struct JSONReader {
             if names.isEmpty { names = Set(members.map(\.name)) }
             return names.insert(name).inserted
         }
-        return isWhole ? .object(members) : nil
+        return isComplete ? .object(members) : nil
     }
 
     private mutating func readArray(depth: Int) -> JSONValue? {
         var elements: [JSONValue] = []
-        let isWhole = self.readList(until: UInt8(ascii: "]")) { reader in
+        let isComplete = self.readList(until: UInt8(ascii: "]")) { reader in
             guard let value = reader.readValue(depth: depth + 1) else { return false }
             elements.append(value)
             return true
         }
-        return isWhole ? .array(elements) : nil
+        return isComplete ? .array(elements) : nil
     }
 
-    /// Reads from the opening bracket to the closing one.
+    /// Parses a comma-separated list, from the opening bracket through the closing one.
     private mutating func readList(
         until end: UInt8, _ readElement: (inout Self) -> Bool
     ) -> Bool {
@@ -110,7 +110,7 @@ private struct JSONReader {
         return String(decoding: self.bytes[start..<self.position], as: UTF8.self)
     }
 
-    /// Returns whether there was a digit.
+    /// Skips digits, and returns whether there were any.
     private mutating func skipDigits() -> Bool {
         let start = self.position
         while self.position < self.bytes.count,
@@ -123,7 +123,7 @@ private struct JSONReader {
 
     private mutating func readText() -> String? {
         guard self.takeMark(UInt8(ascii: "\"")) else { return nil }
-        // Most texts have no escapes, and need no buffer.
+        // Most strings have no escapes and need no buffer.
         let plain = self.bytes[self.position...].prefix {
             $0 >= 0x20 && $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\")
         }
@@ -164,7 +164,7 @@ private struct JSONReader {
         }
     }
 
-    /// After `\u`: one code unit, or a surrogate pair (RFC 8259 §7).
+    /// Parses the code unit or surrogate pair after `\u` (RFC 8259 §7).
     private mutating func readCodePoint() -> Unicode.Scalar? {
         guard let first = self.readCodeUnit() else { return nil }
         guard (0xd800..<0xdc00).contains(first) else { return Unicode.Scalar(first) }
@@ -193,9 +193,9 @@ private struct JSONReader {
         return true
     }
 
-    /// Takes a mark, and the blanks before it.
+    /// Skips whitespace, then consumes `byte` if it is next.
     private mutating func takeMark(_ byte: UInt8) -> Bool {
-        self.skipBlanks()
+        self.skipWhitespace()
         guard self.position < self.bytes.count, self.bytes[self.position] == byte else {
             return false
         }
@@ -203,7 +203,7 @@ private struct JSONReader {
         return true
     }
 
-    private mutating func skipBlanks() {
+    private mutating func skipWhitespace() {
         while self.position < self.bytes.count {
             switch self.bytes[self.position] {
             case 0x20, 0x09, 0x0a, 0x0d: self.position += 1

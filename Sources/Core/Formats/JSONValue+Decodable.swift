@@ -1,10 +1,10 @@
 extension JSONValue {
-    /// The Swift value that this describes; nil where a member is missing or has another type.
+    /// Decodes a `Decodable` value. Returns `nil` if a member is missing or has the wrong type.
     package func decode<Value: Decodable>(as type: Value.Type) -> Value? {
         do { return try self.read(type) } catch { return nil }
     }
 
-    /// A member is missing or has another type.
+    /// A member is missing or has the wrong type.
     fileprivate struct Mismatch: Error {}
 
     fileprivate func read<Value: Decodable>(_ type: Value.Type) throws -> Value {

@@ -1,22 +1,22 @@
 extension JSONValue {
-    /// A Swift value as its `Encodable` describes it, with members in the order of their names.
+    /// Encodes an `Encodable` value, with object members sorted by name.
     ///
-    /// Throws for fractions, which nothing here has.
+    /// - Throws: An error if the value contains a floating-point number, which is unsupported.
     package init(encoding value: some Encodable) throws {
-        let place = JSONPlace()
-        try place.write(value)
-        self = place.value
+        let node = JSONNode()
+        try node.write(value)
+        self = node.value
     }
 
-    /// What `Encodable` cannot describe.
+    /// The value contains a floating-point number.
     fileprivate struct Unsupported: Error {}
 }
 
-/// Where one value of a document is put together. `Encodable` writes to an encoder by reference.
-private final class JSONPlace {
+/// A value under construction. It is a class because `Encodable` writes through references.
+private final class JSONNode {
     private var single = JSONValue.null
-    private var members: [(name: String, place: JSONPlace)]?
-    private var elements: [JSONPlace]?
+    private var members: [(name: String, node: JSONNode)]?
+    private var elements: [JSONNode]?
 
     var elementCount: Int { self.elements?.count ?? 0 }
 
@@ -24,7 +24,7 @@ private final class JSONPlace {
         if let members = self.members {
             return .object(
                 members.sorted { $0.name < $1.name }.map {
-                    JSONValue.Member($0.name, $0.place.value)
+                    JSONValue.Member($0.name, $0.node.value)
                 })
         }
         if let elements = self.elements { return .array(elements.map(\.value)) }
@@ -37,56 +37,56 @@ private final class JSONPlace {
         case let flag as Bool: self.single = .bool(flag)
         case let number as any BinaryInteger: self.single = .number("\(number)")
         case is any BinaryFloatingPoint: throw JSONValue.Unsupported()
-        default: try value.encode(to: JSONValueEncoder(place: self))
+        default: try value.encode(to: JSONValueEncoder(node: self))
         }
     }
 
     func beginObject() { if self.members == nil { self.members = [] } }
     func beginArray() { if self.elements == nil { self.elements = [] } }
 
-    func addMember(_ name: String) -> JSONPlace {
-        let place = JSONPlace()
-        self.members?.append((name, place))
-        return place
+    func addMember(_ name: String) -> JSONNode {
+        let node = JSONNode()
+        self.members?.append((name, node))
+        return node
     }
 
-    func addElement() -> JSONPlace {
-        let place = JSONPlace()
-        self.elements?.append(place)
-        return place
+    func addElement() -> JSONNode {
+        let node = JSONNode()
+        self.elements?.append(node)
+        return node
     }
 }
 
 private struct JSONValueEncoder: Encoder, SingleValueEncodingContainer {
-    let place: JSONPlace
+    let node: JSONNode
     var codingPath: [any CodingKey] { [] }
     var userInfo: [CodingUserInfoKey: Any] { [:] }
 
     func container<Key: CodingKey>(keyedBy type: Key.Type) -> KeyedEncodingContainer<Key> {
-        self.place.beginObject()
-        return KeyedEncodingContainer(JSONMembersEncoder<Key>(place: self.place))
+        self.node.beginObject()
+        return KeyedEncodingContainer(JSONMembersEncoder<Key>(node: self.node))
     }
 
     func unkeyedContainer() -> any UnkeyedEncodingContainer {
-        self.place.beginArray()
-        return JSONElementsEncoder(place: self.place)
+        self.node.beginArray()
+        return JSONElementsEncoder(node: self.node)
     }
 
     func singleValueContainer() -> any SingleValueEncodingContainer { self }
 
-    /// A new place is null.
+    /// Does nothing, since a new node is already null.
     func encodeNil() {}
-    func encode<Value: Encodable>(_ value: Value) throws { try self.place.write(value) }
+    func encode<Value: Encodable>(_ value: Value) throws { try self.node.write(value) }
 }
 
 private struct JSONMembersEncoder<Key: CodingKey>: KeyedEncodingContainerProtocol {
-    let place: JSONPlace
+    let node: JSONNode
     var codingPath: [any CodingKey] { [] }
 
-    func encodeNil(forKey key: Key) { _ = self.place.addMember(key.stringValue) }
+    func encodeNil(forKey key: Key) { _ = self.node.addMember(key.stringValue) }
 
     func encode<Value: Encodable>(_ value: Value, forKey key: Key) throws {
-        try self.place.addMember(key.stringValue).write(value)
+        try self.node.addMember(key.stringValue).write(value)
     }
 
     func nestedContainer<Nested: CodingKey>(
@@ -100,36 +100,36 @@ private struct JSONMembersEncoder<Key: CodingKey>: KeyedEncodingContainerProtoco
     }
 
     func superEncoder() -> any Encoder {
-        JSONValueEncoder(place: self.place.addMember("super"))
+        JSONValueEncoder(node: self.node.addMember("super"))
     }
 
     func superEncoder(forKey key: Key) -> any Encoder { self.encoder(for: key) }
 
     private func encoder(for key: Key) -> JSONValueEncoder {
-        JSONValueEncoder(place: self.place.addMember(key.stringValue))
+        JSONValueEncoder(node: self.node.addMember(key.stringValue))
     }
 }
 
 private struct JSONElementsEncoder: UnkeyedEncodingContainer {
-    let place: JSONPlace
+    let node: JSONNode
     var codingPath: [any CodingKey] { [] }
-    var count: Int { self.place.elementCount }
+    var count: Int { self.node.elementCount }
 
-    func encodeNil() { _ = self.place.addElement() }
+    func encodeNil() { _ = self.node.addElement() }
 
     func encode<Value: Encodable>(_ value: Value) throws {
-        try self.place.addElement().write(value)
+        try self.node.addElement().write(value)
     }
 
     func nestedContainer<Nested: CodingKey>(
         keyedBy type: Nested.Type
     ) -> KeyedEncodingContainer<Nested> {
-        JSONValueEncoder(place: self.place.addElement()).container(keyedBy: type)
+        JSONValueEncoder(node: self.node.addElement()).container(keyedBy: type)
     }
 
     func nestedUnkeyedContainer() -> any UnkeyedEncodingContainer {
-        JSONValueEncoder(place: self.place.addElement()).unkeyedContainer()
+        JSONValueEncoder(node: self.node.addElement()).unkeyedContainer()
     }
 
-    func superEncoder() -> any Encoder { JSONValueEncoder(place: self.place.addElement()) }
+    func superEncoder() -> any Encoder { JSONValueEncoder(node: self.node.addElement()) }
 }

@@ -1,12 +1,17 @@
-/// A value of JSON (RFC 8259).
+// Formats reads and writes the document formats of the APIs, strictly and within limits, because
+// the input is untrusted. Start with `JSONValue` for JSON, `XMLElement` and `XMLWriter` for XML,
+// and `MultipartDecoder` for multipart bodies. `TarReader`, `TarWriter` and `ZipLayout` in
+// `Archives/` handle archives incrementally. Nothing here performs I/O.
+
+/// A JSON value (RFC 8259).
 package enum JSONValue: Equatable, Sendable {
     case null
     case bool(Bool)
-    /// As the document writes it, so that no digit is lost.
+    /// A number in its textual form, so that no precision is lost.
     case number(String)
     case text(String)
     case array([JSONValue])
-    /// In the order of the document.
+    /// An object's members, in document order.
     case object([Member])
 
     package struct Member: Equatable, Sendable {
@@ -23,13 +28,13 @@ package enum JSONValue: Equatable, Sendable {
         .number(String(value))
     }
 
-    /// The member of this name; nil for other values than objects.
+    /// Returns the named member, or `nil` if it is absent or this is not an object.
     package subscript(_ name: String) -> JSONValue? {
         guard case .object(let members) = self else { return nil }
         return members.first { $0.name == name }?.value
     }
 
-    /// The names of an object's members; nil for other values.
+    /// The names of an object's members, or `nil` for other values.
     package var names: [String]? {
         if case .object(let members) = self { members.map(\.name) } else { nil }
     }
@@ -38,7 +43,7 @@ package enum JSONValue: Equatable, Sendable {
         if case .text(let text) = self { text } else { nil }
     }
 
-    /// Nil for a fraction, an exponent or a number that the type cannot hold.
+    /// Returns the number as an integer, or `nil` if it has a fraction or exponent, or doesn't fit.
     package func integer<Integer: FixedWidthInteger>(as type: Integer.Type) -> Integer? {
         if case .number(let digits) = self { Integer(digits) } else { nil }
     }

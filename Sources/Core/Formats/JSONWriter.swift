@@ -1,14 +1,14 @@
 import Primitives
 
 extension JSONValue {
-    /// The document without blanks, in UTF-8.
+    /// The compact UTF-8 encoding.
     package var bytes: [UInt8] {
         var bytes: [UInt8] = []
         self.write(to: &bytes)
         return bytes
     }
 
-    /// The document and a line feed.
+    /// The compact encoding, followed by a line feed.
     package var line: [UInt8] { self.bytes + [UInt8(ascii: "\n")] }
 
     private func write(to bytes: inout [UInt8]) {
@@ -36,7 +36,7 @@ extension JSONValue {
         }
     }
 
-    /// Escapes only what must be escaped (RFC 8259 §7).
+    /// Writes a string, escaping only what must be escaped (RFC 8259 §7).
     private static func write(_ text: String, to bytes: inout [UInt8]) {
         bytes.append(UInt8(ascii: "\""))
         defer { bytes.append(UInt8(ascii: "\"")) }

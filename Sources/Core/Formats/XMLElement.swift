@@ -1,6 +1,6 @@
-/// The name of an element or attribute: its namespace, and the name in it (Namespaces in XML 1.0).
+/// The expanded name of an element or attribute (Namespaces in XML 1.0).
 package struct XMLName: Hashable, Sendable {
-    /// Empty: the name is in no namespace.
+    /// The namespace, or an empty string if there is none.
     package let space: String
     package let local: String
 
@@ -10,10 +10,10 @@ package struct XMLName: Hashable, Sendable {
     }
 }
 
-/// An element of an XML document, with everything in it.
+/// A parsed XML element and its content.
 package struct XMLElement: Equatable, Sendable {
     package enum Content: Equatable, Sendable {
-        /// With its references resolved.
+        /// Text, with references resolved.
         case text(String)
         case element(XMLElement)
     }
@@ -25,10 +25,10 @@ package struct XMLElement: Equatable, Sendable {
 
     package let fullName: XMLName
     package internal(set) var attributes: [Attribute] = []
-    /// In the order of the document.
+    /// The text and child elements, in document order.
     package internal(set) var contents: [Content] = []
 
-    /// Why bytes are not one well-formed document within the limits.
+    /// The reason why a document can't be parsed.
     package enum Failure: Error, Equatable, Sendable {
         case malformed(offset: Int)
         case tooDeep(limit: Int)
@@ -37,20 +37,21 @@ package struct XMLElement: Equatable, Sendable {
         case tooManyAttributes(limit: Int)
     }
 
-    /// Elements inside elements; S3's documents have five levels.
+    /// The maximum nesting depth. S3 documents have five levels.
     package static let depthLimit = 32
-    /// Enough for a page of a thousand entries with a hundred elements each.
+    /// The default limit on elements, enough for a page of 1,000 entries with 100 elements each.
     package static let elementLimit = 1 << 17
-    /// The longest name or namespace. A namespace is declared once, but is written out with every
-    /// element that uses it.
+    /// The maximum length of a name or namespace. A namespace is declared once, but is written out
+    /// with every element that uses it.
     package static let maxNameBytes = 256
-    /// The most attributes of an element, including the namespace declarations in scope.
+    /// The maximum number of attributes per element, including the namespace declarations in scope.
     package static let maxAttributes = 64
 
-    /// The outermost element of a document.
+    /// Parses a document and returns its root element.
     ///
-    /// - Parameter elementLimit: elements and attributes in the whole document. Each takes some
-    ///   hundred bytes of memory, and four of the document.
+    /// - Parameter elementLimit: The maximum total number of elements and attributes. Each takes
+    ///   about 100 bytes of memory, but as few as 4 bytes of input.
+    /// - Throws: `Failure` if the document is malformed or exceeds a limit.
     package static func read(
         _ document: [UInt8], elementLimit: Int = XMLElement.elementLimit
     ) throws(Failure) -> XMLElement {
@@ -58,7 +59,8 @@ package struct XMLElement: Equatable, Sendable {
         return try reader.readDocument(elementLimit: elementLimit)
     }
 
-    /// Joins adjacent text, so that the number of nodes is bounded by the number of elements.
+    /// Appends text, merging it with adjacent text so that the element limit also bounds text
+    /// nodes.
     mutating func append(_ text: String) {
         guard case .text(var joined) = self.contents.last else {
             return self.contents.append(.text(text))
@@ -68,10 +70,10 @@ package struct XMLElement: Equatable, Sendable {
         self.contents.append(.text(joined))
     }
 
-    /// Without its namespace.
+    /// The local name.
     package var name: String { self.fullName.local }
 
-    /// All text directly inside.
+    /// The concatenated text directly inside the element.
     package var text: String {
         var text = ""
         for case .text(let part) in self.contents { text += part }
@@ -84,7 +86,7 @@ package struct XMLElement: Equatable, Sendable {
 
     package func all(_ name: String) -> [XMLElement] { self.children.filter { $0.name == name } }
 
-    /// In any namespace.
+    /// Returns the first child with the given local name, in any namespace.
     package func first(_ name: String) -> XMLElement? { self.first { $0.local == name } }
     package func first(_ name: XMLName) -> XMLElement? { self.first { $0 == name } }
 
@@ -94,53 +96,16 @@ package struct XMLElement: Equatable, Sendable {
         }
         return nil
     }
-
-    // MARK: Writing
-
-    /// The element as XML that means the same in any document.
-    package var xml: String {
-        // An element in no namespace must not get that of the element around it.
-        var tag = "\(self.name) xmlns=\"\(self.fullName.space.escapedForXML)\""
-        for (place, attribute) in self.attributes.enumerated() {
-            let value = "\"\(attribute.value.escapedForXML)\""
-            switch attribute.name.space {
-            case "": tag += " \(attribute.name.local)=\(value)"
-            case XMLReader.xmlSpace: tag += " xml:\(attribute.name.local)=\(value)"
-            default:
-                let space = attribute.name.space.escapedForXML
-                tag += " xmlns:a\(place)=\"\(space)\" a\(place):\(attribute.name.local)=\(value)"
-            }
-        }
-        return self.contents.isEmpty ? "<\(tag)/>" : "<\(tag)>\(self.innerXML)</\(self.name)>"
-    }
-
-    /// The same of everything inside.
-    package var innerXML: String {
-        self.contents.map { content in
-            switch content {
-            case .text(let text): text.escapedForXML
-            case .element(let child): child.xml
-            }
-        }.joined()
-    }
 }
 
-extension String {
-    package var escapedForXML: String {
-        var text = ""
-        for scalar in self.unicodeScalars {
-            switch scalar {
-            case "&": text += "&amp;"
-            case "<": text += "&lt;"
-            case ">": text += "&gt;"
-            case "\"": text += "&quot;"
-            case "\r": text += "&#13;"
-            // XML 1.0 has no way to write the other control characters (§2.2).
-            case "\u{0}"..."\u{8}", "\u{b}", "\u{c}", "\u{e}"..."\u{1f}", "\u{fffe}", "\u{ffff}":
-                text += "\u{fffd}"
-            default: text.unicodeScalars.append(scalar)
-            }
+extension XMLElement.Failure: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .malformed(let offset): "syntax error at byte \(offset)"
+        case .tooDeep(let limit): "elements are nested more than \(limit) levels deep"
+        case .tooManyElements(let limit): "more than \(limit) elements and attributes"
+        case .nameTooLong(let limit): "a name or namespace is longer than \(limit) bytes"
+        case .tooManyAttributes(let limit): "an element has more than \(limit) attributes"
         }
-        return text
     }
 }

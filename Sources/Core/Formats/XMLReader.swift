@@ -1,20 +1,19 @@
 import Primitives
 
-/// Reads small XML documents: elements with their namespaces, attributes, text, the five named
-/// entities, character references, comments, processing instructions and CDATA sections (XML 1.0,
-/// fifth edition). A document type is refused: it could declare entities that grow, or name files
-/// to read.
+/// Parses small XML 1.0 documents: namespaced elements and attributes, text, the five predefined
+/// entities, character references, comments, processing instructions and CDATA sections. DTDs are
+/// rejected, which prevents entity expansion and external entity attacks.
 ///
-/// Our own reader, because a document can make FoundationXML's parser trap.
+/// FoundationXML is not used because a crafted document can make it trap.
 struct XMLReader {
     static let xmlSpace = "http://www.w3.org/XML/1998/namespace"
 
-    /// An element whose end hasn't come yet.
+    /// An element whose end tag has not been reached.
     private struct Open {
         var element: XMLElement
-        /// With its prefix.
+        /// The qualified name, including any prefix.
         let tag: String
-        /// Namespaces by their prefixes. The empty prefix is that of names without one.
+        /// The namespaces in scope, by prefix. The default namespace has the empty prefix.
         let spaces: [String: String]
     }
 
@@ -34,7 +33,7 @@ struct XMLReader {
     private var malformed: XMLElement.Failure { .malformed(offset: self.position) }
 
     mutating func readDocument(elementLimit: Int) throws(XMLElement.Failure) -> XMLElement {
-        // Valid as a whole, so every piece between ASCII marks is valid as well.
+        // If the whole input is valid UTF-8, so is every slice between ASCII delimiters.
         guard String(validating: self.bytes, as: UTF8.self) != nil else { throw self.malformed }
         self.take("\u{feff}")
         var elementCount = 0
@@ -42,7 +41,7 @@ struct XMLReader {
             switch try self.readToken() {
             case .text(let text):
                 if self.open.isEmpty {
-                    guard text.utf8.allSatisfy(Self.isBlank) else { throw self.malformed }
+                    guard text.utf8.allSatisfy(Self.isWhitespace) else { throw self.malformed }
                 } else if !text.isEmpty {
                     self.open[self.open.count - 1].element.append(text)
                 }
@@ -64,7 +63,7 @@ struct XMLReader {
         throw self.malformed
     }
 
-    /// Ends the innermost element. Returns the outermost element if it was that one.
+    /// Closes the innermost element, and returns it if it is the root.
     private mutating func close(_ tag: String) throws(XMLElement.Failure) -> XMLElement? {
         guard let closed = self.open.popLast(), closed.tag == tag else { throw self.malformed }
         if self.open.isEmpty {
@@ -75,12 +74,12 @@ struct XMLReader {
         return nil
     }
 
-    /// Only blanks and comments may follow the outermost element.
+    /// Checks that only whitespace and comments follow the root element.
     private mutating func readEnd() throws(XMLElement.Failure) {
         while self.position < self.bytes.count {
             switch try self.readToken() {
             case .ignored: continue
-            case .text(let text) where text.utf8.allSatisfy(Self.isBlank): continue
+            case .text(let text) where text.utf8.allSatisfy(Self.isWhitespace): continue
             case .text, .opened, .closed: throw self.malformed
             }
         }
@@ -105,7 +104,7 @@ struct XMLReader {
         }
         if self.take("</") {
             let name = try self.readName()
-            self.skipBlanks()
+            self.skipWhitespace()
             guard self.take(">") else { throw self.malformed }
             return .closed(name)
         }
@@ -120,7 +119,7 @@ struct XMLReader {
         var attributes: [(name: String, value: String)] = []
         var isEmpty = false
         while true {
-            self.skipBlanks()
+            self.skipWhitespace()
             isEmpty = self.take("/>")
             if isEmpty || self.take(">") { break }
             let name = try self.readName()
@@ -155,9 +154,9 @@ struct XMLReader {
     }
 
     private mutating func readValue() throws(XMLElement.Failure) -> String {
-        self.skipBlanks()
+        self.skipWhitespace()
         guard self.take("=") else { throw self.malformed }
-        self.skipBlanks()
+        self.skipWhitespace()
         let isDouble = self.take("\"")
         guard isDouble || self.take("'") else { throw self.malformed }
         return try self.resolve(try self.readThrough(isDouble ? "\"" : "'"))
@@ -176,10 +175,10 @@ struct XMLReader {
         return XMLName(space, String(local))
     }
 
-    /// A name with its prefix.
+    /// Reads a qualified name.
     private mutating func readName() throws(XMLElement.Failure) -> String {
         let start = self.position
-        while let byte = self.next, Self.isOfName(byte) { self.position += 1 }
+        while let byte = self.next, Self.isNameByte(byte) { self.position += 1 }
         guard self.position - start <= XMLElement.maxNameBytes else {
             throw .nameTooLong(limit: XMLElement.maxNameBytes)
         }
@@ -214,8 +213,8 @@ struct XMLReader {
         return resolved + String(decoding: rest, as: UTF8.self)
     }
 
-    /// `#13` or `#xd`. Control characters are accepted: keys may hold them, and clients have no
-    /// other way to name those keys.
+    /// Resolves a character reference such as `#13` or `#xd`. Control characters are accepted,
+    /// because object keys may contain them and clients have no other way to express them.
     private static func character(_ name: String) -> String? {
         guard name.utf8.first == UInt8(ascii: "#") else { return nil }
         let digits = name.dropFirst()
@@ -254,15 +253,15 @@ struct XMLReader {
         throw self.malformed
     }
 
-    private mutating func skipBlanks() {
-        while let byte = self.next, Self.isBlank(byte) { self.position += 1 }
+    private mutating func skipWhitespace() {
+        while let byte = self.next, Self.isWhitespace(byte) { self.position += 1 }
     }
 
-    private static func isBlank(_ byte: UInt8) -> Bool {
+    private static func isWhitespace(_ byte: UInt8) -> Bool {
         byte == 0x20 || byte == 0x09 || byte == 0x0a || byte == 0x0d
     }
 
-    private static func isOfName(_ byte: UInt8) -> Bool {
+    private static func isNameByte(_ byte: UInt8) -> Bool {
         switch byte {
         case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
             UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "-"), UInt8(ascii: "_"),

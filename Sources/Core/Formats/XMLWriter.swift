@@ -1,16 +1,76 @@
-/// Writes an XML 1.0 document as bytes: elements and text, which is all that S3's documents have.
+/// Writes an XML 1.0 document as UTF-8.
+///
+/// To stream a long document, `open` its root element, call `takeBytes()` whenever enough has
+/// accumulated, and finally `close` the root.
 package struct XMLWriter {
+    /// How to write the characters that XML 1.0 forbids (§2.2), mostly control characters.
+    package enum InvalidCharacters: Sendable {
+        /// As character references, like Amazon S3. Strict parsers reject these, so clients that
+        /// list such keys ask for `encoding-type=url`.
+        case reference
+        /// As U+FFFD, which keeps the document well-formed.
+        case replace
+    }
+
+    /// Pairs of a prefix and its namespace.
+    package typealias Prefixes = KeyValuePairs<String, String>
+
     package private(set) var bytes: [UInt8]
+    private let invalidCharacters: InvalidCharacters
+    private let prefixes: Prefixes
 
     private static let declaration = Array("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n".utf8)
 
-    package init(hasDeclaration: Bool = true) {
+    /// Creates a writer.
+    ///
+    /// - Parameter prefixes: The namespace prefixes that `open` declares and that elements with an
+    ///   `XMLName` use. The prefix `x` is reserved.
+    package init(
+        hasDeclaration: Bool = true, invalidCharacters: InvalidCharacters = .reference,
+        prefixes: Prefixes = [:]
+    ) {
         self.bytes = hasDeclaration ? Self.declaration : []
+        self.invalidCharacters = invalidCharacters
+        self.prefixes = prefixes
     }
 
-    /// An element that holds what `content` writes.
+    /// Returns what `content` writes as a well-formed string without an XML declaration.
+    package static func fragment(_ content: (inout XMLWriter) -> Void) -> String {
+        var xml = XMLWriter(hasDeclaration: false, invalidCharacters: .replace)
+        content(&xml)
+        return String(decoding: xml.bytes, as: UTF8.self)
+    }
+
+    // MARK: Streaming
+
+    /// Writes the start tag of the root element, which declares the writer's prefixes.
+    package mutating func open(_ name: StaticString) {
+        self.append("<")
+        self.append(name)
+        for (prefix, space) in self.prefixes { self.attribute("xmlns:\(prefix)", space) }
+        self.append(">")
+    }
+
+    /// Writes an end tag.
+    package mutating func close(_ name: StaticString) {
+        self.append("</")
+        self.append(name)
+        self.append(">")
+    }
+
+    /// Removes and returns the bytes written so far.
+    package mutating func takeBytes() -> [UInt8] {
+        defer { self.bytes = [] }
+        return self.bytes
+    }
+
+    // MARK: Elements with literal names
+
+    /// Writes an element around what `content` writes.
     ///
-    /// - Parameter attributes: written as they are.
+    /// - Parameters:
+    ///   - namespace: The default namespace to declare.
+    ///   - attributes: Literal attributes, written without escaping.
     package mutating func element(
         _ name: StaticString, namespace: StaticString? = nil, attributes: StaticString? = nil,
         _ content: (inout XMLWriter) -> Void
@@ -31,7 +91,14 @@ package struct XMLWriter {
         self.close(name)
     }
 
-    /// An element that holds `text`, escaped.
+    /// Writes an empty-element tag, `<name/>`.
+    package mutating func element(_ name: StaticString) {
+        self.append("<")
+        self.append(name)
+        self.append("/>")
+    }
+
+    /// Writes an element that contains escaped text.
     package mutating func element(_ name: StaticString, _ text: String) {
         self.element(name, utf8: text.utf8)
     }
@@ -52,20 +119,95 @@ package struct XMLWriter {
         self.element(name, utf8: (flag ? "true" : "false").utf8)
     }
 
-    /// An element whose name is made at run time; `name` must be a plain word.
+    // MARK: Elements with computed names
+
+    /// Writes an element that contains escaped text. `name` must be a valid XML name.
     package mutating func element(named name: String, _ text: String) {
         self.bytes += "<\(name)>".utf8
         self.escape(text.utf8)
         self.bytes += "</\(name)>".utf8
     }
 
-    /// Text inside the element that is being written.
+    /// Writes an element around what `content` writes, or an empty-element tag if that is nothing.
+    ///
+    /// A namespace that isn't among the writer's prefixes is declared on the element.
+    package mutating func element(_ name: XMLName, _ content: (inout XMLWriter) -> Void) {
+        let declared = self.prefixes.first { $0.value == name.space }?.key
+        let prefix = name.space.isEmpty ? nil : declared ?? "x"
+        self.append("<")
+        self.append(name.local, prefix: prefix)
+        if prefix != nil, declared == nil { self.attribute("xmlns:x", name.space) }
+        self.finishElement(name.local, prefix: prefix, content)
+    }
+
+    /// Writes a parsed element with its own namespace declarations, so that it has the same
+    /// meaning in any document.
+    package mutating func element(_ element: XMLElement) {
+        self.append("<")
+        self.append(element.name, prefix: nil)
+        // An element without a namespace must not inherit its parent's default namespace.
+        self.attribute("xmlns", element.fullName.space)
+        for (index, attribute) in element.attributes.enumerated() {
+            let (name, value) = (attribute.name, attribute.value)
+            switch name.space {
+            case "": self.attribute(name.local, value)
+            case XMLReader.xmlSpace: self.attribute("xml:\(name.local)", value)
+            default:
+                self.attribute("xmlns:a\(index)", name.space)
+                self.attribute("a\(index):\(name.local)", value)
+            }
+        }
+        self.finishElement(element.name, prefix: nil) { $0.contents(of: element) }
+    }
+
+    // MARK: Content
+
+    /// Writes the text and child elements of a parsed element.
+    package mutating func contents(of element: XMLElement) {
+        for content in element.contents {
+            switch content {
+            case .text(let text): self.text(text)
+            case .element(let child): self.element(child)
+            }
+        }
+    }
+
+    /// Writes escaped text.
     package mutating func text(_ text: String) { self.escape(text.utf8) }
 
-    private mutating func close(_ name: StaticString) {
-        self.append("</")
-        self.append(name)
+    /// Writes markup without escaping. It must be well-formed, such as a result of `fragment`.
+    package mutating func raw(_ markup: String) { self.bytes += markup.utf8 }
+
+    private mutating func attribute(_ name: String, _ value: String) {
+        self.append(" ")
+        self.bytes += name.utf8
+        self.append("=\"")
+        self.escape(value.utf8)
+        self.append("\"")
+    }
+
+    /// Ends the current start tag, then writes the content and the end tag.
+    private mutating func finishElement(
+        _ name: String, prefix: String?, _ content: (inout XMLWriter) -> Void
+    ) {
         self.append(">")
+        let contentStart = self.bytes.count
+        content(&self)
+        if self.bytes.count == contentStart {
+            self.bytes[contentStart - 1] = UInt8(ascii: "/")
+        } else {
+            self.append("</")
+            self.append(name, prefix: prefix)
+        }
+        self.append(">")
+    }
+
+    private mutating func append(_ name: String, prefix: String?) {
+        if let prefix {
+            self.bytes += prefix.utf8
+            self.append(":")
+        }
+        self.bytes += name.utf8
     }
 
     private mutating func append(_ text: StaticString) {
@@ -73,10 +215,9 @@ package struct XMLWriter {
             contentsOf: UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount))
     }
 
-    /// Writes control characters as references, as Amazon S3 does. XML 1.0 forbids most of them
-    /// (§2.2), so clients that list keys with such characters ask for `encoding-type=url`. A bare
-    /// carriage return would be read as a line feed (§2.11).
     private mutating func escape(_ text: some Sequence<UInt8>) {
+        let replaces = self.invalidCharacters == .replace
+        var lastTwo: (UInt8, UInt8) = (0, 0)
         for byte in text {
             switch byte {
             case UInt8(ascii: "&"): self.append("&amp;")
@@ -84,9 +225,20 @@ package struct XMLWriter {
             case UInt8(ascii: ">"): self.append("&gt;")
             case UInt8(ascii: "\""): self.append("&quot;")
             case UInt8(ascii: "\t"), UInt8(ascii: "\n"): self.bytes.append(byte)
+            // A literal carriage return would be parsed as a line feed (§2.11).
+            case UInt8(ascii: "\r") where replaces: self.append("&#13;")
+            case 0..<0x20 where replaces: self.append("\u{fffd}")
             case 0..<0x20: self.bytes += "&#x\(String(byte, radix: 16));".utf8
+            // U+FFFE and U+FFFF differ from U+FFFD only in their last byte.
+            case 0xbe...0xbf where replaces && lastTwo == (0xef, 0xbf): self.bytes.append(0xbd)
             default: self.bytes.append(byte)
             }
+            lastTwo = (lastTwo.1, byte)
         }
     }
+}
+
+extension String {
+    /// The string escaped for XML or HTML text, or for an attribute value in double quotes.
+    package var escapedForXML: String { XMLWriter.fragment { $0.text(self) } }
 }

@@ -1,31 +1,31 @@
 import Primitives
 
-/// Finds the bytes of one body in a stream of bytes, without copying them (RFC 9112 §6, §7.1).
+/// Locates the bytes of one message body in a stream, without copying them (RFC 9112 §6, §7.1).
 ///
-/// The caller keeps a buffer, asks for the next step with what it holds, and drops the bytes that a
-/// step has consumed. Where a long run of body bytes is known to follow, the caller may read them
-/// past this decoder, straight into their place, and say so with `tookRun`.
+/// The caller owns the buffer, passes it to `step`, and drops the bytes that each step consumes.
+/// When a long run of body bytes is known to follow, the caller may read it directly into its
+/// destination and report that with `consumeRun`.
 package struct BodyDecoder: Sendable {
     package enum Step: Equatable, Sendable {
-        /// Drop `consumed` bytes, and call again when more have come behind the rest.
+        /// Drop `consumed` bytes, and call again when more input has arrived.
         case needMore(consumed: Int)
-        /// Body bytes lie in this range of the buffer; drop all up to its end.
+        /// This range of the buffer holds body bytes. Drop everything up to its end.
         case bytes(Range<Int>)
-        /// Drop `consumed` bytes; the body is complete, and what follows is the next message.
+        /// The body is complete. Drop `consumed` bytes; the rest belongs to the next message.
         case end(consumed: Int)
         case refused(HTTPRefusal)
     }
 
     private enum State: Sendable {
-        /// In a run of body bytes; `remaining` may be zero.
+        /// Inside a run of body bytes. `remaining` may be zero.
         case run(remaining: UInt64, then: RunEnd)
         case untilClose
-        /// A line with a chunk's size comes next.
+        /// Expecting a chunk size line.
         case chunkSize
-        /// The line end behind a chunk's bytes comes next.
+        /// Expecting the CRLF after a chunk's data.
         case chunkEnd
-        /// The last chunk has been; fields come next.
-        indirect case trailers(HeadScan)
+        /// Expecting the trailers, after the last chunk.
+        indirect case trailers(HeadScanner)
         case ended
     }
 
@@ -36,10 +36,10 @@ package struct BodyDecoder: Sendable {
 
     private let limits: HeadLimits
     private var state: State
-    /// By how much chunk lines have outweighed what they frame.
+    /// The accumulated framing overhead beyond the chunks' allowance.
     private var excessLineBytes = 0
 
-    /// The fields behind a chunked body, once it has ended. Nothing in them changes the message.
+    /// The trailers of a chunked body, once it has ended. They don't affect the message's framing.
     package private(set) var trailers = Headers.none
 
     package init(_ framing: BodyFraming, limits: HeadLimits = HeadLimits()) {
@@ -56,7 +56,7 @@ package struct BodyDecoder: Sendable {
         if case .ended = self.state { true } else { false }
     }
 
-    /// How many body bytes are sure to come next, with no framing between them.
+    /// The number of body bytes known to come next, without framing in between.
     package var run: UInt64 {
         switch self.state {
         case .run(let remaining, _): remaining
@@ -65,7 +65,7 @@ package struct BodyDecoder: Sendable {
         }
     }
 
-    /// How many bytes the rest of the body has; nil when only its end will tell.
+    /// The number of bytes left in the body, or `nil` if its length is unknown.
     package var remaining: UInt64? {
         switch self.state {
         case .run(let remaining, .bodyEnd): remaining
@@ -74,15 +74,15 @@ package struct BodyDecoder: Sendable {
         }
     }
 
-    /// Says that `count` bytes of the run were read past the decoder.
-    package mutating func tookRun(_ count: Int) {
-        // Nothing is counted until the stream ends, and outside a run `run` is zero.
+    /// Records that the caller read `count` bytes of the run directly.
+    package mutating func consumeRun(_ count: Int) {
+        // A close-delimited body is not counted, and outside a run `run` is zero.
         guard case .run(let remaining, let then) = self.state else { return }
-        invariant(UInt64(count) <= remaining, "a run is never overdrawn")
+        invariant(UInt64(count) <= remaining, "more bytes were consumed than the run has")
         self.advance(remaining - UInt64(count), then)
     }
 
-    /// Says that the peer has ended its stream. False: it ended inside the body.
+    /// Records the end of the peer's stream. Returns `false` if the body is truncated.
     package mutating func streamEnded() -> Bool {
         switch self.state {
         case .untilClose, .ended:
@@ -92,7 +92,7 @@ package struct BodyDecoder: Sendable {
         }
     }
 
-    /// The next step with the bytes that the caller holds, with at most `limit` body bytes in it.
+    /// Returns the next step for the buffered input, with at most `limit` body bytes.
     package mutating func step(_ bytes: UnsafeRawBufferPointer, atMost limit: Int = .max) -> Step {
         var position = 0
         while true {
@@ -146,8 +146,9 @@ package struct BodyDecoder: Sendable {
         }
     }
 
-    /// Reads `size [extensions] CRLF` (RFC 9112 §7.1). Blanks around the size are refused, though
-    /// some readers take them; extensions mean nothing to us, but must be clean text.
+    /// Parses `size [extensions] CRLF` (RFC 9112 §7.1). Whitespace around the size is rejected,
+    /// although some parsers accept it. Extensions are ignored, but must not contain control
+    /// characters.
     private mutating func readChunkSize(
         _ bytes: UnsafeRawBufferPointer, _ position: inout Int
     ) -> Reading {
@@ -166,33 +167,34 @@ package struct BodyDecoder: Sendable {
             size = size << 4 | UInt64(digit)
             digits += 1
             cursor += 1
-            // 15 digits are an exabyte and cannot overflow.
+            // 15 hexadecimal digits reach an exabyte and cannot overflow.
             guard digits <= 15 else { return .refused(.malformedChunkSize) }
         }
         guard digits > 0 else { return .refused(.malformedChunkSize) }
         if cursor < lineFeed - 1 {
             guard bytes[cursor] == UInt8(ascii: ";") else { return .refused(.malformedChunkSize) }
-            for offset in cursor..<lineFeed - 1 where !ByteClass.isFieldValue(bytes[offset]) {
+            for offset in cursor..<lineFeed - 1 where !ByteClass.isHeaderValue(bytes[offset]) {
                 return .refused(.malformedChunkSize)
             }
         }
-        guard self.isWorthItsLine(size, lineBytes: lineFeed + 1 - position) else {
-            return .refused(.chunkLinesOutweighBody)
+        guard self.chargeOverhead(size, lineBytes: lineFeed + 1 - position) else {
+            return .refused(.excessiveChunkOverhead)
         }
         position = lineFeed + 1
         self.state =
             size == 0
-            ? .trailers(HeadScan(hasStartLine: false))
+            ? .trailers(HeadScanner(hasStartLine: false))
             : .run(remaining: size, then: .chunkEnd)
         return .read
     }
 
-    /// What a chunk may weigh beside twice its bytes and for nothing.
+    /// The framing overhead allowed per chunk, in addition to twice its size.
     private static let freeLineBytes = 16
 
-    /// Whether lines weigh no more than is fair beside the body. Extensions of a kilobyte around single
-    /// bytes would have us read a thousand times what any limit of a body counts.
-    private mutating func isWorthItsLine(_ size: UInt64, lineBytes: Int) -> Bool {
+    /// Accounts for a chunk's framing, and returns whether the overhead is within its limit.
+    /// Without it, kilobyte extensions on one-byte chunks would multiply any body size limit by a
+    /// thousand.
+    private mutating func chargeOverhead(_ size: UInt64, lineBytes: Int) -> Bool {
         let fair = Self.freeLineBytes + 2 * Int(min(size, UInt64(self.limits.chunkLineBytes)))
         self.excessLineBytes = max(0, self.excessLineBytes + lineBytes + 2 - fair)
         return self.excessLineBytes <= self.limits.chunkExcessBytes
@@ -212,13 +214,13 @@ package struct BodyDecoder: Sendable {
     }
 
     private mutating func readTrailers(
-        _ before: HeadScan, _ bytes: UnsafeRawBufferPointer, _ position: inout Int
+        _ before: HeadScanner, _ bytes: UnsafeRawBufferPointer, _ position: inout Int
     ) -> Reading {
         var scan = before
         let rest = UnsafeRawBufferPointer(rebasing: bytes[position...])
         let step = scan.step(
             rest, startLineBytes: 0, headBytes: self.limits.trailerBytes,
-            fieldCount: self.limits.fieldCount)
+            headerCount: self.limits.headerCount)
         switch step {
         case .needMore:
             self.state = .trailers(scan)

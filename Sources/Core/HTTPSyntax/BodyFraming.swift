@@ -1,35 +1,35 @@
-/// How the end of a body is found (RFC 9112 §6.3).
+/// How the end of a body is determined (RFC 9112 §6.3).
 package enum BodyFraming: Equatable, Sendable {
     /// There is no body.
     case none
-    /// Exactly so many bytes, at least one.
+    /// The body has exactly this length, which is at least 1.
     case length(UInt64)
     case chunked
-    /// All that comes until the peer ends the stream: responses only.
+    /// The body ends when the peer closes the connection. Only responses use this.
     case untilClose
 
     init(length: UInt64) { self = length == 0 ? .none : .length(length) }
 }
 
-/// What the fields say about the message itself, gathered as they are read.
-struct FramingFacts: Sendable {
+/// The headers that affect framing and the connection, collected during parsing.
+struct FramingHeaders: Sendable {
     var contentLength: UInt64?
     var isChunked = false
-    /// The value of the Host field.
+    /// The value of the `Host` header.
     var host: Range<Int>?
     var closes = false
     var keepsAlive = false
-    /// Whether the client waits for 100 before it sends the body (RFC 9110 §10.1.1). Any other
-    /// expectation is ignored, as Amazon S3 does.
+    /// Whether the client waits for `100 Continue` before sending the body (RFC 9110 §10.1.1).
+    /// Other expectations are ignored, as in Amazon S3.
     var expectsContinue = false
 
-    /// Looks at one field; returns why the message must be refused, if so.
-    mutating func note(
+    /// Inspects one header, and returns a refusal if it makes the message invalid.
+    mutating func add(
         name: Range<Int>, value: Range<Int>, in bytes: UnsafeRawBufferPointer
     ) -> HTTPRefusal? {
         switch name.count {
         case 4:
-            if bytes.equals(name, ignoringCaseOf: "host") { return self.noteHost(value, bytes) }
+            if bytes.equals(name, ignoringCaseOf: "host") { return self.parseHost(value, bytes) }
         case 6:
             if bytes.equals(name, ignoringCaseOf: "expect") {
                 self.expectsContinue =
@@ -37,22 +37,22 @@ struct FramingFacts: Sendable {
             }
         case 10:
             if bytes.equals(name, ignoringCaseOf: "connection") {
-                self.noteConnection(value, bytes)
+                self.parseConnection(value, bytes)
             }
         case 14:
             if bytes.equals(name, ignoringCaseOf: "content-length") {
-                return self.noteContentLength(value, bytes)
+                return self.parseContentLength(value, bytes)
             }
         case 17:
             if bytes.equals(name, ignoringCaseOf: "transfer-encoding") {
-                return self.noteTransferEncoding(value, bytes)
+                return self.parseTransferEncoding(value, bytes)
             }
         default: break
         }
         return nil
     }
 
-    private mutating func noteHost(
+    private mutating func parseHost(
         _ value: Range<Int>, _ bytes: UnsafeRawBufferPointer
     ) -> HTTPRefusal? {
         guard self.host == nil else { return .repeatedHost }
@@ -61,14 +61,14 @@ struct FramingFacts: Sendable {
         return nil
     }
 
-    private mutating func noteContentLength(
+    private mutating func parseContentLength(
         _ value: Range<Int>, _ bytes: UnsafeRawBufferPointer
     ) -> HTTPRefusal? {
         guard self.contentLength == nil else { return .repeatedContentLength }
         for position in value where bytes[position] == ByteClass.comma {
             return .repeatedContentLength
         }
-        // 18 digits are an exabyte and cannot overflow.
+        // 18 digits reach an exabyte and cannot overflow.
         guard 1...18 ~= value.count else { return .malformedContentLength }
         var length: UInt64 = 0
         for position in value {
@@ -80,7 +80,7 @@ struct FramingFacts: Sendable {
         return nil
     }
 
-    private mutating func noteTransferEncoding(
+    private mutating func parseTransferEncoding(
         _ value: Range<Int>, _ bytes: UnsafeRawBufferPointer
     ) -> HTTPRefusal? {
         guard !self.isChunked else { return .repeatedTransferEncoding }
@@ -91,25 +91,27 @@ struct FramingFacts: Sendable {
         return nil
     }
 
-    /// Reads the list of connection options (RFC 9110 §7.6.1).
-    private mutating func noteConnection(_ value: Range<Int>, _ bytes: UnsafeRawBufferPointer) {
+    /// Parses the list of connection options (RFC 9110 §7.6.1).
+    private mutating func parseConnection(_ value: Range<Int>, _ bytes: UnsafeRawBufferPointer) {
         var start = value.lowerBound
         while start < value.upperBound {
             var end = start
             while end < value.upperBound, bytes[end] != ByteClass.comma { end += 1 }
             var option = start..<end
-            while let first = option.first, ByteClass.isBlank(bytes[first]) {
+            while let first = option.first, ByteClass.isWhitespace(bytes[first]) {
                 option.removeFirst()
             }
-            while let last = option.last, ByteClass.isBlank(bytes[last]) { option.removeLast() }
+            while let last = option.last, ByteClass.isWhitespace(bytes[last]) {
+                option.removeLast()
+            }
             if bytes.equals(option, ignoringCaseOf: "close") { self.closes = true }
             if bytes.equals(option, ignoringCaseOf: "keep-alive") { self.keepsAlive = true }
             start = end + 1
         }
     }
 
-    /// Whether the connection outlives the message (RFC 9112 §9.3).
-    func outlives(minorVersion: UInt8) -> Bool {
+    /// Returns whether the connection persists after the message (RFC 9112 §9.3).
+    func isPersistent(minorVersion: UInt8) -> Bool {
         !self.closes && (minorVersion >= 1 || self.keepsAlive)
     }
 }

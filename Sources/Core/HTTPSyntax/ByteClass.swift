@@ -9,39 +9,39 @@ enum ByteClass {
     static let slash = UInt8(ascii: "/")
     static let quote = UInt8(ascii: "\"")
 
-    /// `tchar`: what methods and field names are made of (RFC 9110 §5.6.2).
+    /// Matches `tchar`, the characters of methods and header names (RFC 9110 §5.6.2).
     @inline(__always)
     static func isToken(_ byte: UInt8) -> Bool {
         Self.contains(byte, low: 0x03ff_6cfa_0000_0000, high: 0x57ff_ffff_c7ff_fffe)
     }
 
-    /// The bytes that a host with a port may hold (RFC 3986 §3.2.2); user names are not among them.
+    /// Matches the characters of a host and port, excluding userinfo (RFC 3986 §3.2.2).
     @inline(__always)
     static func isHost(_ byte: UInt8) -> Bool {
         Self.contains(byte, low: 0x2fff_7ff2_0000_0000, high: 0x47ff_fffe_afff_fffe)
     }
 
-    /// Visible ASCII, space, tab and the bytes above ASCII that old texts hold (RFC 9110 §5.5).
+    /// Matches visible ASCII, space, tab and `obs-text` (RFC 9110 §5.5).
     @inline(__always)
-    static func isFieldValue(_ byte: UInt8) -> Bool {
+    static func isHeaderValue(_ byte: UInt8) -> Bool {
         (byte >= 0x20 && byte != 0x7f) || byte == Self.tab
     }
 
-    /// What a request target may hold: visible bytes. Bytes above ASCII are let through, because
-    /// clients send them raw and they cannot change where the target ends; `#` has no place here.
+    /// Matches the bytes allowed in a request target: visible ones except `#`. Non-ASCII bytes are
+    /// accepted because clients send them unencoded and they can't affect where the target ends.
     @inline(__always)
     static func isTarget(_ byte: UInt8) -> Bool {
         byte > 0x20 && byte != 0x7f && byte != UInt8(ascii: "#")
     }
 
     @inline(__always)
-    static func isBlank(_ byte: UInt8) -> Bool { byte == Self.space || byte == Self.tab }
+    static func isWhitespace(_ byte: UInt8) -> Bool { byte == Self.space || byte == Self.tab }
 
-    /// The value of a decimal digit; above 9 for anything else.
+    /// Returns the value of a decimal digit, or more than 9 for any other byte.
     @inline(__always)
     static func digit(_ byte: UInt8) -> UInt8 { byte &- UInt8(ascii: "0") }
 
-    /// ASCII letters in lower case; every other byte as it is.
+    /// Converts ASCII upper case to lower case, and leaves other bytes unchanged.
     @inline(__always)
     static func lowered(_ byte: UInt8) -> UInt8 {
         byte &- UInt8(ascii: "A") < 26 ? byte | 0x20 : byte
@@ -56,8 +56,8 @@ enum ByteClass {
 }
 
 extension UnsafeRawBufferPointer {
-    /// The first line feed at or after `start`, eight bytes a step (the zero-byte test of Mycroft,
-    /// 1987).
+    /// Returns the offset of the first line feed in `start..<end`. It scans eight bytes at a time,
+    /// using Mycroft's zero-byte test (1987).
     func firstLineFeed(from start: Int, to end: Int) -> Int? {
         var position = start
         let ones: UInt64 = 0x0101_0101_0101_0101
@@ -76,9 +76,10 @@ extension UnsafeRawBufferPointer {
         return nil
     }
 
-    /// Whether all bytes of `range` may stand in a field value. Eight bytes a step are looked at for
-    /// one below 0x20 or equal to 0x7f; only where there is one, a tab perhaps, byte by byte.
-    func isFieldValue(_ range: Range<Int>) -> Bool {
+    /// Returns whether all bytes in `range` are valid in a header value. It scans eight bytes at a
+    /// time for control characters, and checks individual bytes only after a hit, which may be a
+    /// tab.
+    func isHeaderValue(_ range: Range<Int>) -> Bool {
         var position = range.lowerBound
         let ones: UInt64 = 0x0101_0101_0101_0101
         let signs = ones &<< 7
@@ -89,20 +90,20 @@ extension UnsafeRawBufferPointer {
             let suspicious = (low | ((delete &- ones) & ~delete)) & signs
             if suspicious != 0 {
                 for offset in position..<position &+ 8
-                where !ByteClass.isFieldValue(self[offset]) {
+                where !ByteClass.isHeaderValue(self[offset]) {
                     return false
                 }
             }
             position &+= 8
         }
         while position < range.upperBound {
-            if !ByteClass.isFieldValue(self[position]) { return false }
+            if !ByteClass.isHeaderValue(self[position]) { return false }
             position &+= 1
         }
         return true
     }
 
-    /// Whether the bytes of `range` are `text`, which is in lower case, in any case.
+    /// Compares the bytes in `range` case-insensitively with `text`, which must be in lower case.
     func equals(_ range: Range<Int>, ignoringCaseOf text: StaticString) -> Bool {
         guard range.count == text.utf8CodeUnitCount else { return false }
         let wanted = text.utf8Start

@@ -1,19 +1,19 @@
-/// One range of a `Range` field (RFC 9110 §14.1.2).
+/// One range of a `Range` header (RFC 9110 §14.1.2).
 package enum ByteRangeSpecifier: Equatable, Sendable {
-    /// `a-` and `a-b`; the last byte is part of it.
+    /// `a-` or `a-b`, where `b` is inclusive.
     case from(UInt64, through: UInt64?)
     /// `-n`: the last `n` bytes.
     case suffix(UInt64)
 
     /// Whether an empty representation satisfies this range.
-    fileprivate var isSatisfiedByNothing: Bool {
+    fileprivate var isSatisfiableWhenEmpty: Bool {
         switch self {
         case .from: false
         case .suffix(let count): count > 0
         }
     }
 
-    /// The bytes meant, of a representation of `size` bytes; nil when there are none.
+    /// Returns the selected bytes of a representation of `size` bytes, or `nil` if there are none.
     func resolved(size: UInt64) -> Range<UInt64>? {
         switch self {
         case .from(let first, let last):
@@ -26,27 +26,28 @@ package enum ByteRangeSpecifier: Equatable, Sendable {
     }
 }
 
-/// What a `Range` field asks for (RFC 9110 §14.2).
+/// A parsed `Range` header (RFC 9110 §14.2).
 package struct RangeRequest: Equatable, Sendable {
     package let specifiers: [ByteRangeSpecifier]
 
-    /// More ranges than that are an attack or a mistake (RFC 9110 §14.2), and are ignored.
+    /// The maximum number of ranges. More indicate an attack or a broken client, and the header is
+    /// ignored (RFC 9110 §14.2).
     package static let maxRanges = 16
 
-    package enum Answer: Equatable, Sendable {
-        /// The last bytes of an empty representation: there are none, and no `Content-Range` could
-        /// say so (RFC 9110 §14.1.2).
+    package enum Resolution: Equatable, Sendable {
+        /// A suffix of an empty representation, which no `Content-Range` can express (RFC 9110
+        /// §14.1.2).
         case whole
         case partial(Range<UInt64>)
-        /// Two or more that hold a byte and lie apart, in the order asked for; where some of those
-        /// asked for overlapped or nearly met, in ascending order.
+        /// Two or more non-empty, disjoint ranges. They are in request order, or in ascending order
+        /// if any were coalesced.
         case several([Range<UInt64>])
-        /// 416 with `Content-Range: bytes */size`.
+        /// Respond with 416 and `Content-Range: bytes */size`.
         case unsatisfiable
     }
 
-    /// Nil for another unit and for anything malformed: the field is then ignored, and the answer
-    /// is the whole representation.
+    /// Parses a header value. Returns `nil` if it is malformed or uses another unit, in which case
+    /// the header must be ignored.
     package init?(_ value: ArraySlice<UInt8>) {
         let unit = Array("bytes=".utf8)
         guard value.count > unit.count,
@@ -55,7 +56,7 @@ package struct RangeRequest: Equatable, Sendable {
         var specifiers: [ByteRangeSpecifier] = []
         let list = value.dropFirst(unit.count)
         for element in list.split(separator: ByteClass.comma, omittingEmptySubsequences: false) {
-            let text = element.trimmingBlanks()
+            let text = element.trimmingWhitespace()
             if text.isEmpty { continue }
             guard specifiers.count < Self.maxRanges, let specifier = Self.specifier(text) else {
                 return nil
@@ -77,19 +78,19 @@ package struct RangeRequest: Equatable, Sendable {
         return .from(start, through: end)
     }
 
-    /// What to send of a representation of `size` bytes.
-    package func answer(size: UInt64) -> Answer {
-        if size == 0, self.specifiers.contains(where: \.isSatisfiedByNothing) { return .whole }
+    /// Returns what to send of a representation of `size` bytes.
+    package func resolve(size: UInt64) -> Resolution {
+        if size == 0, self.specifiers.contains(where: \.isSatisfiableWhenEmpty) { return .whole }
         let ranges = Self.coalesced(self.specifiers.compactMap { $0.resolved(size: size) })
         guard let first = ranges.first else { return .unsatisfiable }
         return ranges.count == 1 ? .partial(first) : .several(ranges)
     }
 
-    /// About what the head of one more part takes: a smaller gap is sent rather than marked.
+    /// The approximate overhead of one more part. Smaller gaps are cheaper to send than to skip.
     package static let minGapBytes: UInt64 = 80
 
-    /// Joins ranges that overlap or nearly meet (RFC 9110 §15.3.7.2), so that no byte is sent twice
-    /// however often it was asked for.
+    /// Coalesces ranges that overlap or nearly touch (RFC 9110 §15.3.7.2), so that no byte is sent
+    /// twice.
     private static func coalesced(_ ranges: [Range<UInt64>]) -> [Range<UInt64>] {
         var joined: [Range<UInt64>] = []
         for range in ranges.sorted(by: { $0.lowerBound < $1.lowerBound }) {
@@ -104,11 +105,11 @@ package struct RangeRequest: Equatable, Sendable {
     }
 }
 
-/// The value of a `Content-Range` field (RFC 9110 §14.4).
+/// The value of a `Content-Range` header (RFC 9110 §14.4).
 package enum ContentRange: Equatable, Sendable, CustomStringConvertible {
-    /// These bytes, at least one, of a representation of `size` bytes (nil: not known).
+    /// A non-empty range of a representation of `size` bytes, where `nil` means unknown.
     case bytes(Range<UInt64>, size: UInt64?)
-    /// No byte could be sent of a representation of `size` bytes.
+    /// No requested range overlaps the representation of `size` bytes.
     case unsatisfied(size: UInt64)
 
     package var description: String {
@@ -119,7 +120,7 @@ package enum ContentRange: Equatable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// Nil for anything malformed, and for a range that ends behind the size.
+    /// Parses a header value. Returns `nil` if it is malformed or the range exceeds the size.
     package init?(_ value: ArraySlice<UInt8>) {
         let unit = Array("bytes ".utf8)
         guard value.starts(with: unit) else { return nil }
@@ -143,8 +144,8 @@ package enum ContentRange: Equatable, Sendable, CustomStringConvertible {
 }
 
 extension ArraySlice<UInt8> {
-    /// All bytes as a decimal number; one that is too large for 64 bits becomes the largest. Nil
-    /// for no digits or anything else.
+    /// Parses the bytes as a decimal number, saturating at `UInt64.max`. Returns `nil` if they are
+    /// empty or contain a non-digit.
     func decimal() -> UInt64? {
         guard !self.isEmpty else { return nil }
         var number: UInt64 = 0
@@ -158,11 +159,11 @@ extension ArraySlice<UInt8> {
         return number
     }
 
-    /// Without the blanks at both ends.
-    func trimmingBlanks() -> ArraySlice<UInt8> {
+    /// Returns the bytes without leading and trailing spaces and tabs.
+    func trimmingWhitespace() -> ArraySlice<UInt8> {
         var slice = self
-        while let first = slice.first, ByteClass.isBlank(first) { slice.removeFirst() }
-        while let last = slice.last, ByteClass.isBlank(last) { slice.removeLast() }
+        while let first = slice.first, ByteClass.isWhitespace(first) { slice.removeFirst() }
+        while let last = slice.last, ByteClass.isWhitespace(last) { slice.removeLast() }
         return slice
     }
 }

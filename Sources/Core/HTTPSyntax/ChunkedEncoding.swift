@@ -1,6 +1,7 @@
-/// Writes the chunked transfer coding (RFC 9112 §7.1) around body bytes that lie elsewhere.
+/// Writes the framing of the chunked transfer coding (RFC 9112 §7.1). The caller writes the data.
 package enum ChunkedEncoding {
-    /// Goes before a chunk of `count` bytes, which must not be zero: that would be the last one.
+    /// Appends the size line for a chunk of `count` bytes. `count` must not be zero, which would
+    /// end the body.
     package static func appendPrefix(ofChunk count: Int, to output: inout [UInt8]) {
         var shift = max(0, (Int.bitWidth - count.leadingZeroBitCount + 3) / 4 - 1) * 4
         while shift >= 0 {
@@ -11,10 +12,10 @@ package enum ChunkedEncoding {
         output.append(contentsOf: Self.chunkEnd)
     }
 
-    /// Goes behind each chunk's bytes.
+    /// The CRLF that follows each chunk's data.
     package static let chunkEnd: [UInt8] = [ByteClass.carriageReturn, ByteClass.lineFeed]
 
-    /// The last chunk, the trailers and the empty line.
+    /// Appends the last chunk, the trailers and the final empty line.
     package static func appendEnd(trailers: HeaderBlock = HeaderBlock(), to output: inout [UInt8]) {
         output.append(UInt8(ascii: "0"))
         output.append(contentsOf: Self.chunkEnd)

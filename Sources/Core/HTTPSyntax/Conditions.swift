@@ -1,11 +1,11 @@
 import Primitives
 
-/// What identifies the state of a representation that exists.
+/// The validators of an existing representation (RFC 9110 §8.8).
 package struct Validators: Equatable, Sendable {
     package var etag: ETag
     package var lastModified: Timestamp
 
-    /// Whether `If-Modified-Since` must name `lastModified` exactly to get 304.
+    /// Whether `If-Modified-Since` must equal `lastModified` to yield 304.
     fileprivate var needsExactDate = false
 
     package init(etag: ETag, lastModified: Timestamp) {
@@ -13,17 +13,18 @@ package struct Validators: Equatable, Sendable {
         self.lastModified = lastModified
     }
 
-    /// For a file whose `Last-Modified` a client can choose. New content may have the same or an
-    /// earlier date, so conditions use the server's time, and a later date proves nothing.
+    /// Creates validators for a file whose `Last-Modified` a client can set. New content may have
+    /// the same or an earlier date, so conditions use the server's time, and only an exact match
+    /// counts.
     ///
-    /// - Parameter changed: When the server last changed the file.
+    /// - Parameter changed: The time at which the server last changed the file.
     package init(etag: ETag, changed: Timestamp) {
         self.init(etag: etag, lastModified: changed)
         self.needsExactDate = true
     }
 }
 
-/// The conditions that a request sets (RFC 9110 §13), and how they are judged.
+/// The preconditions of a request (RFC 9110 §13).
 package struct Conditions: Equatable, Sendable {
     package var match: ETagList?
     package var noneMatch: ETagList?
@@ -34,16 +35,16 @@ package struct Conditions: Equatable, Sendable {
     /// The value of `If-Range` (RFC 9110 §13.1.5).
     package enum RangeValidator: Equatable, Sendable {
         case tag(ETag)
-        /// A date, or malformed. It matches nothing: two versions can have the same date, so a date
-        /// is no strong validator (RFC 9110 §8.8.2.2).
+        /// A date or a malformed value. It never matches: two versions can have the same date, so a
+        /// date is not a strong validator (RFC 9110 §8.8.2.2).
         case other
     }
 
     package enum Verdict: Equatable, Sendable {
         case proceed
-        /// 304
+        /// Respond with 304.
         case notModified
-        /// 412
+        /// Respond with 412.
         case failed
     }
 
@@ -54,9 +55,11 @@ package struct Conditions: Equatable, Sendable {
             && self.unmodifiedSince == nil && self.rangeValidator == nil
     }
 
-    /// Nil when a tag list is malformed: to be answered with 400, because ignoring a condition
-    /// could let a write through that was to be prevented. Malformed dates are ignored, as
-    /// RFC 9110 §13.1.3 asks.
+    /// Parses the conditional headers.
+    ///
+    /// Returns `nil` if an ETag list is malformed. Respond with 400 then, because ignoring the
+    /// condition could allow a write that it was meant to prevent. Malformed dates are ignored (RFC
+    /// 9110 §13.1.3).
     package init?(_ headers: Headers) {
         if let value = headers.joined("if-match") {
             guard let list = ETagList(value[...]) else { return nil }
@@ -73,7 +76,8 @@ package struct Conditions: Equatable, Sendable {
         }
     }
 
-    /// Judges in the order of RFC 9110 §13.2.2. `current` is nil when there is no representation.
+    /// Evaluates the preconditions in the order of RFC 9110 §13.2.2. `current` is `nil` if there is
+    /// no representation.
     package func verdict(for method: Method, current: Validators?) -> Verdict {
         if let match = self.match {
             if !match.matchesStrongly(current?.etag) { return .failed }
@@ -90,8 +94,8 @@ package struct Conditions: Equatable, Sendable {
         return .proceed
     }
 
-    /// Whether a `Range` field counts, or the whole representation is to be sent: `If-Range` must
-    /// name the current state, strongly and exactly (RFC 9110 §13.1.5).
+    /// Returns whether to honor the `Range` header, which requires that any `If-Range` strongly
+    /// matches the current ETag (RFC 9110 §13.1.5).
     package func honoursRange(current: Validators) -> Bool {
         switch self.rangeValidator {
         case nil: true

@@ -1,17 +1,17 @@
-/// A name of one state of a representation (RFC 9110 §8.8.3).
+/// An opaque validator for one version of a representation (RFC 9110 §8.8.3).
 package struct ETag: Hashable, Sendable, CustomStringConvertible {
-    /// What stands between the quotes.
+    /// The text between the quotes.
     package let opaque: String
     package let isWeak: Bool
 
-    /// Nil when `opaque` holds what no tag may hold: quotes, blanks, control bytes.
+    /// Returns `nil` if `opaque` contains a quote, a space or a control character.
     package init?(_ opaque: String, isWeak: Bool = false) {
         var text = opaque
-        let isSound = text.withUTF8 { bytes in
+        let isValid = text.withUTF8 { bytes in
             for byte in bytes where !Self.isAllowed(byte) { return false }
             return true
         }
-        guard isSound else { return nil }
+        guard isValid else { return nil }
         self.opaque = opaque
         self.isWeak = isWeak
     }
@@ -23,20 +23,20 @@ package struct ETag: Hashable, Sendable, CustomStringConvertible {
 
     package var description: String { (self.isWeak ? "W/\"" : "\"") + self.opaque + "\"" }
 
-    /// Both strong and the same (RFC 9110 §8.8.3.2): the bytes are equal.
+    /// Performs strong comparison: both ETags are strong and equal (RFC 9110 §8.8.3.2).
     package func matchesStrongly(_ other: ETag) -> Bool {
         !self.isWeak && !other.isWeak && self.opaque == other.opaque
     }
 
-    /// The same, strong or weak: one may stand for the other.
+    /// Performs weak comparison: the opaque values are equal.
     package func matchesWeakly(_ other: ETag) -> Bool { self.opaque == other.opaque }
 
     private static func isAllowed(_ byte: UInt8) -> Bool {
         byte > 0x20 && byte != ByteClass.quote && byte != 0x7f
     }
 
-    /// Reads one tag at the beginning of `text` and removes it. A bare word is read as a strong
-    /// tag, because S3 clients leave the quotes out.
+    /// Parses and removes an ETag from the start of `text`. An unquoted word counts as a strong
+    /// ETag, because S3 clients omit the quotes.
     static func take(from text: inout ArraySlice<UInt8>) -> ETag? {
         var rest = text
         let isWeak = rest.starts(with: "W/\"".utf8)
@@ -50,15 +50,15 @@ package struct ETag: Hashable, Sendable, CustomStringConvertible {
             return ETag(checked: rest[..<end], isWeak: isWeak)
         }
         let end =
-            rest.firstIndex { ByteClass.isBlank($0) || $0 == ByteClass.comma } ?? rest.endIndex
+            rest.firstIndex { ByteClass.isWhitespace($0) || $0 == ByteClass.comma } ?? rest.endIndex
         guard end > rest.startIndex, rest[..<end].allSatisfy(Self.isAllowed) else { return nil }
         text = rest[end...]
         return ETag(checked: rest[..<end], isWeak: false)
     }
 
-    /// Nil unless the whole text is one tag.
+    /// Parses a value that consists of exactly one ETag, or returns `nil`.
     package static func parse(_ value: ArraySlice<UInt8>) -> ETag? {
-        var text = value.trimmingBlanks()
+        var text = value.trimmingWhitespace()
         guard let tag = Self.take(from: &text), text.isEmpty else { return nil }
         return tag
     }
@@ -66,13 +66,13 @@ package struct ETag: Hashable, Sendable, CustomStringConvertible {
 
 /// The value of `If-Match` and `If-None-Match` (RFC 9110 §13.1.1).
 package enum ETagList: Equatable, Sendable {
-    /// `*`: any state, as long as there is one.
+    /// `*`, which matches any existing representation.
     case any
     case tags([ETag])
 
-    /// Nil for anything malformed.
+    /// Parses a header value, or returns `nil` if it is malformed.
     package init?(_ value: ArraySlice<UInt8>) {
-        var text = value.trimmingBlanks()
+        var text = value.trimmingWhitespace()
         if text.elementsEqual("*".utf8) {
             self = .any
             return
@@ -80,12 +80,12 @@ package enum ETagList: Equatable, Sendable {
         var tags: [ETag] = []
         while !text.isEmpty {
             if text.first == ByteClass.comma {
-                text = text.dropFirst().trimmingBlanks()
+                text = text.dropFirst().trimmingWhitespace()
                 continue
             }
             guard let tag = ETag.take(from: &text) else { return nil }
             tags.append(tag)
-            text = text.trimmingBlanks()
+            text = text.trimmingWhitespace()
             guard text.isEmpty || text.first == ByteClass.comma else { return nil }
         }
         guard !tags.isEmpty else { return nil }

@@ -1,6 +1,6 @@
 import Primitives
 
-/// The date format of HTTP fields (RFC 9110 §5.6.7), in seconds.
+/// The HTTP date format (RFC 9110 §5.6.7), which has a resolution of one second.
 package enum HTTPDate {
     private static let weekdays = [
         "Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday",
@@ -9,14 +9,14 @@ package enum HTTPDate {
         "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec",
     ]
 
-    /// As in `Sun, 06 Nov 1994 08:49:37 GMT`.
+    /// Formats a time as `Sun, 06 Nov 1994 08:49:37 GMT`.
     package static func text(_ time: Timestamp) -> String {
         var bytes: [UInt8] = []
         Self.append(time, to: &bytes)
         return String(decoding: bytes, as: UTF8.self)
     }
 
-    /// The same, behind other bytes.
+    /// Appends the formatted time to `bytes`.
     package static func append(_ time: Timestamp, to bytes: inout [UInt8]) {
         let date = CalendarTime(time)
         bytes.append(contentsOf: self.weekdays[date.weekday].utf8.prefix(3))
@@ -43,9 +43,9 @@ package enum HTTPDate {
         bytes.append(end)
     }
 
-    /// Reads the preferred form and the two obsolete ones, which RFC 9110 asks to go on reading.
-    /// Nil for anything else, and for days that are not in the calendar. The weekday is not held
-    /// against the date. A year of two digits below 70 is in this century.
+    /// Parses an IMF-fixdate or either of the two obsolete formats. Returns `nil` for other text
+    /// and for nonexistent dates. The weekday is not checked against the date. Two-digit years
+    /// below 70 are in the 21st century.
     package static func parse(_ text: ArraySlice<UInt8>) -> Timestamp? {
         var words = Scanner(text)
         guard let weekday = words.word(separators: [ByteClass.space, ByteClass.comma]),
@@ -63,7 +63,7 @@ package enum HTTPDate {
         return Self.parseAscTime(&words)
     }
 
-    /// `06 Nov 1994 08:49:37 GMT` or `06-Nov-94 08:49:37 GMT`.
+    /// Parses `06 Nov 1994 08:49:37 GMT` or `06-Nov-94 08:49:37 GMT`.
     private static func parseDayMonthYear(
         _ words: inout Scanner, separator: UInt8, yearDigits: Int
     ) -> Timestamp? {
@@ -77,7 +77,7 @@ package enum HTTPDate {
         return Self.moment(fullYear, month, day, time)
     }
 
-    /// `Nov  6 08:49:37 1994`, behind the weekday.
+    /// Parses the part of an asctime date after the weekday, such as `Nov 16 08:49:37 1994`.
     private static func parseAscTime(_ words: inout Scanner) -> Timestamp? {
         guard words.take(ByteClass.space), let month = words.month(Self.months),
             words.take(ByteClass.space)
@@ -93,7 +93,7 @@ package enum HTTPDate {
     private static func moment(
         _ year: Int, _ month: Int, _ day: Int, _ time: (Int, Int, Int)
     ) -> Timestamp? {
-        // A leap second is read as the second after it.
+        // A leap second is read as the following second.
         guard 1...31 ~= day, time.0 < 24, time.1 < 60, time.2 <= 60 else { return nil }
         let date = CalendarTime(
             year: year, month: month, day: day, hour: time.0, minute: time.1, second: time.2)

@@ -1,67 +1,103 @@
-/// Why bytes are not a message that we take. Every one of these ends the connection: after it
-/// nobody can tell where the next message begins (RFC 9112 §9.6, §11.2).
+/// The reason why an HTTP message is rejected. The connection must then be closed, because the
+/// start of the next message is unknown (RFC 9112 §9.6, §11.2).
 package enum HTTPRefusal: Error, Hashable, Sendable, CaseIterable {
-    /// More than one empty line stands before the message (RFC 9112 §2.2 asks to skip one).
+    /// More than one empty line precedes the message (RFC 9112 §2.2 recommends skipping one).
     case emptyLines
     case malformedRequestLine
     case malformedStatusLine
-    /// The target is in no form of RFC 9112 §3.2, or holds a byte that no target holds.
+    /// The target has none of the forms of RFC 9112 §3.2, or contains an invalid byte.
     case malformedTarget
-    /// CONNECT: this is no proxy.
+    /// The method is CONNECT, but this server is not a proxy.
     case tunnelRequested
-    /// Neither HTTP/1.0 nor HTTP/1.1.
+    /// The version is neither HTTP/1.0 nor HTTP/1.1.
     case unsupportedVersion
     case requestLineTooLong
     case headTooLarge
-    case tooManyFields
-    /// A line ends in a bare line feed, which some readers take for the end and others do not.
+    case tooManyHeaders
+    /// A line ends in a bare line feed, which parsers disagree about.
     case bareLineFeed
-    /// A line begins with a blank: the abolished line folding (RFC 9112 §5.2).
-    case foldedField
-    /// A field name is empty, is no token, or has a blank before its colon (RFC 9112 §5.1).
-    case malformedFieldName
-    /// A control byte, such as NUL or a bare carriage return, in a field value (RFC 9110 §5.5).
-    case forbiddenByteInField
+    /// A line starts with whitespace: obsolete line folding (RFC 9112 §5.2).
+    case foldedHeader
+    /// A header name is empty, is not a token, or is followed by whitespace (RFC 9112 §5.1).
+    case malformedHeaderName
+    /// A header value contains a control character, such as NUL or a bare CR (RFC 9110 §5.5).
+    case forbiddenByteInHeader
     case malformedContentLength
-    /// Several Content-Length fields or values, even equal ones: some hop may see another.
+    /// There are several `Content-Length` values. Even equal ones are rejected, since another hop
+    /// might read them differently.
     case repeatedContentLength
-    /// Both framings at once: the classical smuggling pair (RFC 9112 §6.3).
+    /// Both framings are present, the classic request smuggling vector (RFC 9112 §6.3).
     case contentLengthWithTransferEncoding
-    /// A transfer coding other than exactly `chunked`.
+    /// The transfer coding is not exactly `chunked`.
     case unknownTransferCoding
     case repeatedTransferEncoding
     /// HTTP/1.0 has no transfer codings (RFC 9112 §6.1).
     case transferEncodingInOldVersion
-    /// HTTP/1.1 asks for exactly one Host field (RFC 9112 §3.2).
+    /// HTTP/1.1 requires exactly one `Host` header (RFC 9112 §3.2).
     case missingHost
     case repeatedHost
     case malformedHost
-    /// The target is a whole URI with another host than the Host field. RFC 9112 §3.2.2 would have the
-    /// field ignored. But signatures cover the field, so both must be the same.
+    /// An absolute-form target differs from the `Host` header. RFC 9112 §3.2.2 says to ignore the
+    /// header, but signatures cover it, so both must match.
     case differentHosts
     case malformedChunkSize
     case chunkLineTooLong
-    /// The lines of many small chunks, with their extensions, are far more than the body is.
-    case chunkLinesOutweighBody
-    /// A chunk's bytes are not followed by CRLF.
+    /// The chunk size lines and extensions are far larger than the data.
+    case excessiveChunkOverhead
+    /// A chunk's data is not followed by CRLF.
     case unterminatedChunk
     case trailersTooLarge
 
-    /// What a server answers before it closes.
+    /// The status with which a server responds before closing the connection.
     package var status: Status {
         switch self {
         case .requestLineTooLong: .targetTooLong
-        case .headTooLarge, .tooManyFields, .trailersTooLarge: .headTooLarge
+        case .headTooLarge, .tooManyHeaders, .trailersTooLarge: .headTooLarge
         case .tunnelRequested, .unknownTransferCoding: .notImplemented
         case .unsupportedVersion: .versionNotSupported
         case .emptyLines, .malformedRequestLine, .malformedStatusLine, .malformedTarget,
-            .bareLineFeed, .foldedField, .malformedFieldName, .forbiddenByteInField,
+            .bareLineFeed, .foldedHeader, .malformedHeaderName, .forbiddenByteInHeader,
             .malformedContentLength, .repeatedContentLength, .contentLengthWithTransferEncoding,
             .repeatedTransferEncoding, .transferEncodingInOldVersion, .missingHost, .repeatedHost,
             .malformedHost, .differentHosts, .malformedChunkSize, .chunkLineTooLong,
-            .chunkLinesOutweighBody,
+            .excessiveChunkOverhead,
             .unterminatedChunk:
             .badRequest
+        }
+    }
+}
+
+extension HTTPRefusal: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .emptyLines: "too many empty lines before the message"
+        case .malformedRequestLine: "invalid request line"
+        case .malformedStatusLine: "invalid status line"
+        case .malformedTarget: "invalid request target"
+        case .tunnelRequested: "CONNECT is not supported"
+        case .unsupportedVersion: "unsupported HTTP version"
+        case .requestLineTooLong: "start line too long"
+        case .headTooLarge: "headers too large"
+        case .tooManyHeaders: "too many headers"
+        case .bareLineFeed: "line ends in LF instead of CRLF"
+        case .foldedHeader: "obsolete line folding in a header"
+        case .malformedHeaderName: "invalid header name"
+        case .forbiddenByteInHeader: "invalid character in a header value"
+        case .malformedContentLength: "invalid Content-Length"
+        case .repeatedContentLength: "more than one Content-Length"
+        case .contentLengthWithTransferEncoding: "both Content-Length and Transfer-Encoding"
+        case .unknownTransferCoding: "unsupported transfer coding"
+        case .repeatedTransferEncoding: "more than one Transfer-Encoding"
+        case .transferEncodingInOldVersion: "Transfer-Encoding in HTTP/1.0"
+        case .missingHost: "missing Host header"
+        case .repeatedHost: "more than one Host header"
+        case .malformedHost: "invalid Host header"
+        case .differentHosts: "the request target does not match the Host header"
+        case .malformedChunkSize: "invalid chunk size"
+        case .chunkLineTooLong: "chunk size line too long"
+        case .excessiveChunkOverhead: "too much chunk framing overhead"
+        case .unterminatedChunk: "missing CRLF after a chunk"
+        case .trailersTooLarge: "trailers too large"
         }
     }
 }

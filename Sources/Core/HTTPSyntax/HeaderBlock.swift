@@ -1,49 +1,54 @@
 import Primitives
 
-/// Why a field cannot be written.
+/// The reason why a header can't be written.
 package enum HeaderError: Error, Equatable, Sendable {
     /// The name is not a token.
     case malformedName(String)
-    /// The value holds a control byte: a line end there would let its author write fields, or
-    /// whole messages, of his own.
-    case forbiddenByte(field: String)
-    /// The transport writes this field itself, because it says how the message is framed.
+    /// The value contains a control character. A line break would allow header injection or
+    /// response splitting.
+    case forbiddenByte(in: String)
+    /// The header affects framing, so only the transport may write it.
     case reserved(String)
 }
 
-/// The fields of a message to be sent, kept as the text that goes out.
+/// The headers of an outgoing message, stored in wire format.
 package struct HeaderBlock: Equatable, Sendable {
-    /// Complete field lines, each with its CRLF.
+    /// The header lines, each with its CRLF.
     package private(set) var bytes: [UInt8] = []
 
-    /// Those that say how a message is framed; written by whoever frames it.
+    /// The headers that only the transport may write.
     private static let reserved: [StaticString] = [
         "connection", "content-length", "date", "keep-alive", "transfer-encoding",
     ]
 
     package init() {}
 
-    /// - Parameter capacityBytes: how long the text is likely to become.
+    /// Creates an empty block with space reserved for `capacityBytes`.
     package init(capacityBytes: Int) { self.bytes.reserveCapacity(capacityBytes) }
 
     package var isEmpty: Bool { self.bytes.isEmpty }
 
-    /// Adds field lines that another block has checked.
+    /// Appends the already validated headers of another block.
     package mutating func add(_ other: HeaderBlock) { self.bytes.append(contentsOf: other.bytes) }
 
-    /// Adds a field line behind the others.
+    /// Appends a header.
+    ///
+    /// - Throws: `HeaderError` if the name is invalid or reserved, or the value contains a control
+    ///   character.
     package mutating func add(_ name: String, _ value: String) throws(HeaderError) {
         var value = value
         let error = value.withUTF8 { self.append(name, UnsafeRawBufferPointer($0)) }
         if let error { throw error }
     }
 
-    /// The same for a value that need not be UTF-8.
+    /// Appends a header whose value need not be UTF-8.
+    ///
+    /// - Throws: `HeaderError` under the same conditions as `add(_:_:)`.
     package mutating func add(_ name: String, bytes value: ArraySlice<UInt8>) throws(HeaderError) {
         if let error = value.withUnsafeBytes({ self.append(name, $0) }) { throw error }
     }
 
-    /// Every answer has a dozen of these, so name and value are looked at where they lie.
+    /// Validates the name and value in place, since every response has a dozen headers.
     private mutating func append(_ name: String, _ value: UnsafeRawBufferPointer) -> HeaderError? {
         var text = name
         return text.withUTF8 { name in
@@ -54,9 +59,9 @@ package struct HeaderBlock: Equatable, Sendable {
                 return .reserved(reserved.description)
             }
             var isValue = true
-            for byte in value { isValue = isValue && ByteClass.isFieldValue(byte) }
+            for byte in value { isValue = isValue && ByteClass.isHeaderValue(byte) }
             guard isValue else {
-                return .forbiddenByte(field: String(decoding: name, as: UTF8.self))
+                return .forbiddenByte(in: String(decoding: name, as: UTF8.self))
             }
             self.bytes.append(contentsOf: name)
             self.bytes.append(ByteClass.colon)
@@ -89,19 +94,19 @@ package struct HeaderBlock: Equatable, Sendable {
         self.bytes.append(ByteClass.space)
     }
 
-    /// Adds a field whose value is a number, and which therefore cannot go wrong.
+    /// Appends a header with a numeric value, which needs no validation.
     package mutating func add(_ name: StaticString, number: some BinaryInteger) {
         self.add(known: name, "\(number)")
     }
 
-    /// Adds a field whose value this module has made.
+    /// Appends a header whose value this module generated, without validation.
     mutating func add(known name: StaticString, _ value: String) {
         self.begin(name)
         self.bytes.append(contentsOf: value.utf8)
         self.endLine()
     }
 
-    /// Adds a moment in the form that all date fields have.
+    /// Appends a header with an HTTP date.
     package mutating func add(_ name: StaticString, date: Timestamp) {
         self.begin(name)
         HTTPDate.append(date, to: &self.bytes)
@@ -119,5 +124,15 @@ package struct HeaderBlock: Equatable, Sendable {
 
     package mutating func add(_ range: ContentRange) {
         self.add(known: "Content-Range", range.description)
+    }
+}
+
+extension HeaderError: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .malformedName(let name): "invalid header or method name '\(name)'"
+        case .forbiddenByte(let name): "invalid character in the value of \(name)"
+        case .reserved(let name): "the \(name) header is reserved"
+        }
     }
 }

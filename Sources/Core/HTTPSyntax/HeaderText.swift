@@ -1,10 +1,10 @@
 import Primitives
 
-/// Texts beyond ASCII as values of ASCII alone: strict clients refuse a head with any other byte
-/// (RFC 9110 §5.5).
+/// Encodes non-ASCII header values as ASCII, because strict clients reject other bytes (RFC 9110
+/// §5.5).
 package enum HeaderText {
-    /// The value of a field as it may leave. ASCII stays as it is. Elsewhere parameters such as
-    /// `filename` get the form of RFC 8187, and any other text becomes encoded words (RFC 2047).
+    /// Returns a header value that is safe to send. ASCII is unchanged. Parameters such as
+    /// `filename` are encoded per RFC 8187, and other text as encoded words (RFC 2047).
     package static func ascii(_ text: String) -> String {
         if Self.isASCII(text) { return text }
         return Self.withExtendedParameters(text) ?? Self.encodedWords(text)
@@ -16,7 +16,7 @@ package enum HeaderText {
 
     // MARK: RFC 2047
 
-    /// What Base64 makes of these fits an encoded word, which has at most 75 characters (§2).
+    /// The number of bytes whose Base64 fits in an encoded word of at most 75 characters (§2).
     private static let bytesPerWord = 45
 
     private static func encodedWords(_ text: String) -> String {
@@ -37,8 +37,9 @@ package enum HeaderText {
 
     // MARK: RFC 8187
 
-    /// `attachment; filename="é.txt"` gives `attachment; filename="_.txt"; filename*=UTF-8''%C3%A9.txt`.
-    /// Returns nil if a character outside the parameters' values is not ASCII.
+    /// Adds an extended parameter, such as `filename*=UTF-8''%C3%A9.txt`, for each non-ASCII one,
+    /// such as `filename="é.txt"`. Returns `nil` if there is non-ASCII text outside parameter
+    /// values.
     private static func withExtendedParameters(_ text: String) -> String? {
         let pieces = Self.split(text)
         guard let value = pieces.first, Self.isASCII(value) else { return nil }
@@ -68,7 +69,7 @@ package enum HeaderText {
         return written.joined(separator: ";")
     }
 
-    /// Cuts at semicolons that no quotes enclose.
+    /// Splits at semicolons outside quotes.
     private static func split(_ text: String) -> [Substring] {
         var isQuoted = false
         var isEscaped = false
@@ -84,7 +85,7 @@ package enum HeaderText {
         }
     }
 
-    /// For clients that know nothing of RFC 8187.
+    /// Returns the fallback for clients that don't support RFC 8187.
     private static func replacingBeyondASCII(_ text: Substring) -> String {
         String(text.map { $0.isASCII ? $0 : "_" })
     }

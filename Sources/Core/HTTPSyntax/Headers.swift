@@ -1,4 +1,4 @@
-/// Where one field line lies in the bytes of its head.
+/// The offsets of one header's name and value within its head.
 struct HeaderLine: Equatable, Sendable {
     var nameStart: UInt16
     var nameCount: UInt16
@@ -13,11 +13,10 @@ struct HeaderLine: Equatable, Sendable {
     }
 }
 
-/// The field lines of a head or of trailers, in the order they came: one array of bytes and one of
-/// offsets, whatever their number. Names are in lower case, values as they were sent, without the
-/// blanks around them.
+/// The headers or trailers of a received message, in order. Names are in lower case, and values are
+/// as sent, without surrounding whitespace. Any number of headers takes two allocations.
 package struct Headers: Sendable {
-    /// The whole head, start line included, names in lower case.
+    /// The whole head, including the start line, with names in lower case.
     let bytes: [UInt8]
     let lines: [HeaderLine]
 
@@ -28,19 +27,19 @@ package struct Headers: Sendable {
     package func name(at index: Int) -> ArraySlice<UInt8> { self.bytes[self.lines[index].name] }
     package func value(at index: Int) -> ArraySlice<UInt8> { self.bytes[self.lines[index].value] }
 
-    /// The value of the first field called `name`, which is written in lower case.
+    /// Returns the value of the first header called `name`, which must be in lower case.
     package func first(_ name: StaticString) -> ArraySlice<UInt8>? {
         for line in self.lines where self.isNamed(line, name) { return self.bytes[line.value] }
         return nil
     }
 
-    /// The same for a name that is not known beforehand; its case does not matter.
+    /// Returns the value of the first header with a dynamic name, compared case-insensitively.
     package func first(named name: String) -> ArraySlice<UInt8>? {
         for line in self.lines where self.isNamed(line, name) { return self.bytes[line.value] }
         return nil
     }
 
-    /// The values of all fields called `name`, in order.
+    /// Returns the values of all headers called `name`, in order.
     package func all(_ name: StaticString) -> [ArraySlice<UInt8>] {
         var values: [ArraySlice<UInt8>] = []
         for line in self.lines where self.isNamed(line, name) {
@@ -49,15 +48,15 @@ package struct Headers: Sendable {
         return values
     }
 
-    /// The value as text. A field that was sent on several lines has them all, joined by a comma: a
-    /// reader that wants one value refuses them, and overlooks none. Ill-formed UTF-8 is replaced, so
-    /// compare bytes where that matters.
+    /// Returns the value as a string. Repeated headers are joined with commas, so that a caller
+    /// expecting one value rejects them instead of overlooking one. Invalid UTF-8 is replaced;
+    /// compare bytes if that matters.
     package func text(_ name: StaticString) -> String? {
         self.combined(name).map { String(decoding: $0, as: UTF8.self) }
     }
 
-    /// The values of all fields called `name`, which is a list field, as the one list that they
-    /// mean (RFC 9110 §5.3). Nil when there are none.
+    /// Returns the values of a list-based header as one list (RFC 9110 §5.3), or `nil` if it is
+    /// absent.
     package func joined(_ name: StaticString) -> [UInt8]? {
         let values = self.all(name)
         guard let first = values.first else { return nil }
@@ -69,19 +68,20 @@ package struct Headers: Sendable {
         return list
     }
 
-    /// The values of all fields called `name`, joined by a comma alone: as signatures of Amazon S3
-    /// cover a header that was sent on several lines. Nil when there are none.
+    /// Returns the values joined by commas without spaces, as in Amazon S3 signatures, or `nil` if
+    /// the header is absent.
     package func combined(_ name: StaticString) -> [UInt8]? {
         let values = self.all(name)
         return values.isEmpty ? nil : Array(values.joined(separator: [ByteClass.comma]))
     }
 
-    /// The value as text, unless it is empty: an empty field asks for nothing.
+    /// Returns the value as a string, or `nil` if the header is absent or empty.
     package func stated(_ name: StaticString) -> String? {
         self.text(name).flatMap { $0.isEmpty ? nil : $0 }
     }
 
-    /// The same fields with more after them; nil when all are longer than a head may be.
+    /// Returns a copy with more headers appended, or `nil` if it would exceed the maximum head
+    /// size.
     func adding(_ headers: [(name: [UInt8], value: [UInt8])]) -> Headers? {
         var bytes = self.bytes
         var lines = self.lines

@@ -10,7 +10,7 @@ package enum Method: Hashable, Sendable, CustomStringConvertible {
     /// Any other token, such as those of WebDAV.
     case other(String)
 
-    /// `text` must be a token; the parser has seen to that.
+    /// Creates a method from its name, which must be a token.
     package init(_ text: String) {
         switch text {
         case "GET": self = .get
@@ -37,7 +37,7 @@ package enum Method: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// Whether doing it twice is doing it once (RFC 9110 §9.2.2), so that a client may try again.
+    /// Whether the method is idempotent (RFC 9110 §9.2.2), so that a client may retry it.
     package var isIdempotent: Bool {
         switch self {
         case .get, .head, .put, .delete, .options: true
@@ -45,12 +45,12 @@ package enum Method: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// The longest method that the parser takes, in bytes.
-    static let longestBytes = 32
+    /// The maximum length of a method name.
+    static let maxBytes = 32
 
-    /// The bytes of `range` as a method, without making a `String` for the common ones.
+    /// Parses the bytes in `range`, without creating a `String` for the common methods.
     init?(_ bytes: UnsafeRawBufferPointer, in range: Range<Int>) {
-        guard !range.isEmpty, range.count <= Self.longestBytes else { return nil }
+        guard !range.isEmpty, range.count <= Self.maxBytes else { return nil }
         func isText(_ text: StaticString) -> Bool {
             guard range.count == text.utf8CodeUnitCount else { return false }
             for offset in 0..<range.count

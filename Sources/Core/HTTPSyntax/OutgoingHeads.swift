@@ -1,4 +1,4 @@
-/// A response to be sent: its status and those fields that do not frame it.
+/// The status and headers of an outgoing response, excluding the framing headers.
 package struct OutgoingResponse: Equatable, Sendable {
     package var status: Status
     package var headers: HeaderBlock
@@ -8,10 +8,10 @@ package struct OutgoingResponse: Equatable, Sendable {
         self.headers = headers
     }
 
-    /// Appends the head as text (RFC 9112 §4), with the fields that frame the message.
+    /// Serializes the head, including the framing headers (RFC 9112 §4).
     ///
-    /// `date` is the text of `HTTPDate` for now, made once a second by the caller; interim
-    /// responses carry none.
+    /// - Parameter date: The current `HTTPDate`, which the caller formats once a second. Empty for
+    ///   interim responses.
     package func append(
         to output: inout [UInt8], date: [UInt8], framing: OutgoingFraming,
         connection: ConnectionOption
@@ -33,28 +33,30 @@ package struct OutgoingResponse: Equatable, Sendable {
     }
 }
 
-/// A request to be sent: its line and those fields that do not frame it.
+/// The request line and headers of an outgoing request, excluding the framing headers.
 package struct OutgoingRequest: Equatable, Sendable {
     package let method: Method
-    /// In origin form, escaped as the server is to see it.
+    /// The target in origin form, already percent-encoded.
     package let target: String
-    /// The value of the Host field.
+    /// The value of the `Host` header.
     package let host: String
     package var headers: HeaderBlock
 
-    /// Refuses what would not be one well-formed head.
+    /// Creates a request.
+    ///
+    /// - Throws: `HeaderError` if the method, target or host is invalid.
     package init(
         _ method: Method, target: String, host: String, headers: HeaderBlock = HeaderBlock()
     ) throws(HeaderError) {
         let name = method.description
-        guard !name.isEmpty, name.utf8.count <= Method.longestBytes,
+        guard !name.isEmpty, name.utf8.count <= Method.maxBytes,
             name.utf8.allSatisfy(ByteClass.isToken)
         else { throw .malformedName(name) }
         guard target.utf8.first == ByteClass.slash || target == "*",
             target.utf8.allSatisfy(ByteClass.isTarget)
-        else { throw .forbiddenByte(field: "target") }
+        else { throw .forbiddenByte(in: "target") }
         guard !host.isEmpty, host.utf8.allSatisfy(ByteClass.isHost) else {
-            throw .forbiddenByte(field: "Host")
+            throw .forbiddenByte(in: "Host")
         }
         self.method = method
         self.target = target
@@ -62,7 +64,7 @@ package struct OutgoingRequest: Equatable, Sendable {
         self.headers = headers
     }
 
-    /// Appends the head as text (RFC 9112 §3), with the fields that frame the message.
+    /// Serializes the head, including the framing headers (RFC 9112 §3).
     package func append(
         to output: inout [UInt8], framing: OutgoingFraming, connection: ConnectionOption,
         expectsContinue: Bool
@@ -79,22 +81,23 @@ package struct OutgoingRequest: Equatable, Sendable {
     }
 }
 
-/// How the end of a body that we send is marked.
+/// The framing of an outgoing body.
 package enum OutgoingFraming: Equatable, Sendable {
-    /// No body, and no field about one: 1xx, 204, 304, requests without content.
+    /// No body and no framing header: for 1xx, 204, 304 and requests without content.
     case none
     case length(UInt64)
     case chunked
-    /// The end of the connection marks it: for HTTP/1.0 clients, when the length is not known.
+    /// Closing the connection ends the body. Used for HTTP/1.0 clients if the length is unknown.
     case untilClose
 }
 
-/// What the Connection field says; nothing where the version's default is meant.
+/// The value of the `Connection` header. With `implied`, it is omitted and the version's default
+/// applies.
 package enum ConnectionOption: Equatable, Sendable {
     case implied
     case close
     case keepAlive
-    /// The connection goes on in another protocol.
+    /// The connection switches to another protocol.
     case upgrade
 }
 
@@ -104,7 +107,7 @@ extension [UInt8] {
             contentsOf: UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount))
     }
 
-    /// The framing fields and the empty line that ends a head.
+    /// Appends the framing headers and the empty line that ends the head.
     fileprivate mutating func append(_ framing: OutgoingFraming, _ connection: ConnectionOption) {
         switch framing {
         case .none, .untilClose: break

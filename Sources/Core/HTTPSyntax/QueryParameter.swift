@@ -1,10 +1,10 @@
-/// One parameter of a query, with nothing decoded.
+/// A query parameter, not decoded.
 package struct QueryParameter: Equatable, Sendable {
     package let name: ArraySlice<UInt8>
-    /// Nil when there is no equals sign, as in `?delete`.
+    /// The value, or `nil` if there is no equals sign, as in `?delete`.
     package let value: ArraySlice<UInt8>?
 
-    /// The parameters in the order they were sent; empty pieces between ampersands are left out.
+    /// Splits a query into its parameters, in order, omitting empty ones.
     package static func split(_ query: ArraySlice<UInt8>) -> [QueryParameter] {
         query.split(separator: UInt8(ascii: "&")).map { piece in
             guard let equals = piece.firstIndex(of: UInt8(ascii: "=")) else {

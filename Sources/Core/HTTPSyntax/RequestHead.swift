@@ -1,14 +1,19 @@
-/// The head of a request as a server reads it (RFC 9112 §3). Its bytes are copied once, and what
-/// the accessors return are slices of that copy.
+// HTTPSyntax parses and serializes HTTP/1.1 (RFC 9110 and 9112) incrementally, within limits and
+// without I/O. It rejects any message whose framing is ambiguous. Start with `RequestParser` and
+// `BodyDecoder` for incoming messages, and `OutgoingResponse` and `HeaderBlock` for outgoing ones.
+// `Conditions` and `RangeRequest` implement conditional and range requests.
+
+/// A parsed request head (RFC 9112 §3). Its bytes are copied once, and the accessors return slices
+/// of that copy.
 package struct RequestHead: Sendable {
     package let method: Method
     package private(set) var headers: Headers
-    /// 0 or 1.
+    /// The minor HTTP version, 0 or 1.
     package let minorVersion: UInt8
     package let framing: BodyFraming
-    /// Whether the client wishes to go on after this exchange.
+    /// Whether the client wants to keep the connection open after this request.
     package let keepsAlive: Bool
-    /// Whether the client waits for 100 before it sends the body (RFC 9110 §10.1.1).
+    /// Whether the client waits for `100 Continue` before sending the body (RFC 9110 §10.1.1).
     package let expectsContinue: Bool
 
     let targetRange: Range<Int>
@@ -16,23 +21,23 @@ package struct RequestHead: Sendable {
     let queryRange: Range<Int>?
     let hostRange: Range<Int>?
 
-    /// The target exactly as it was sent: signatures are over these bytes.
+    /// The target exactly as sent, which is what signatures cover.
     package var target: ArraySlice<UInt8> { self.headers.bytes[self.targetRange] }
 
-    /// The path as it was sent: nothing decoded, no dots or slashes removed. It begins with a
-    /// slash, except for `OPTIONS *`, where it is `*`.
+    /// The path as sent, neither decoded nor normalized. It starts with a slash, except in `OPTIONS
+    /// *`.
     package var path: ArraySlice<UInt8> {
         self.pathRange.isEmpty ? [ByteClass.slash] : self.headers.bytes[self.pathRange]
     }
 
-    /// What follows the first `?` of the target, as it was sent; nil when there is none.
+    /// The text after the target's first `?`, as sent, or `nil` if there is none.
     package var query: ArraySlice<UInt8>? { self.queryRange.map { self.headers.bytes[$0] } }
 
-    /// The authority that the request is for: of the target when that is a whole URI, else of the
-    /// Host field (RFC 9112 §3.2.2). Nil only in HTTP/1.0.
+    /// The authority of an absolute-form target, or else the `Host` header (RFC 9112 §3.2.2). It
+    /// can only be `nil` in HTTP/1.0.
     package var host: ArraySlice<UInt8>? { self.hostRange.map { self.headers.bytes[$0] } }
 
-    /// What the body's length is said to be; nil when it is chunked.
+    /// The declared length of the body, or `nil` if it is chunked.
     package var contentLength: UInt64? {
         switch self.framing {
         case .none: 0
@@ -43,8 +48,8 @@ package struct RequestHead: Sendable {
 
     package var isChunked: Bool { self.framing == .chunked }
 
-    /// The same head with more fields after its own; nil when that is longer than a head may be.
-    /// Names are in lower case.
+    /// Returns a copy with more headers appended, or `nil` if it would exceed the maximum head
+    /// size. The names must be in lower case.
     package func adding(_ headers: [(name: [UInt8], value: [UInt8])]) -> RequestHead? {
         guard let all = self.headers.adding(headers) else { return nil }
         var head = self
@@ -53,31 +58,31 @@ package struct RequestHead: Sendable {
     }
 }
 
-/// Reads request heads, one after the other, as their bytes arrive.
+/// Parses successive request heads incrementally.
 package struct RequestParser: Sendable {
     package enum Outcome: Sendable {
-        /// Call again with the same bytes and more behind them.
+        /// Call again with the same buffer once more input has arrived.
         case needMore
-        /// The head took `consumed` bytes; what follows is its body or the next request.
+        /// The head took `consumed` bytes, and its body or the next request follows.
         case head(RequestHead, consumed: Int)
-        /// The connection ends here, after an answer of the refusal's status.
+        /// Respond with the refusal's status and close the connection.
         case refused(HTTPRefusal)
     }
 
     private let limits: HeadLimits
-    private var scan = HeadScan(hasStartLine: true)
+    private var scan = HeadScanner(hasStartLine: true)
     private var line: RequestLine?
 
     package init(limits: HeadLimits = HeadLimits()) {
         self.limits = limits
     }
 
-    /// Goes on with `bytes`, which begin where the previous head (or its body) ended.
+    /// Continues parsing. `bytes` must start where the previous message ended.
     package mutating func parse(_ bytes: UnsafeRawBufferPointer) -> Outcome {
         while true {
             let step = self.scan.step(
                 bytes, startLineBytes: self.limits.startLineBytes,
-                headBytes: self.limits.headBytes, fieldCount: self.limits.fieldCount)
+                headBytes: self.limits.headBytes, headerCount: self.limits.headerCount)
             switch step {
             case .needMore: return .needMore
             case .refused(let refusal): return .refused(refusal)
@@ -89,7 +94,7 @@ package struct RequestParser: Sendable {
             case .complete(let end):
                 guard let line = self.line else { return .refused(.malformedRequestLine) }
                 let scan = self.scan
-                self.scan = HeadScan(hasStartLine: true)
+                self.scan = HeadScanner(hasStartLine: true)
                 self.line = nil
                 return Self.head(line, scan, bytes, end: end)
             }
@@ -97,22 +102,24 @@ package struct RequestParser: Sendable {
     }
 
     private static func head(
-        _ line: RequestLine, _ scan: HeadScan, _ bytes: UnsafeRawBufferPointer, end: Int
+        _ line: RequestLine, _ scan: HeadScanner, _ bytes: UnsafeRawBufferPointer, end: Int
     ) -> Outcome {
-        let facts = scan.facts
+        let framingHeaders = scan.framingHeaders
         let framing: BodyFraming
-        if facts.isChunked {
-            if facts.contentLength != nil { return .refused(.contentLengthWithTransferEncoding) }
+        if framingHeaders.isChunked {
+            if framingHeaders.contentLength != nil {
+                return .refused(.contentLengthWithTransferEncoding)
+            }
             if line.minorVersion == 0 { return .refused(.transferEncodingInOldVersion) }
             framing = .chunked
         } else {
-            framing = BodyFraming(length: facts.contentLength ?? 0)
+            framing = BodyFraming(length: framingHeaders.contentLength ?? 0)
         }
-        if facts.host == nil, line.minorVersion >= 1 { return .refused(.missingHost) }
-        if (line.authority ?? facts.host)?.count ?? 0 > HeadLimits.maxHostBytes {
+        if framingHeaders.host == nil, line.minorVersion >= 1 { return .refused(.missingHost) }
+        if (line.authority ?? framingHeaders.host)?.count ?? 0 > HeadLimits.maxHostBytes {
             return .refused(.malformedHost)
         }
-        if let host = facts.host, let authority = line.authority,
+        if let host = framingHeaders.host, let authority = line.authority,
             !bytes[host].elementsEqual(
                 bytes[authority], by: { ByteClass.lowered($0) == ByteClass.lowered($1) })
         {
@@ -125,11 +132,12 @@ package struct RequestParser: Sendable {
         let head = RequestHead(
             method: line.method, headers: scan.headers(bytes, end: end),
             minorVersion: line.minorVersion, framing: framing,
-            keepsAlive: facts.outlives(minorVersion: line.minorVersion),
-            // An HTTP/1.0 client does not wait (RFC 9110 §10.1.1).
-            expectsContinue: line.minorVersion > 0 && facts.expectsContinue,
+            keepsAlive: framingHeaders.isPersistent(minorVersion: line.minorVersion),
+            // HTTP/1.0 clients don't wait (RFC 9110 §10.1.1).
+            expectsContinue: line.minorVersion > 0 && framingHeaders.expectsContinue,
             targetRange: moved(line.target), pathRange: moved(line.path),
-            queryRange: line.query.map(moved), hostRange: (line.authority ?? facts.host).map(moved))
+            queryRange: line.query.map(moved),
+            hostRange: (line.authority ?? framingHeaders.host).map(moved))
         return .head(head, consumed: end)
     }
 }

@@ -1,25 +1,25 @@
-/// The first line of a request, taken apart (RFC 9112 §3). Ranges are into the bytes handed in.
+/// A parsed request line (RFC 9112 §3). Ranges are offsets into the input.
 struct RequestLine: Sendable {
     let method: Method
     let minorVersion: UInt8
     let target: Range<Int>
     private(set) var path: Range<Int>
     private(set) var query: Range<Int>?
-    /// Only of a target that is a whole URI.
+    /// The authority, if the target is in absolute form.
     private(set) var authority: Range<Int>?
 
-    /// `HTTP/1.1` with the blank before it.
+    /// The length of `HTTP/1.1` and the preceding space.
     private static let versionBytes = 9
 
     static func parse(
         _ bytes: UnsafeRawBufferPointer, _ line: Range<Int>
     ) -> Result<RequestLine, HTTPRefusal> {
-        guard let firstBlank = Self.firstBlank(bytes, line),
-            line.upperBound - firstBlank > Self.versionBytes
+        guard let firstSpace = Self.firstSpace(bytes, line),
+            line.upperBound - firstSpace > Self.versionBytes
         else { return .failure(.malformedRequestLine) }
         let versionStart = line.upperBound - Self.versionBytes
-        let target = firstBlank + 1..<versionStart
-        guard let method = Method(bytes, in: line.lowerBound..<firstBlank) else {
+        let target = firstSpace + 1..<versionStart
+        guard let method = Method(bytes, in: line.lowerBound..<firstSpace) else {
             return .failure(.malformedRequestLine)
         }
         guard bytes[versionStart] == ByteClass.space,
@@ -44,12 +44,12 @@ struct RequestLine: Sendable {
         self.path = path
     }
 
-    private static func firstBlank(_ bytes: UnsafeRawBufferPointer, _ line: Range<Int>) -> Int? {
+    private static func firstSpace(_ bytes: UnsafeRawBufferPointer, _ line: Range<Int>) -> Int? {
         for position in line where bytes[position] == ByteClass.space { return position }
         return nil
     }
 
-    /// Finds path and query; false when the target is in no form that we take.
+    /// Splits the target into path and query. Returns `false` if its form is unsupported.
     private mutating func split(_ bytes: UnsafeRawBufferPointer) -> Bool {
         if bytes[self.target.lowerBound] == ByteClass.slash {
             self.splitPath(bytes, from: self.target.lowerBound)
@@ -92,7 +92,7 @@ struct HTTPVersion {
     let major: UInt8
     let minor: UInt8
 
-    /// Nil unless eight bytes that read so begin at `start`.
+    /// Parses the eight bytes at `start`, or returns `nil` if they are not a version.
     static func parse(_ bytes: UnsafeRawBufferPointer, at start: Int) -> HTTPVersion? {
         guard start + 8 <= bytes.count else { return nil }
         let name: StaticString = "HTTP/"

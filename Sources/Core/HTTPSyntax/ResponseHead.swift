@@ -1,43 +1,43 @@
-/// The head of a response as a client reads it (RFC 9112 §4).
+/// A parsed response head (RFC 9112 §4).
 package struct ResponseHead: Sendable {
     package let status: Status
     package let headers: Headers
-    /// 0 or 1.
+    /// The minor HTTP version, 0 or 1.
     package let minorVersion: UInt8
     package let framing: BodyFraming
-    /// Whether the server will take another request on this connection.
+    /// Whether the server accepts another request on this connection.
     package let keepsAlive: Bool
 
-    /// What the Content-Length field says, also where no body follows (the answer to HEAD).
-    package let statedLength: UInt64?
+    /// The value of `Content-Length`, even if no body follows, as in a response to HEAD.
+    package let contentLength: UInt64?
 }
 
-/// Reads response heads as their bytes arrive.
+/// Parses successive response heads incrementally.
 package struct ResponseParser: Sendable {
     package enum Outcome: Sendable {
-        /// Call again with the same bytes and more behind them.
+        /// Call again with the same buffer once more input has arrived.
         case needMore
-        /// The head took `consumed` bytes. After an interim status another head follows.
+        /// The head took `consumed` bytes. Another head follows an interim response.
         case head(ResponseHead, consumed: Int)
         case refused(HTTPRefusal)
     }
 
     private let limits: HeadLimits
-    private var scan = HeadScan(hasStartLine: true)
+    private var scan = HeadScanner(hasStartLine: true)
     private var line: StatusLine?
 
     package init(limits: HeadLimits = HeadLimits()) {
         self.limits = limits
     }
 
-    /// Goes on with `bytes`. `method` is that of the request, on which the framing depends.
-    package mutating func parse(_ bytes: UnsafeRawBufferPointer, answering method: Method)
+    /// Continues parsing. `method` is the request's, on which the framing depends.
+    package mutating func parse(_ bytes: UnsafeRawBufferPointer, respondingTo method: Method)
         -> Outcome
     {
         while true {
             let step = self.scan.step(
                 bytes, startLineBytes: self.limits.startLineBytes,
-                headBytes: self.limits.headBytes, fieldCount: self.limits.fieldCount)
+                headBytes: self.limits.headBytes, headerCount: self.limits.headerCount)
             switch step {
             case .needMore: return .needMore
             case .refused(let refusal): return .refused(refusal)
@@ -49,7 +49,7 @@ package struct ResponseParser: Sendable {
             case .complete(let end):
                 guard let line = self.line else { return .refused(.malformedStatusLine) }
                 let scan = self.scan
-                self.scan = HeadScan(hasStartLine: true)
+                self.scan = HeadScanner(hasStartLine: true)
                 self.line = nil
                 return Self.head(line, scan, bytes, end: end, method: method)
             }
@@ -57,34 +57,35 @@ package struct ResponseParser: Sendable {
     }
 
     private static func head(
-        _ line: StatusLine, _ scan: HeadScan, _ bytes: UnsafeRawBufferPointer, end: Int,
+        _ line: StatusLine, _ scan: HeadScanner, _ bytes: UnsafeRawBufferPointer, end: Int,
         method: Method
     ) -> Outcome {
-        let facts = scan.facts
+        let framingHeaders = scan.framingHeaders
         let framing: BodyFraming
-        if facts.isChunked, facts.contentLength != nil {
+        if framingHeaders.isChunked, framingHeaders.contentLength != nil {
             return .refused(.contentLengthWithTransferEncoding)
         }
         if method == .head || line.status.forbidsBody {
             framing = .none
-        } else if facts.isChunked {
+        } else if framingHeaders.isChunked {
             if line.minorVersion == 0 { return .refused(.transferEncodingInOldVersion) }
             framing = .chunked
-        } else if let length = facts.contentLength {
+        } else if let length = framingHeaders.contentLength {
             framing = BodyFraming(length: length)
         } else {
             framing = .untilClose
         }
-        let outlives = facts.outlives(minorVersion: line.minorVersion)
+        let isPersistent = framingHeaders.isPersistent(minorVersion: line.minorVersion)
         let head = ResponseHead(
             status: line.status, headers: scan.headers(bytes, end: end),
             minorVersion: line.minorVersion, framing: framing,
-            keepsAlive: outlives && framing != .untilClose, statedLength: facts.contentLength)
+            keepsAlive: isPersistent && framing != .untilClose,
+            contentLength: framingHeaders.contentLength)
         return .head(head, consumed: end)
     }
 }
 
-/// The first line of a response, taken apart.
+/// A parsed status line.
 struct StatusLine: Sendable {
     let status: Status
     let minorVersion: UInt8
@@ -92,7 +93,7 @@ struct StatusLine: Sendable {
     static func parse(
         _ bytes: UnsafeRawBufferPointer, _ line: Range<Int>
     ) -> Result<StatusLine, HTTPRefusal> {
-        // "HTTP/1.1 200", and a phrase behind a blank that some servers leave out with the phrase.
+        // The shortest line is "HTTP/1.1 200": some servers omit the space along with the phrase.
         let shortest = 12
         let start = line.lowerBound
         guard line.count >= shortest, let version = HTTPVersion.parse(bytes, at: start),
@@ -108,7 +109,7 @@ struct StatusLine: Sendable {
         }
         guard code >= 100 else { return .failure(.malformedStatusLine) }
         for position in start + shortest..<line.upperBound
-        where !ByteClass.isFieldValue(bytes[position]) {
+        where !ByteClass.isHeaderValue(bytes[position]) {
             return .failure(.malformedStatusLine)
         }
         return .success(StatusLine(status: Status(code), minorVersion: version.minor))

@@ -1,6 +1,6 @@
-/// A status code (RFC 9110 §15, RFC 4918 §11) with the phrase that goes with it.
+/// An HTTP status code (RFC 9110 §15, RFC 4918 §11).
 package struct Status: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
-    /// 100...999
+    /// The code, in 100...999.
     package let rawValue: UInt16
 
     package init(rawValue: UInt16) { self.rawValue = rawValue }
@@ -55,7 +55,7 @@ package struct Status: RawRepresentable, Hashable, Sendable, CustomStringConvert
 
     package var description: String { "\(self.rawValue) \(self.phrase)" }
 
-    /// Empty for a status that this list does not hold, which the grammar allows.
+    /// The reason phrase. It is empty for unknown codes, which the grammar allows.
     package var phrase: StaticString {
         switch self.rawValue {
         case 100: "Continue"
@@ -91,6 +91,7 @@ package struct Status: RawRepresentable, Hashable, Sendable, CustomStringConvert
         case 423: "Locked"
         case 424: "Failed Dependency"
         case 429: "Too Many Requests"
+        // The reason phrase of RFC 6585 §5 is a legacy name.
         case 431: "Request Header Fields Too Large"
         case 500: "Internal Server Error"
         case 501: "Not Implemented"

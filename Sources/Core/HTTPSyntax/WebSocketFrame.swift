@@ -1,5 +1,4 @@
-/// A message of a WebSocket connection (RFC 6455). Messages of this size come in one frame; longer ones, and fragments, are
-/// refused.
+/// A WebSocket frame (RFC 6455). Only small, unfragmented messages are supported.
 package struct WebSocketFrame: Equatable, Sendable {
     /// Raw values are the protocol's opcodes (§5.2).
     package enum Kind: UInt8, Sendable {
@@ -13,11 +12,11 @@ package struct WebSocketFrame: Equatable, Sendable {
     package enum Parsed: Equatable, Sendable {
         case frame(WebSocketFrame, consumed: Int)
         case needMore
-        /// The connection must end.
+        /// The frame is invalid or unsupported, and the connection must be closed.
         case refused
     }
 
-    /// What a client may send.
+    /// The maximum payload size accepted from a client.
     package static let payloadLimitBytes = 16 << 10
 
     package let kind: Kind
@@ -28,7 +27,7 @@ package struct WebSocketFrame: Equatable, Sendable {
         self.payload = payload
     }
 
-    /// The frame as a server sends it, without a mask (§5.1).
+    /// The encoded frame as a server sends it, unmasked (§5.1).
     package var bytes: [UInt8] {
         var bytes: [UInt8] = [0x80 | self.kind.rawValue]
         let count = self.payload.count
@@ -43,7 +42,7 @@ package struct WebSocketFrame: Equatable, Sendable {
         return bytes + self.payload
     }
 
-    /// Reads a frame of a client, which must be masked (§5.3).
+    /// Parses a client's frame, which must be masked (§5.3).
     package static func parse(_ bytes: UnsafeRawBufferPointer) -> Parsed {
         guard bytes.count >= 2 else { return .needMore }
         guard bytes[0] & 0xf0 == 0x80, let kind = Kind(rawValue: bytes[0] & 0x0f),

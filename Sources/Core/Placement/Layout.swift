@@ -1,6 +1,11 @@
+// Placement decides which store nodes hold each chunk. Start with `Layout`, the table that assigns
+// every partition to its home nodes. `LayoutBuilder` creates and rebalances layouts, `LayoutChange`
+// reports what a new one would move, and `WriteSet` picks the nodes for a write while some homes
+// are down. Everything here is a pure function of its inputs.
+
 package import Primitives
 
-/// Counts the layouts of a cluster, from 1; 0 is "none yet".
+/// The version of a cluster's layout, counting from 1. Zero means that there is no layout yet.
 package struct LayoutVersion: RawRepresentable, Hashable, Comparable, Sendable,
     CustomStringConvertible
 {
@@ -13,37 +18,38 @@ package struct LayoutVersion: RawRepresentable, Hashable, Comparable, Sendable,
     package var description: String { "\(self.rawValue)" }
 }
 
-/// The versioned table that assigns nodes to partitions. These nodes keep the chunks of the
-/// partition.
+/// The versioned table that assigns each partition to the nodes that store its chunks, its *homes*.
 ///
-/// A chunk's partition follows from a hash of its name, which never changes. Only this table
-/// changes, and only group 0 writes it. It contains each distinct set of nodes once. So a table of
-/// 65,536 partitions takes 64 KiB in a small cluster and 128 KiB in a big one.
+/// A chunk's partition is derived from a hash of its name and never changes. Only this table
+/// changes, and only group 0 writes it. Each distinct set of homes is stored once, so a table of
+/// 65,536 partitions takes 64 KiB in a small cluster and 128 KiB in a large one.
 package struct Layout: Equatable, Sendable {
     package static let partitionBitsRange = 1...20
     package static let replicaLimit = 7
     package static let nodeLimit = 65_536
-    /// How many distinct sets of nodes a table may name; an assignment fits 16 bits.
+    /// The maximum number of distinct home sets, so that an index into them fits in 16 bits.
     package static let homeSetLimit = 65_536
 
     package let version: LayoutVersion
-    /// How many homes each partition has.
+    /// The number of homes per partition.
     package let replicaCount: Int
     /// The base-2 logarithm of the number of partitions.
     package let partitionBits: Int
-    /// Every node of the cluster, by ascending identity.
+    /// All nodes of the cluster, sorted by ID.
     package let nodes: [NodeDescriptor]
-    /// The distinct sets of homes, each by ascending identity.
+    /// The distinct home sets, each sorted by ID.
     package let homeSets: [[NodeID]]
-    /// For each partition the position of its homes in `homeSets`.
+    /// The index into `homeSets` of each partition.
     package let assignment: [UInt16]
 
     private let positions: [NodeID: Int]
 
     package var partitionCount: Int { 1 << self.partitionBits }
 
-    /// Throws if the table names a node that it does not describe, names one twice in a set, or
-    /// does not give every partition its homes.
+    /// Creates a layout from its table.
+    ///
+    /// - Throws: `LayoutError` if a count is out of range, a node is unknown or duplicated, or a
+    ///   partition has no valid home set.
     package init(
         version: LayoutVersion, replicaCount: Int, partitionBits: Int, nodes: [NodeDescriptor],
         homeSets: [[NodeID]], assignment: [UInt16]
@@ -68,8 +74,8 @@ package struct Layout: Equatable, Sendable {
         for homes in homeSets {
             guard homes.count == replicaCount, zip(homes, homes.dropFirst()).allSatisfy({ $0 < $1 })
             else { throw .malformedHomes(homes) }
-            if let stranger = homes.first(where: { positions[$0] == nil }) {
-                throw .unknownNode(stranger)
+            if let unknown = homes.first(where: { positions[$0] == nil }) {
+                throw .unknownNode(unknown)
             }
         }
         self.version = version
@@ -85,7 +91,7 @@ package struct Layout: Equatable, Sendable {
         chunk.partition(partitionBits: self.partitionBits)
     }
 
-    /// The nodes that keep the partition's chunks, by ascending identity.
+    /// Returns the nodes that store the partition's chunks, sorted by ID.
     package func homes(of partition: Partition) -> [NodeID] {
         self.homeSets[Int(self.assignment[Int(partition.rawValue)])]
     }
@@ -99,24 +105,43 @@ package struct Layout: Equatable, Sendable {
     }
 }
 
-/// Why no layout can be made for some nodes, or why a table is not a valid layout.
+/// The reason why a layout can't be built, or why a table is invalid.
 package enum LayoutError: Error, Equatable, Sendable {
     /// There is no active node.
     case noNodes
-    /// There are two active nodes. Such a cluster could not survive a failure of either node.
+    /// There are exactly two active nodes, which could not survive the failure of either.
     case twoNodes
     case tooManyNodes(Int)
     case duplicateNode(NodeID)
     case weightOutOfRange(NodeID)
     case partitionBitsOutOfRange(Int)
     case replicaCountOutOfRange(Int)
-    /// The layouts belong to different clusters: within one, the number of partitions never
-    /// changes.
+    /// The layouts have different partition counts, so they belong to different clusters.
     case differentPartitionBits(Int, Int)
     /// Some partition has no homes.
     case incompleteAssignment
-    /// A set of homes is not `replicaCount` different nodes in ascending order.
+    /// A home set is not `replicaCount` distinct nodes in ascending order.
     case malformedHomes([NodeID])
-    /// A set of homes names a node that the layout does not describe.
+    /// A home set contains a node that has no descriptor.
     case unknownNode(NodeID)
+}
+
+extension LayoutError: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .noNodes: "there is no active store node"
+        case .twoNodes: "two store nodes cannot survive a failure; use one, or at least three"
+        case .tooManyNodes(let count): "too many store nodes (\(count))"
+        case .duplicateNode(let node): "node \(node) is listed twice"
+        case .weightOutOfRange(let node):
+            "the weight of node \(node) must be between 1 and \(NodeDescriptor.weightLimit)"
+        case .partitionBitsOutOfRange(let bits): "invalid number of partition bits (\(bits))"
+        case .replicaCountOutOfRange(let count): "invalid number of replicas (\(count))"
+        case .differentPartitionBits(let old, let new):
+            "the layouts have different numbers of partition bits (\(old) and \(new))"
+        case .incompleteAssignment: "some partitions are not assigned to any node"
+        case .malformedHomes(let homes): "a partition is assigned to invalid nodes \(homes)"
+        case .unknownNode(let node): "a partition is assigned to unknown node \(node)"
+        }
+    }
 }

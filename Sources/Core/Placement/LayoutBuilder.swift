@@ -1,38 +1,38 @@
 internal import Primitives
 
-/// Makes a layout for a set of nodes. It is exactly balanced, and has few distinct sets of homes.
+/// Builds exactly balanced layouts with few distinct home sets.
 ///
-/// The method is systematic sampling (Madow 1949). The nodes lie on a line, zone by zone. Each is
-/// as long as the number of partitions that it should keep. With P partitions, the line has the
-/// length `replicaCount` * P. The homes of partition k are the nodes at the points k, k + P, k + 2P
-/// and so on. No node is longer than P, so the homes differ. If there are enough zones, no zone is
-/// longer than P, so the homes are in different zones. Each node keeps exactly as many partitions
-/// as its length.
+/// The method is systematic sampling (Madow 1949). The nodes are laid out on a line, zone by zone,
+/// each as long as the number of partitions that it should store. With P partitions, the line is
+/// `replicaCount` * P long, and the homes of partition k are the nodes at points k, k + P, k + 2P
+/// and so on. No node is longer than P, so the homes are distinct. With enough zones, no zone is
+/// longer than P either, so the homes are in different zones.
 ///
-/// One line makes at most (nodes + replicas) different sets of homes. There are several lines with
-/// different orders of the nodes, each for some of the partitions. So more nodes share the repair
-/// of a lost node (Cidon et al., "Copysets", 2013).
+/// One line yields at most (nodes + replicas) home sets. The partitions are divided among several
+/// lines with different node orders, so that more nodes share the repair of a lost one (Cidon et
+/// al., "Copysets", 2013).
 package enum LayoutBuilder {
-    /// The number of lines. Each has another order of the nodes.
+    /// The number of lines, each with a different node order.
     package static let lineCount = 8
-    /// The limit of distinct sets of homes, after any number of rebuilds, is this number times
+    /// The factor that limits the number of home sets, after any number of rebuilds, to this times
     /// (nodes + 3). The 3 matters only in the smallest clusters.
     ///
-    /// If three nodes are lost at once, data is lost if they are one of the sets. So the odds are
-    /// at most the number of sets divided by the number of possible triples. With 1,000 nodes that
-    /// is 1 in 14,000. If each of 65,536 partitions had random homes, it would be 1 in 2,500. Fewer
-    /// sets would improve the odds, but slow down the repair of a node, because each of its sets
-    /// provides two sources. A new table uses two thirds of the limit, so that a rebuild rarely has
-    /// to merge sets.
+    /// Losing three nodes at once loses data only if they form a home set, so the probability is at
+    /// most the number of sets divided by the number of possible triples. With 1,000 nodes that is
+    /// 1 in 14,000, against 1 in 2,500 if each of 65,536 partitions had random homes. Fewer sets
+    /// would lower it but slow down repair, since each of a node's sets provides two sources. A new
+    /// table uses two thirds of the limit, so that a rebuild rarely has to merge sets.
     package static let homeSetsPerNodeLimit = 12
-    /// With this many nodes, one line fills the table of sets.
+    /// The number of nodes at which a single line fills the table of home sets.
     private static let activeNodeLimit = Layout.homeSetLimit - 3
-    /// A table with fewer partitions per line than this gets fewer lines, because rounding would
-    /// unbalance it.
-    private static let partitionsPerLineMinimum = 64
+    /// Small tables use fewer lines to stay above this, because rounding would unbalance them.
+    private static let minPartitionsPerLine = 64
 
-    /// Makes a layout of the active nodes. A partition has three homes, or one if there is only one
-    /// node.
+    /// Builds a layout over the active nodes, with three homes per partition, or one in a
+    /// single-node cluster.
+    ///
+    /// - Throws: `LayoutError` if there are zero, two or too many active nodes, a node is
+    ///   duplicated, or a weight or `partitionBits` is out of range.
     package static func build(
         version: LayoutVersion, nodes: [NodeDescriptor], partitionBits: Int = 16
     ) throws(LayoutError) -> Layout {
@@ -46,7 +46,7 @@ package enum LayoutBuilder {
         let lineCount = max(
             1,
             min(
-                Self.lineCount, partitionCount / Self.partitionsPerLineMinimum,
+                Self.lineCount, partitionCount / Self.minPartitionsPerLine,
                 Layout.homeSetLimit / (active.count + replicaCount)))
         let lineLength = partitionCount / lineCount
         var sets = HomeSets()
@@ -57,8 +57,8 @@ package enum LayoutBuilder {
             var position: UInt16 = 0
             for point in 0..<lineLength {
                 let met = (0..<replicaCount).lazy.map { point + $0 * lineLength }
-                // Each node covers many neighbouring points, so most points have the same homes as
-                // the one before.
+                // Each node covers many adjacent points, so most have the same homes as the
+                // previous one.
                 if point == 0 || met.contains(where: { owners[$0] != owners[$0 - 1] }) {
                     position = sets.position(of: met.map { owners[$0] }.sorted())
                 }
@@ -70,12 +70,13 @@ package enum LayoutBuilder {
             nodes: nodes, homeSets: sets.all, assignment: assignment)
     }
 
-    /// Makes the layout that follows `old` for these nodes. It brings every node near its share,
-    /// and moves few copies (`LayoutChange.minMoves` is the lower bound).
+    /// Builds the successor of `old` for the given nodes, bringing each close to its share while
+    /// moving few copies. `LayoutChange.minMoves` is the lower bound.
     ///
-    /// If the number of homes changes, between a cluster of one node and one of three or more, this
-    /// builds a new table. That moves no more copies than necessary, because all copies are on one
-    /// node.
+    /// If the replica count changes, between one node and three or more, it builds a new table
+    /// instead. That moves no extra copies, because one side has all copies on one node.
+    ///
+    /// - Throws: `LayoutError` under the same conditions as `build`.
     package static func rebuild(
         from old: Layout, nodes: [NodeDescriptor]
     ) throws(LayoutError) -> Layout {
@@ -109,7 +110,7 @@ package enum LayoutBuilder {
         }
     }
 
-    /// The node at each of the `replicaCount * length` points of a line.
+    /// Returns the node at each of the `replicaCount * length` points of a line.
     private static func line(
         number: Int, of active: [NodeDescriptor], replicaCount: Int, length: Int
     ) -> [NodeID] {
@@ -136,12 +137,13 @@ package enum LayoutBuilder {
                 owners.append(contentsOf: repeatElement(node.id, count: share))
             }
         }
-        invariant(owners.count == replicaCount * length, "a line has a node at every point")
+        invariant(
+            owners.count == replicaCount * length, "every point of a line must belong to a node")
         return owners
     }
 }
 
-/// The distinct sets of homes, in the order they were first met.
+/// The distinct home sets, in order of first appearance.
 struct HomeSets {
     private(set) var all: [[NodeID]] = []
     private var positions: [[NodeID]: UInt16] = [:]

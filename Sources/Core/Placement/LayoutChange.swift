@@ -1,25 +1,26 @@
 package import Primitives
 
-/// The differences between two layouts. They are computed before any copy moves, so that an
-/// operator can review them.
+/// The difference between two layouts, which an operator can review before any data moves.
 package struct LayoutChange: Equatable, Sendable {
     package let from: LayoutVersion
     package let to: LayoutVersion
     /// The partitions whose homes change, in ascending order.
     package let moves: [PartitionMove]
-    /// What each node gains and loses, by ascending identity; nodes without a change have no row.
+    /// The gains and losses of each affected node, sorted by ID.
     package let nodes: [NodeChange]
-    /// How many copies of partitions must be made.
+    /// The number of partition copies to create.
     package let copiesMoved: Int
-    /// The fewest copies that must be made to bring every node as near to its share as a rebuild
+    /// The minimum number of copies that must be created to balance the nodes as well as a rebuild
     /// does.
     package let minMoves: Int
     /// `copiesMoved` as a fraction of all copies.
     package let fractionMoved: Double
-    package let before: LayoutFigures
-    package let after: LayoutFigures
+    package let before: LayoutStatistics
+    package let after: LayoutStatistics
 
-    /// Throws if the layouts belong to different clusters, with different numbers of partitions.
+    /// Compares two layouts.
+    ///
+    /// - Throws: `LayoutError.differentPartitionBits` if their partition counts differ.
     package init(from old: Layout, to new: Layout) throws(LayoutError) {
         guard old.partitionBits == new.partitionBits else {
             throw .differentPartitionBits(old.partitionBits, new.partitionBits)
@@ -54,17 +55,17 @@ package struct LayoutChange: Equatable, Sendable {
             ).minMoves
         self.fractionMoved =
             Double(self.copiesMoved) / Double(new.replicaCount * new.partitionCount)
-        self.before = old.figures
-        self.after = new.figures
+        self.before = old.statistics
+        self.after = new.statistics
     }
 }
 
 /// A partition whose homes change.
 package struct PartitionMove: Hashable, Sendable {
     package let partition: Partition
-    /// The homes that the partition loses, by ascending identity.
+    /// The homes that the partition loses, sorted by ID.
     package let leaving: [NodeID]
-    /// The homes that the partition gains, by ascending identity.
+    /// The homes that the partition gains, sorted by ID.
     package let joining: [NodeID]
 
     package init(partition: Partition, leaving: [NodeID], joining: [NodeID]) {
@@ -74,7 +75,7 @@ package struct PartitionMove: Hashable, Sendable {
     }
 }
 
-/// How many copies of partitions a node gains and loses by a change of layout.
+/// The number of partition copies that a node gains and loses in a layout change.
 package struct NodeChange: Hashable, Sendable {
     package let node: NodeID
     package let copiesGained: Int

@@ -1,8 +1,8 @@
 package import Primitives
 internal import Wire
 
-/// The bytes of a layout: format version, layout version, counts, nodes, each distinct set of homes
-/// once, and for each partition one byte (two, with more than 256 sets) that says which set it has.
+/// The encoding of a layout: format version, layout version, counts, nodes, the distinct home sets,
+/// and each partition's index into them (one byte, or two with more than 256 sets).
 extension Layout: WireMessage {
     private static let formatVersion: UInt8 = 1
 

@@ -1,46 +1,45 @@
 internal import Primitives
 
-/// Moves copies through other members, where no piece lets `a` give partitions to `c` directly.
-/// Then `a` gives to `b` in one piece, and `b` gives to `c` in another. Each further step costs one
-/// more copy.
+/// Indirect moves. If no piece lets `a` give partitions to `c`, then `a` gives to `b` in one piece
+/// and `b` gives to `c` in another. Each extra step moves one more copy.
 extension LayoutRebuild {
     private struct Step {
         let piece: Int
         let donor: Int
-        let taker: Int
+        let recipient: Int
     }
 
-    /// Gives partitions to a member that has too few, by the shortest chain from a member that can
-    /// give some. Returns false if there is none.
+    /// Moves partitions to an underloaded member along the shortest chain from a member that can
+    /// spare some. Returns `false` if there is no chain.
     mutating func fillByChain(_ member: Int) -> Bool {
-        self.carryOut(
+        self.apply(
             self.chain(to: member) { self.load[$0] > self.bounds(of: $0).lowerBound })
     }
 
-    /// Takes partitions from a member that has too many, by a chain to a member that has room.
-    /// Returns false if there is none.
+    /// Moves partitions from an overloaded member along a chain to one with spare capacity. Returns
+    /// `false` if there is no chain.
     mutating func relieveByChain(_ member: Int) -> Bool {
-        for taker in self.members.indices
-        where taker != member && self.load[taker] < self.bounds(of: taker).upperBound {
-            if self.carryOut(self.chain(to: taker) { $0 == member }) { return true }
+        for recipient in self.members.indices
+        where recipient != member && self.load[recipient] < self.bounds(of: recipient).upperBound {
+            if self.apply(self.chain(to: recipient) { $0 == member }) { return true }
         }
         return false
     }
 
-    /// Searches breadth first, from the member that receives to those that give.
+    /// Searches breadth-first from the recipient towards the donors.
     private func chain(to target: Int, from isSource: (Int) -> Bool) -> [Step] {
         var stepFrom = [Step?](repeating: nil, count: self.members.count)
         var frontier = [target]
         while !frontier.isEmpty {
             var next: [Int] = []
-            for taker in frontier {
+            for recipient in frontier {
                 for piece in self.pieces.indices where self.pieces[piece].partitionCount > 0 {
                     let homes = self.pieces[piece].homes
                     for donor in homes
                     where donor != target && stepFrom[donor] == nil
-                        && self.mayReplace(donor, by: taker, in: homes)
+                        && self.mayReplace(donor, by: recipient, in: homes)
                     {
-                        stepFrom[donor] = Step(piece: piece, donor: donor, taker: taker)
+                        stepFrom[donor] = Step(piece: piece, donor: donor, recipient: recipient)
                         if isSource(donor) { return self.steps(from: donor, stepFrom) }
                         next.append(donor)
                     }
@@ -56,34 +55,34 @@ extension LayoutRebuild {
         var donor = source
         while let step = stepFrom[donor] {
             steps.append(step)
-            donor = step.taker
+            donor = step.recipient
         }
         return steps
     }
 
-    private mutating func carryOut(_ steps: [Step]) -> Bool {
+    private mutating func apply(_ steps: [Step]) -> Bool {
         guard let first = steps.first, let last = steps.last else { return false }
-        // A piece that serves two steps has partitions for both only if each takes half.
+        // A piece that is used by several steps must be divided among them.
         var uses: [Int: Int] = [:]
         for step in steps { uses[step.piece, default: 0] += 1 }
         let count = steps.reduce(
             min(
                 self.load[first.donor] - self.bounds(of: first.donor).lowerBound,
                 max(
-                    self.shares[last.taker] - self.load[last.taker],
-                    self.bounds(of: last.taker).upperBound - self.load[last.taker]))
+                    self.shares[last.recipient] - self.load[last.recipient],
+                    self.bounds(of: last.recipient).upperBound - self.load[last.recipient]))
         ) { min($0, self.pieces[$1.piece].partitionCount / (uses[$1.piece] ?? 1)) }
         guard count > 0 else { return false }
         for step in steps {
-            self.replace(step.donor, by: step.taker, inPartitions: count, of: step.piece)
+            self.replace(step.donor, by: step.recipient, inPartitions: count, of: step.piece)
         }
         return true
     }
 
     // MARK: - Steps that merge sets
 
-    /// Removes the smallest sets of homes until their number is within the limit, or no more can be
-    /// removed. Gives their partitions to sets that differ in one node.
+    /// Merges the smallest home sets into sets that differ in one node, until their number is
+    /// within the limit or no merge is possible.
     mutating func mergeSets() {
         while self.partitionsOfHomes.count > self.homeSetLimit {
             let before = self.partitionsOfHomes.count
@@ -92,7 +91,7 @@ extension LayoutRebuild {
                     ? $0.key.lexicographicallyPrecedes($1.key) : $0.value < $1.value
             }
             for (homes, size) in bySize where self.partitionsOfHomes.count > self.homeSetLimit {
-                // A set that has grown since by a merge is no longer among the smallest.
+                // Skip a set that has since grown through a merge.
                 if self.partitionsOfHomes[homes] == size { self.merge(homes, ofSize: size) }
             }
             if self.partitionsOfHomes.count == before { return }

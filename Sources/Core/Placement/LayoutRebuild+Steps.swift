@@ -7,10 +7,9 @@ extension LayoutRebuild {
 
     // MARK: - Necessary steps
 
-    /// Gives every copy of a member that leaves to another member. Spreads homes over more zones if
-    /// zones were added.
+    /// Reassigns every copy of the departing members, and spreads homes over newly added zones.
     private mutating func replaceLeavers() {
-        // `popLast` takes the biggest pieces first. The small ones then fill the gaps.
+        // `popLast` takes the largest pieces first, so that the small ones fill the gaps.
         var waiting = self.pieces.indices.filter { self.mustChange(self.pieces[$0].homes) }
             .sorted { self.pieces[$0].partitionCount < self.pieces[$1].partitionCount }
         while let piece = waiting.popLast() {
@@ -33,10 +32,11 @@ extension LayoutRebuild {
         homes.contains { self.isLeaving[$0] } || self.zoneCount(of: homes) < self.zoneGoal
     }
 
-    /// The home to replace, and the member that takes its place. Prefers a home that leaves, and
-    /// then the fullest of the homes that share a zone. If one of three homes leaves and the other
-    /// two share a zone, one of these two must be replaced first. Otherwise no new home could bring
-    /// the zones to three. Nil if nothing can be improved.
+    /// Returns the home to replace and its replacement, or `nil` if nothing can be improved.
+    ///
+    /// It prefers a departing home, then the fullest of those that share a zone. If one of three
+    /// homes departs and the other two share a zone, one of those two must be replaced first;
+    /// otherwise no new home could reach three zones.
     private func replacement(in homes: [Int]) -> (leaver: Int, entrant: Int)? {
         let doubled = homes.filter { home in
             !self.isLeaving[home]
@@ -63,16 +63,16 @@ extension LayoutRebuild {
             .min { self.fullness(of: $0) < self.fullness(of: $1) }
     }
 
-    /// How many of `available` partitions a member takes. It takes all if its bounds allow that,
-    /// because a split adds a set of homes.
+    /// Returns how many of the `available` partitions a member takes. It takes all if its bounds
+    /// allow, because a split adds a home set.
     private func portion(of available: Int, for entrant: Int) -> Int {
         let shortage = self.shares[entrant] - self.load[entrant]
-        let room = self.bounds(of: entrant).upperBound - self.load[entrant]
-        if available <= room || room <= 0 { return available }
-        return shortage > room / 2 ? shortage : room
+        let headroom = self.bounds(of: entrant).upperBound - self.load[entrant]
+        if available <= headroom || headroom <= 0 { return available }
+        return shortage > headroom / 2 ? shortage : headroom
     }
 
-    /// The number of partitions that a member keeps, divided by its share.
+    /// Returns a member's load divided by its share.
     private func fullness(of member: Int) -> Double {
         Double(self.load[member]) / Double(max(1, self.shares[member]))
     }
@@ -84,7 +84,7 @@ extension LayoutRebuild {
         for member in self.byFullness().reversed() where self.isOver(member) {
             self.relieve(member)
         }
-        // Where zones rule out a direct move, copies move through other members.
+        // Where zones rule out a direct move, go through other members.
         var chainsLeft = Self.chainLimitPerMember * self.members.count
         while chainsLeft > 0, let member = self.members.indices.first(where: { self.isShort($0) }),
             self.fillByChain(member)
@@ -114,7 +114,7 @@ extension LayoutRebuild {
             .sorted { (fullness[$0], $0) < (fullness[$1], $1) }
     }
 
-    /// Fills a member that has too few partitions up to its share. The fullest members give first.
+    /// Fills an underloaded member up to its share, taking from the fullest members first.
     private mutating func fill(_ member: Int) {
         var hasMoved = true
         while hasMoved, self.load[member] < self.shares[member] {
@@ -126,55 +126,58 @@ extension LayoutRebuild {
         }
     }
 
-    /// Reduces a member that has too many partitions to its share. The emptiest members take first.
+    /// Reduces an overloaded member to its share, giving to the emptiest members first.
     private mutating func relieve(_ member: Int) {
         var hasMoved = true
         while hasMoved, self.load[member] > self.shares[member] {
             hasMoved = false
-            for taker in self.byFullness() where taker != member {
+            for recipient in self.byFullness() where recipient != member {
                 guard self.load[member] > self.shares[member] else { break }
-                if self.transfer(from: member, to: taker) { hasMoved = true }
+                if self.transfer(from: member, to: recipient) { hasMoved = true }
             }
         }
     }
 
-    /// Moves partitions of one piece from `donor` to `taker`. Doesn't take `donor` below its bounds
-    /// or `taker` above its own. Returns false if no such move exists.
-    private mutating func transfer(from donor: Int, to taker: Int) -> Bool {
-        let room = min(
+    /// Moves partitions of one piece from `donor` to `recipient`, within the bounds of both.
+    /// Returns `false` if no such move exists.
+    private mutating func transfer(from donor: Int, to recipient: Int) -> Bool {
+        let headroom = min(
             self.load[donor] - self.bounds(of: donor).lowerBound,
-            self.bounds(of: taker).upperBound - self.load[taker])
-        guard room > 0 else { return false }
+            self.bounds(of: recipient).upperBound - self.load[recipient])
+        guard headroom > 0 else { return false }
         let surplus = self.load[donor] - self.shares[donor]
-        let shortage = self.shares[taker] - self.load[taker]
-        let wanted = min(room, surplus > 0 ? surplus : room, shortage > 0 ? shortage : room)
-        guard let step = self.bestStep(from: donor, to: taker, wanted: wanted, room: room) else {
+        let shortage = self.shares[recipient] - self.load[recipient]
+        let wanted = min(
+            headroom, surplus > 0 ? surplus : headroom, shortage > 0 ? shortage : headroom)
+        guard
+            let step = self.bestStep(from: donor, to: recipient, wanted: wanted, headroom: headroom)
+        else {
             return false
         }
-        self.replace(donor, by: taker, inPartitions: step.count, of: step.piece)
+        self.replace(donor, by: recipient, inPartitions: step.count, of: step.piece)
         return true
     }
 
-    /// The best piece in which `taker` can replace `donor`, and how many partitions to move.
-    /// Prefers the lowest cost, then pieces that add no set of homes, then the number nearest to
-    /// `wanted`.
+    /// Returns the best piece in which `recipient` can replace `donor`, and how many partitions to
+    /// move. It prefers the lowest cost, then pieces that add no home set, then the count closest
+    /// to `wanted`.
     private func bestStep(
-        from donor: Int, to taker: Int, wanted: Int, room: Int
+        from donor: Int, to recipient: Int, wanted: Int, headroom: Int
     ) -> (piece: Int, count: Int)? {
         var best: (piece: Int, count: Int)?
         var bestRank = (Int.max, 0, 0)
         let tolerance = self.bounds(of: donor).count / 2
         for piece in self.piecesOfMember[donor] where self.pieces[piece].partitionCount > 0 {
             let (homes, available) = (self.pieces[piece].homes, self.pieces[piece].partitionCount)
-            guard self.mayReplace(donor, by: taker, in: homes) else { continue }
-            let isNear = available <= room && abs(available - wanted) <= tolerance
+            guard self.mayReplace(donor, by: recipient, in: homes) else { continue }
+            let isNear = available <= headroom && abs(available - wanted) <= tolerance
             let count = isNear ? available : min(available, wanted)
             let staysAsSet = (self.partitionsOfHomes[homes] ?? 0) > count
             let opensSet =
                 staysAsSet
-                && self.partitionsOfHomes[Self.homes(homes, replacing: donor, by: taker)] == nil
+                && self.partitionsOfHomes[Self.homes(homes, replacing: donor, by: recipient)] == nil
             let rank = (
-                self.cost(ofReplacing: donor, by: taker, in: piece), opensSet ? 1 : 0,
+                self.cost(ofReplacing: donor, by: recipient, in: piece), opensSet ? 1 : 0,
                 abs(count - wanted)
             )
             if rank < bestRank { (best, bestRank) = ((piece, count), rank) }

@@ -1,36 +1,36 @@
 internal import Primitives
 
-/// Makes a layout from the one before: decides which partitions change which of their homes.
+/// Derives a layout from its predecessor by deciding which partitions change which homes.
 ///
-/// It works on *pieces*. A piece is all partitions that had the same old homes and have the same
-/// homes now. A step takes some partitions of a piece and replaces one of their homes. First come
-/// the necessary steps, because a home is gone or another zone is available. Then come steps that
-/// balance the nodes. Last come steps that merge sets of homes, if there are too many. Every step
-/// prefers to undo or redirect an earlier move, which costs nothing.
+/// It operates on *pieces*: groups of partitions with the same old homes and the same new homes. A
+/// step replaces one home in some of a piece's partitions. Mandatory steps come first (a home is
+/// gone, or a new zone is available), then steps that balance the nodes, and finally steps that
+/// merge home sets if there are too many. Every step prefers to undo or redirect an earlier move,
+/// which is free.
 struct LayoutRebuild {
-    /// Partitions that share their old homes and their new ones. A piece's homes never change: a
+    /// Partitions that share both their old and their new homes. A piece's homes never change; a
     /// step moves partitions from one piece to another.
     struct Piece {
-        /// Position of the old homes among the old layout's sets.
+        /// The index of the old homes in the old layout's `homeSets`.
         let origin: Int
-        /// The homes now, by ascending position among the members.
+        /// The new homes, as ascending indexes into `members`.
         let homes: [Int]
         var partitionCount: Int
     }
 
-    /// How far from its share a node may stay after a rebuild, in percent. A set of homes has about
-    /// 1/24 of what each of its nodes keeps. So a smaller tolerance would split sets at every
-    /// change, and a larger one would waste disk space.
+    /// How far a node's load may be from its share after a rebuild. A home set holds about 1/24 of
+    /// each of its nodes' partitions, so a smaller tolerance would split sets on every change, and
+    /// a larger one would waste disk space.
     static let tolerancePercent = 2
 
     let old: Layout
     let replicaCount: Int
-    /// How many different zones the homes of a partition must have.
+    /// The number of distinct zones that a partition's homes must span.
     let zoneGoal: Int
-    /// The nodes of the new layout that take partitions, and those that must give theirs away.
+    /// The active nodes of the new layout, and the nodes that must give up their partitions.
     let members: [NodeID]
     let isLeaving: [Bool]
-    /// The number of each member's zone.
+    /// The index of each member's zone.
     let zones: [Int]
     let shares: [Int]
     let homeSetLimit: Int
@@ -38,7 +38,7 @@ struct LayoutRebuild {
     private(set) var pieces: [Piece] = []
     private(set) var load: [Int]
     private(set) var piecesOfMember: [[Int]]
-    /// How many partitions have these homes. Sets of homes without partitions are not in the table.
+    /// The number of partitions of each non-empty home set.
     private(set) var partitionsOfHomes: [[Int]: Int] = [:]
     private let originHomes: [[Int]]
     private var pieceOfKey: [PieceKey: Int] = [:]
@@ -48,7 +48,7 @@ struct LayoutRebuild {
         let homes: [Int]
     }
 
-    /// `active` must contain at least `replicaCount` nodes, each once.
+    /// Prepares a rebuild. `active` must contain at least `replicaCount` nodes, without duplicates.
     init(old: Layout, active: [NodeDescriptor], replicaCount: Int) {
         let shareOfNode = NodeShares.shares(
             of: active, replicaCount: replicaCount, partitionCount: old.partitionCount)
@@ -74,7 +74,7 @@ struct LayoutRebuild {
         self.originHomes = old.homeSets.map { homes in
             homes.map { home in
                 guard let position = positions[home] else {
-                    brokenInvariant("every node of an old set is a member; \(home) is not")
+                    brokenInvariant("node \(home) of the old layout is not a member")
                 }
                 return position
             }
@@ -84,11 +84,12 @@ struct LayoutRebuild {
         for (origin, count) in counts.enumerated() where count > 0 {
             let homes = self.originHomes[origin]
             for home in homes { self.load[home] += count }
-            self.enter(count, origin: origin, homes: homes)
+            self.insert(count, origin: origin, homes: homes)
         }
     }
 
-    /// The fewest and the most partitions that a member may keep. A member that leaves keeps none.
+    /// Returns the allowed range of a member's partition count, which is zero for a departing
+    /// member.
     func bounds(of member: Int) -> ClosedRange<Int> {
         guard !self.isLeaving[member] else { return 0...0 }
         let share = self.shares[member]
@@ -96,9 +97,8 @@ struct LayoutRebuild {
         return max(0, share - tolerance)...min(self.old.partitionCount, share + tolerance)
     }
 
-    /// The fewest copies that any layout within the bounds moves. Members with too few partitions
-    /// must gain some. If the number of copies stays the same, members with too many must also lose
-    /// some.
+    /// A lower bound on the copies moved by any layout within the bounds. Underloaded members must
+    /// gain copies, and if the replica count is unchanged, overloaded members must lose some.
     var minMoves: Int {
         var shortage = 0
         var excess = 0
@@ -112,8 +112,8 @@ struct LayoutRebuild {
 
     // MARK: - Steps
 
-    /// Whether `entrant` may replace `leaver`. The zones of `entrant` and of the other homes must
-    /// reach `zoneGoal`. Each other home that still has to be replaced counts as one more zone.
+    /// Returns whether `entrant` may replace `leaver` without falling short of `zoneGoal`. Each
+    /// other home that is still to be replaced counts as one more zone.
     func mayReplace(_ leaver: Int, by entrant: Int, in homes: [Int]) -> Bool {
         var covered: [Int] = [self.zones[entrant]]
         var open = 0
@@ -128,8 +128,8 @@ struct LayoutRebuild {
         return covered.count + open >= self.zoneGoal
     }
 
-    /// How many copies a step adds to the total, for each partition. Moving a copy that an earlier
-    /// step has moved costs nothing. Moving a copy back to its old home saves one.
+    /// Returns the number of copies per partition that a step adds to the total. Moving an already
+    /// moved copy is free, and moving it back to its old home saves one.
     func cost(ofReplacing leaver: Int, by entrant: Int, in piece: Int) -> Int {
         let origin = self.originHomes[self.pieces[piece].origin]
         return (origin.contains(entrant) ? 0 : 1) - (origin.contains(leaver) ? 0 : 1)
@@ -139,27 +139,28 @@ struct LayoutRebuild {
         homes.map { $0 == leaver ? entrant : $0 }.sorted()
     }
 
-    /// Replaces `leaver` with `entrant` in `count` partitions of `piece`. Returns the piece that
-    /// contains them now.
+    /// Replaces `leaver` with `entrant` in `count` partitions of `piece`, and returns their new
+    /// piece.
     @discardableResult
     mutating func replace(
         _ leaver: Int, by entrant: Int, inPartitions count: Int, of piece: Int
     ) -> Int {
         let from = self.pieces[piece]
         invariant(
-            (1...from.partitionCount).contains(count), "a step moves partitions that are there")
+            (1...from.partitionCount).contains(count),
+            "a step cannot move more partitions than its piece has")
         self.pieces[piece].partitionCount -= count
         let remaining = (self.partitionsOfHomes[from.homes] ?? 0) - count
         self.partitionsOfHomes[from.homes] = remaining > 0 ? remaining : nil
         self.load[leaver] -= count
         self.load[entrant] += count
-        return self.enter(
+        return self.insert(
             count, origin: from.origin,
             homes: Self.homes(from.homes, replacing: leaver, by: entrant))
     }
 
     @discardableResult
-    private mutating func enter(_ count: Int, origin: Int, homes: [Int]) -> Int {
+    private mutating func insert(_ count: Int, origin: Int, homes: [Int]) -> Int {
         self.partitionsOfHomes[homes, default: 0] += count
         let key = PieceKey(origin: origin, homes: homes)
         if let known = self.pieceOfKey[key] {
@@ -175,7 +176,8 @@ struct LayoutRebuild {
 
     // MARK: - The result
 
-    /// The new homes of each partition. The pieces of an old set take its partitions in order.
+    /// Returns the new homes of each partition. The pieces of an old home set take its partitions
+    /// in order.
     func assignment() -> (homeSets: [[NodeID]], assignment: [UInt16]) {
         var piecesOfOrigin = [[Int]](repeating: [], count: self.old.homeSets.count)
         for (position, piece) in self.pieces.enumerated().reversed() where piece.partitionCount > 0
@@ -186,7 +188,7 @@ struct LayoutRebuild {
         var sets = HomeSets()
         let assignment = self.old.assignment.map { origin in
             guard let piece = piecesOfOrigin[Int(origin)].last else {
-                brokenInvariant("the pieces of a set hold as many partitions as it had")
+                brokenInvariant("the pieces of a home set must add up to its partitions")
             }
             left[piece] -= 1
             if left[piece] == 0 { piecesOfOrigin[Int(origin)].removeLast() }

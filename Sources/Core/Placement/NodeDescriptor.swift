@@ -1,17 +1,17 @@
 package import Primitives
 internal import Wire
 
-/// What placement knows about a node: its identity, zone, weight and state.
+/// The properties of a node that placement depends on.
 package struct NodeDescriptor: Hashable, Sendable {
     package static let zoneLimitBytes = 64
-    /// Keeps every product of a weight and a number of partitions within 64 bits.
+    /// The maximum weight, which keeps any product of a weight and a partition count within 64
+    /// bits.
     package static let weightLimit: UInt32 = 1_000_000
 
     package let id: NodeID
-    /// Nodes in one zone can fail together: a rack, a hall or a site. The text has no other
-    /// meaning.
+    /// The node's failure domain, such as a rack or a site. The name is opaque.
     package let zone: String
-    /// The node's share relative to the others, 1...`weightLimit`; in layouts its disk in GiB.
+    /// The node's relative capacity, in 1...`weightLimit`. Layouts use its disk size in GiB.
     package let weight: UInt32
     package let state: NodeState
 
@@ -22,10 +22,10 @@ package struct NodeDescriptor: Hashable, Sendable {
         self.state = state
     }
 
-    /// The zone of a node that is alone in its zone.
+    /// Returns the name of a zone that contains only `node`.
     package static func ownZone(of node: NodeID) -> String { "node-\(node)" }
 
-    /// The same node in another state.
+    /// Returns a copy with a different state.
     package func with(_ state: NodeState) -> NodeDescriptor {
         NodeDescriptor(id: self.id, zone: self.zone, weight: self.weight, state: state)
     }
@@ -35,20 +35,19 @@ package struct NodeDescriptor: Hashable, Sendable {
     }
 }
 
-/// Whether a node takes chunks. Raw values never change.
+/// The state of a node in a layout. Raw values are persisted and must never change.
 package enum NodeState: UInt8, Hashable, Sendable {
-    /// Holds chunks and takes new ones.
+    /// Stores chunks and accepts new ones.
     case active = 1
-    /// Reads still use its copies. But it gets no partitions, and writes don't use it as a
-    /// stand-in.
+    /// Still serves reads, but gets no partitions and is not used as a stand-in.
     case draining = 2
-    /// Removed permanently. Its row stays, because an identity is never reused.
+    /// Permanently removed. Its row is retained because IDs are never reused.
     case removed = 3
-    /// Not heard from for long. The layout treats its copies as lost until it is heard from again.
-    /// Only layouts use this state, never the records of nodes.
+    /// Unreachable for a long time, so its copies are considered lost until it returns. This state
+    /// appears only in layouts, never in node records.
     case silent = 4
 
-    /// Whether copies on the node count.
+    /// Whether the node's copies count towards replication.
     package var isCounted: Bool {
         switch self {
         case .active, .draining: true

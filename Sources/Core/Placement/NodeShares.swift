@@ -1,11 +1,13 @@
 internal import Primitives
 
-/// How many partitions each node should keep: in proportion to the weights, as far as the rule of
-/// zones allows.
+/// Computes how many partitions each node should store: in proportion to its weight, as far as the
+/// zone constraint allows.
 enum NodeShares {
     /// Splits `replicaCount * length` copies among the zones, and each zone's copies among its
-    /// nodes. No node gets more than `length`. With at least `replicaCount` zones, no zone gets
-    /// more either. With fewer zones, each zone gets at least one copy of everything.
+    /// nodes.
+    ///
+    /// No node gets more than `length`. With at least `replicaCount` zones, neither does any zone.
+    /// With fewer, each zone gets at least one copy of everything.
     static func split(
         over zones: [[NodeDescriptor]], replicaCount: Int, length: Int
     ) -> [[Int]] {
@@ -22,15 +24,15 @@ enum NodeShares {
         }
     }
 
-    /// Splits `total` in proportion to the weights, within the bounds. What is left after rounding
-    /// down goes to the largest fractions. The bounds must allow `total`.
+    /// Splits `total` in proportion to the weights and within the bounds, which must allow `total`.
+    /// Rounding uses the largest remainder method.
     static func apportion(_ total: Int, weights: [Int], bounds: [ClosedRange<Int>]) -> [Int] {
         var shares = [Int](repeating: 0, count: weights.count)
         var free = Array(weights.indices)
         var remaining = total
-        // A share outside its bounds is set to the bound, and the others divide what is left. The
-        // shares on the side that is further out are set first, because that changes the others
-        // (CSS Flexible Box Layout §9.7 resolves lengths the same way).
+        // Clamp shares that violate their bounds, and divide the rest among the others. The side
+        // with the larger violation is clamped first, because that changes the others (as in CSS
+        // Flexible Box Layout §9.7).
         while true {
             let weight = free.reduce(0) { $0 + weights[$1] }
             let over = free.filter { remaining * weights[$0] > bounds[$0].upperBound * weight }
@@ -61,7 +63,7 @@ enum NodeShares {
         return shares
     }
 
-    /// How many of all partitions each active node should keep.
+    /// Returns the number of partitions that each active node should store.
     static func shares(
         of active: [NodeDescriptor], replicaCount: Int, partitionCount: Int
     ) -> [NodeID: Int] {

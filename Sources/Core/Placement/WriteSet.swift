@@ -2,16 +2,16 @@ package import Primitives
 
 /// The nodes to which the copies of a chunk are written.
 package struct WriteSet: Equatable, Sendable {
-    /// The nodes to write to first: the live homes, and then the stand-ins for the others. The
-    /// write is acknowledged when all of them, or spares in their place, have the chunk durably.
+    /// The initial targets: the live homes, followed by stand-ins for the others. The write is
+    /// acknowledged once all of them, or spares in their place, have stored the chunk durably.
     package let nodes: [NodeID]
-    /// The nodes to try next, in order, if one of `nodes` refuses the chunk, resets the connection
-    /// or is late.
+    /// The nodes to try next, in order, if one of `nodes` refuses the chunk, disconnects or is
+    /// slow.
     package let spares: [NodeID]
-    /// How many different zones `nodes` are in.
+    /// The number of distinct zones among `nodes`.
     package let zoneCount: Int
-    /// Whether there are too few live nodes for the full number of copies, such as in a cluster of
-    /// three nodes with one down. The chunk then survives fewer failures, and is repaired later.
+    /// Whether too few nodes are live for full replication, as in a three-node cluster with one
+    /// node down. The chunk then survives fewer failures until it is repaired.
     package let isReduced: Bool
 
     package init(nodes: [NodeID], spares: [NodeID], zoneCount: Int, isReduced: Bool) {
@@ -22,32 +22,33 @@ package struct WriteSet: Equatable, Sendable {
     }
 }
 
+/// The result of `Layout.chooseWriteSet(for:isLive:)`.
 package enum WriteChoice: Equatable, Sendable {
     case write(WriteSet)
-    /// Fewer nodes are live than copies are needed. The client gets 503.
+    /// Too few nodes are live. The client gets status 503.
     case refused(liveCount: Int, neededCount: Int)
 }
 
 extension Layout {
-    /// The fewest copies with which a write is acknowledged. In a cluster of three nodes, two
-    /// copies are enough, so that writes continue while one node is down or after it was removed.
-    /// From four nodes on, all three are needed.
-    package var fewestCopies: Int {
+    /// The minimum number of copies with which a write is acknowledged. Two suffice in a three-node
+    /// cluster, so that writes continue while a node is down or removed. Larger clusters need all
+    /// three.
+    package var minCopies: Int {
         let clusterSize = self.nodes.count { $0.state != .removed }
         return clusterSize <= 3 ? min(2, self.replicaCount) : self.replicaCount
     }
 
-    /// Chooses the nodes for a write to `partition`: the live homes, and for each home that is down
-    /// the next stand-in of `handoffOrder`. They are in as many zones as possible without leaving
-    /// out a live home.
+    /// Chooses the nodes for a write to `partition`: its live homes, plus the next stand-in from
+    /// `handoffOrder` for each home that is down. They span as many zones as possible without
+    /// omitting a live home.
     package func chooseWriteSet(
         for partition: Partition, isLive: (NodeID) -> Bool
     ) -> WriteChoice {
         let homes = self.homes(of: partition).filter(isLive)
         let order = self.handoffOrder(for: partition, isLive: isLive)
         let liveCount = homes.count + order.count
-        guard liveCount >= self.fewestCopies else {
-            return .refused(liveCount: liveCount, neededCount: self.fewestCopies)
+        guard liveCount >= self.minCopies else {
+            return .refused(liveCount: liveCount, neededCount: self.minCopies)
         }
         let handoffCount = min(self.replicaCount - homes.count, order.count)
         let nodes = homes + order.prefix(handoffCount)
@@ -58,10 +59,11 @@ extension Layout {
                 isReduced: nodes.count < self.replicaCount))
     }
 
-    /// The stand-ins for homes of `partition`: the live active nodes that are not its homes, best
-    /// first. A node is better if fewer live homes and earlier stand-ins are in its zone. Among
-    /// equals, the highest random weight decides (Thaler and Ravishankar 1998), so that all nodes
-    /// compute the same order.
+    /// Returns the stand-ins for `partition`, best first: the live, active nodes that are not its
+    /// homes.
+    ///
+    /// Nodes in zones with fewer live homes and earlier stand-ins come first. Ties are broken by
+    /// rendezvous hashing (Thaler and Ravishankar 1998), so all nodes compute the same order.
     package func handoffOrder(
         for partition: Partition, isLive: (NodeID) -> Bool
     ) -> [NodeID] {
@@ -91,7 +93,7 @@ extension Layout {
 
     private func zone(of node: NodeID) -> String {
         guard let descriptor = self.descriptor(of: node) else {
-            brokenInvariant("a layout describes every node it names; node \(node) is not")
+            brokenInvariant("the layout has no descriptor for node \(node)")
         }
         return descriptor.zone
     }

@@ -1,13 +1,13 @@
 package import Primitives
 
-/// What a request with a signature for CloudFront asks for.
+/// The parts of a request that a CloudFront signature is checked against.
 package struct CloudFrontRequest: Sendable {
     package var method: String
-    /// As the client named it, with the port where it named one.
+    /// The host as sent by the client, including any port.
     package var host: [UInt8]
-    /// `/bucket/key`, nothing decoded.
+    /// The path, `/bucket/key`, not decoded.
     package var rawPath: ArraySlice<UInt8>
-    /// Where the client is, as the edge saw it.
+    /// The client's address as seen by the edge.
     package var client: IPAddress?
     package var now: Timestamp
 
@@ -23,35 +23,38 @@ package struct CloudFrontRequest: Sendable {
     }
 }
 
-/// A signature for CloudFront, as it came: in the parameters of a URL, or in cookies.
+/// An unverified CloudFront signature, from a URL's query or from cookies.
 ///
-/// A URL is signed whole, scheme and host included. The host is the one that the client sends, which
-/// a proxy before an edge must leave as it is. Whether the client spoke HTTPS an edge behind a proxy
-/// cannot know; so `https` and `http` count alike, and who has the one URL has the other anyway.
+/// The signature covers the whole URL, including scheme and host, so a proxy in front of an edge
+/// must preserve the client's `Host`. An edge behind a proxy can't tell whether the client used
+/// HTTPS, so both schemes are accepted; anyone with one URL can derive the other anyway.
 package struct CloudFrontClaim: Equatable, Sendable {
     private enum Terms: Equatable, Sendable {
         case canned(expirySeconds: Int64)
         case custom([UInt8])
     }
 
-    /// Of the key pair that signed.
+    /// The ID of the signing key pair.
     package let keyID: String
     package let signature: [UInt8]
-    /// Whether the URL says that the signature is over SHA-256. A key may ask for that by itself.
-    package let namesSHA256: Bool
+    /// Whether the URL declares SHA-256 as the signature's hash. A key may also require it.
+    package let usesSHA256: Bool
     private let terms: Terms
-    /// The URL's query without what signers append; nil where there was none.
+    /// The query without the signature's parameters, or `nil` if nothing remains.
     private let ownQuery: [UInt8]?
 
-    /// As long as a signature by RSA with 4,096 bits.
+    /// The size of a 4,096-bit RSA signature.
     private static let signatureLimitBytes = 512
     private static let schemes = ["https://", "http://"].map { Array($0.utf8) }
 
+    /// Parses the signature of a request.
+    ///
     /// - Parameters:
-    ///   - rawQuery: nothing decoded; nil where the URL has none.
-    ///   - cookies: the values of all `Cookie` fields. They count where the URL has no parameter of
-    ///     a signature.
-    /// - Returns: nil where neither has any.
+    ///   - rawQuery: The query, not decoded, or `nil` if the URL has none.
+    ///   - cookies: The values of all `Cookie` headers, used only if the query has no signature
+    ///     parameter.
+    /// - Returns: The claim, or `nil` if neither has a signature parameter.
+    /// - Throws: `LinkRefusal.malformed` if a parameter is missing, repeated or invalid.
     package static func read(
         rawQuery: [UInt8]?, cookies: [ArraySlice<UInt8>] = []
     ) throws(LinkRefusal) -> CloudFrontClaim? {
@@ -72,7 +75,7 @@ package struct CloudFrontClaim: Equatable, Sendable {
         let query = rawQuery == nil || own.isEmpty ? nil : Array(own.joined(separator: [0x26]))
         if !values.isEmpty { return try CloudFrontClaim(values, ownQuery: query) }
         for piece in cookies.flatMap({ $0.split(separator: UInt8(ascii: ";")) }) {
-            // Of two cookies with one name the first is for the longer path (RFC 6265 §5.4).
+            // Of two cookies with the same name, the first has the longer path (RFC 6265 §5.4).
             if let (name, value) = Self.pair(piece.drop { $0 == UInt8(ascii: " ") }),
                 name.hasPrefix(Self.cookiePrefix),
                 let parameter = Parameter(
@@ -110,8 +113,8 @@ package struct CloudFrontClaim: Equatable, Sendable {
         self.keyID = keyID
         self.signature = signature
         switch values[.hash].map({ String(decoding: $0, as: UTF8.self) }) {
-        case nil, "SHA1": self.namesSHA256 = false
-        case "SHA256": self.namesSHA256 = true
+        case nil, "SHA1": self.usesSHA256 = false
+        case "SHA256": self.usesSHA256 = true
         default: throw .malformed
         }
         switch (values[.policy], values[.expires]) {
@@ -129,7 +132,7 @@ package struct CloudFrontClaim: Equatable, Sendable {
         self.ownQuery = ownQuery
     }
 
-    /// Base 64 with the three characters replaced that mean something in URLs.
+    /// Decodes CloudFront's URL-safe variant of Base64.
     private static func decode(_ text: [UInt8]) -> [UInt8]? {
         let standard = text.map { character in
             switch character {
@@ -142,9 +145,9 @@ package struct CloudFrontClaim: Equatable, Sendable {
         return Base64.decode(String(decoding: standard, as: UTF8.self))
     }
 
-    // MARK: Judging
+    // MARK: Verification
 
-    /// What the signer may have signed, the likelier first.
+    /// Returns the texts that may have been signed, most likely first.
     package func signedTexts(for request: CloudFrontRequest) -> [[UInt8]] {
         switch self.terms {
         case .custom(let text): [text]
@@ -157,17 +160,21 @@ package struct CloudFrontClaim: Equatable, Sendable {
         }
     }
 
-    /// What stands for the terms on the list of withdrawn links. It follows from what was signed, so
-    /// another signature under the same terms does not bring the link back. Nor does the same one that
-    /// came with a custom policy and comes with `Expires` now, where the policy reads like a canned one.
-    package func number(
+    /// Returns the link's ID on the revocation list.
+    ///
+    /// It is derived from the signed text, so signing the same policy again doesn't restore a
+    /// revoked link. Neither does resubmitting it with `Expires` instead of a custom policy that
+    /// reads like a canned one.
+    package func revocationID(
         for request: CloudFrontRequest, sha256: ([UInt8]) -> [UInt8]
     ) -> UInt64 {
         let text = CloudFrontPolicy.withSecureScheme(self.signedTexts(for: request)[0])
         return sha256(text).prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
     }
 
-    /// What the signature allows, if it is one.
+    /// Returns the policy, which is only meaningful once the signature is verified.
+    ///
+    /// - Throws: `LinkRefusal.invalidPolicy` if a custom policy is invalid.
     package func policy() throws(LinkRefusal) -> CloudFrontPolicy {
         switch self.terms {
         case .canned(let expirySeconds): CloudFrontPolicy(cannedUntil: expirySeconds)
@@ -178,9 +185,9 @@ package struct CloudFrontClaim: Equatable, Sendable {
     /// How much of the URL's query the signature covers.
     package enum QueryCoverage: Equatable, Sendable {
         case none
-        /// A pattern matches it: anybody who has the URL may have written it.
+        /// The query only matches a pattern, so anyone with the URL may have written it.
         case byPattern
-        /// The URL was signed whole.
+        /// The exact query was signed.
         case signed
     }
 
@@ -189,15 +196,16 @@ package struct CloudFrontClaim: Equatable, Sendable {
     ) -> QueryCoverage {
         guard let query = self.ownQuery else { return .none }
         if case .canned = self.terms { return .signed }
-        let isMeant = Self.schemes.contains { scheme in
+        let isMatch = Self.schemes.contains { scheme in
             policy.resource?.matches(
                 whole: scheme + request.host + request.rawPath + [UInt8(ascii: "?")] + query)
                 ?? false
         }
-        return isMeant ? .byPattern : .none
+        return isMatch ? .byPattern : .none
     }
 
-    /// Why an authentic signature under this policy does not allow a request.
+    /// Returns why `policy` does not allow a request, or `nil` if it does. The signature must
+    /// already be verified.
     package func refusal(
         of request: CloudFrontRequest, by policy: CloudFrontPolicy
     ) -> LinkRefusal? {
@@ -211,10 +219,10 @@ package struct CloudFrontClaim: Equatable, Sendable {
             !target.hasEncodedSlash
         else { return .wrongPath }
         if let resource = policy.resource {
-            let isMeant = Self.schemes.contains {
+            let isMatch = Self.schemes.contains {
                 resource.matches($0 + request.host + request.rawPath, query: self.ownQuery)
             }
-            guard isMeant else { return .wrongPath }
+            guard isMatch else { return .wrongPath }
         }
         if let network = policy.network {
             guard let client = request.client, network.contains(client) else {

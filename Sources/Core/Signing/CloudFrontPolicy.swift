@@ -1,32 +1,33 @@
 internal import Formats
 internal import Primitives
 
-/// Why a policy that was signed for CloudFront allows nothing here.
-package enum CloudFrontPolicyFlaw: Equatable, Sendable {
-    /// Not JSON, or not one object with a `Statement`.
+/// The reason why a CloudFront policy is invalid.
+package enum CloudFrontPolicyError: Error, Equatable, Sendable {
+    /// The document is not a JSON object with a single `Statement` member.
     case notAPolicy
-    /// CloudFront takes exactly one.
-    case severalStatements
-    /// CloudFront would take it for everything that the key can sign for.
+    /// The policy does not have exactly one statement.
+    case wrongStatementCount
+    /// The `Resource` is missing or invalid. CloudFront would grant everything that the key can
+    /// sign for.
     case noResource
-    /// Something that this release does not know could forbid what it would then allow.
+    /// The policy has an unsupported element. Ignoring it could allow something that it forbids.
     case unknownCondition(String)
-    /// `DateLessThan` is missing, or a condition's value is not of its form.
-    case unreadableCondition(String)
+    /// `DateLessThan` is missing, or a condition's value is malformed.
+    case invalidCondition(String)
 }
 
-/// What a URL, or cookies, signed for CloudFront allow: GET and HEAD of what a resource names, for
-/// a time (Amazon CloudFront Developer Guide, "Use signed URLs").
+/// The policy of a CloudFront signed URL or cookie, which allows GET and HEAD on a resource for a
+/// limited time (Amazon CloudFront Developer Guide, "Use signed URLs").
 package struct CloudFrontPolicy: Equatable, Sendable {
     package static let sizeLimitBytes = 4 << 10
 
-    /// Nil in a canned policy, which names the very URL that it came with.
+    /// The resource pattern, or `nil` for a canned policy, which covers only its own URL.
     package let resource: CloudFrontResource?
-    /// Seconds since 1970 from which it holds no longer.
+    /// The Unix time at which the policy expires.
     package let expirySeconds: Int64
-    /// Seconds since 1970 up to which it does not hold yet.
+    /// The Unix time until which the policy is not yet valid.
     package let notBeforeSeconds: Int64?
-    /// Where the client must be.
+    /// The network that the client must be in, if any.
     package let network: IPNetwork?
 
     init(cannedUntil expirySeconds: Int64) {
@@ -36,8 +37,7 @@ package struct CloudFrontPolicy: Equatable, Sendable {
         self.network = nil
     }
 
-    /// The bytes of a canned policy, which are signed and never sent: who checks them writes them
-    /// again.
+    /// Reconstructs a canned policy, which is signed but never sent.
     static func canned(_ url: [UInt8], until expirySeconds: Int64) -> [UInt8] {
         Self.beginning + url
             + Array(
@@ -46,35 +46,37 @@ package struct CloudFrontPolicy: Equatable, Sendable {
 
     private static let beginning = Array("{\"Statement\":[{\"Resource\":\"".utf8)
 
-    /// A signed text that begins as a canned policy does, for `https` where it is for `http`.
+    /// Replaces `http` with `https` in a signed text that starts like a canned policy.
     static func withSecureScheme(_ text: [UInt8]) -> [UInt8] {
         let clear = Self.beginning + Array("http://".utf8)
         guard text.starts(with: clear) else { return text }
         return Self.beginning + Array("https://".utf8) + text.dropFirst(clear.count)
     }
 
-    /// Reads a custom policy.
+    /// Parses a custom policy.
+    ///
+    /// - Throws: `LinkRefusal.invalidPolicy` if it is malformed or has unsupported elements.
     package init(_ bytes: [UInt8]) throws(LinkRefusal) {
         guard let document = JSONValue(bytes), Self.hasOnlyWholeNumbers(document),
             document.names?.count == 1, case .array(let statements)? = document["Statement"]
-        else { throw .unsoundPolicy(.notAPolicy) }
+        else { throw .invalidPolicy(.notAPolicy) }
         guard statements.count == 1, let statement = statements.first,
             let parts = statement.names
-        else { throw .unsoundPolicy(.severalStatements) }
+        else { throw .invalidPolicy(.wrongStatementCount) }
         guard let text = statement["Resource"]?.text, let resource = CloudFrontResource(text)
-        else { throw .unsoundPolicy(.noResource) }
+        else { throw .invalidPolicy(.noResource) }
         self.resource = resource
         if let other = parts.sorted().first(where: { !Self.parts.contains($0) }) {
-            throw .unsoundPolicy(.unknownCondition(other))
+            throw .invalidPolicy(.unknownCondition(other))
         }
         guard let conditions = statement["Condition"], let names = conditions.names else {
-            throw .unsoundPolicy(.unreadableCondition("DateLessThan"))
+            throw .invalidPolicy(.invalidCondition("DateLessThan"))
         }
         if let other = names.sorted().first(where: { !Self.conditions.contains($0) }) {
-            throw .unsoundPolicy(.unknownCondition(other))
+            throw .invalidPolicy(.unknownCondition(other))
         }
         guard let expiry = try Self.time("DateLessThan", in: conditions) else {
-            throw .unsoundPolicy(.unreadableCondition("DateLessThan"))
+            throw .invalidPolicy(.invalidCondition("DateLessThan"))
         }
         self.expirySeconds = expiry
         self.notBeforeSeconds = try Self.time("DateGreaterThan", in: conditions)
@@ -84,8 +86,8 @@ package struct CloudFrontPolicy: Equatable, Sendable {
     private static let parts = ["Resource", "Condition"]
     private static let conditions = ["DateLessThan", "DateGreaterThan", "IpAddress"]
 
-    /// Whether a document has nothing but objects, arrays, text and whole numbers from 0 on, which
-    /// is all that policies consist of.
+    /// Returns whether a document consists only of objects, arrays, strings and non-negative
+    /// integers, as every policy does.
     private static func hasOnlyWholeNumbers(_ value: JSONValue) -> Bool {
         switch value {
         case .object(let members): members.allSatisfy { Self.hasOnlyWholeNumbers($0.value) }
@@ -102,24 +104,25 @@ package struct CloudFrontPolicy: Equatable, Sendable {
         guard let condition = conditions[name] else { return nil }
         guard condition.names?.count == 1,
             let seconds = condition["AWS:EpochTime"]?.integer(as: Int64.self)
-        else { throw .unsoundPolicy(.unreadableCondition(name)) }
+        else { throw .invalidPolicy(.invalidCondition(name)) }
         return seconds
     }
 
-    /// Nil where any client may come: `0.0.0.0/0` is how signers say that.
+    /// Returns `nil` if any client is allowed, which signers express as `0.0.0.0/0`.
     private static func network(
         in conditions: JSONValue
     ) throws(LinkRefusal) -> IPNetwork? {
         guard let condition = conditions["IpAddress"] else { return nil }
         guard condition.names?.count == 1, let text = condition["AWS:SourceIp"]?.text,
             let network = IPNetwork(ofAnyAddress: text)
-        else { throw .unsoundPolicy(.unreadableCondition("IpAddress")) }
+        else { throw .invalidPolicy(.invalidCondition("IpAddress")) }
         return network.prefixBits == 0 ? nil : network
     }
 }
 
 extension IPNetwork {
-    /// Reads `192.0.2.7/24` as the network that the address is in, as signers write it.
+    /// Parses a CIDR block that may have host bits set, such as `192.0.2.7/24`, as signers write
+    /// it.
     fileprivate init?(ofAnyAddress text: String) {
         let parts = text.splitBytes(separator: "/", omittingEmptySubsequences: false)
         guard parts.count == 2, let address = IPAddress(String(parts[0])),
@@ -137,19 +140,19 @@ extension IPNetwork {
     }
 }
 
-/// The `Resource` of a custom policy: a URL in which `*` stands for any characters, slashes too,
-/// and `?` for exactly one.
+/// The `Resource` of a custom policy: a URL in which `*` matches any characters, including slashes,
+/// and `?` matches exactly one.
 ///
-/// What stands before the first `?` of a URL and what stands behind it is matched each for itself:
-/// over the whole, `…/*.jpg` would open `…/secret.txt?.jpg`. Where all before it matches, any query
-/// may follow: see `CloudFrontClaim.coverage` for what it may change.
+/// A URL's path and query are matched separately; otherwise `…/*.jpg` would match
+/// `…/secret.txt?.jpg`. If the pattern matches the part before the query, any query is allowed.
+/// `CloudFrontClaim.coverage` determines how far it is trusted.
 package struct CloudFrontResource: Equatable, Sendable {
     private static let wildcardLimit = 32
 
     package let text: String
     private let pattern: [UInt8]
 
-    /// Nil when empty, or with more wildcards than anybody needs.
+    /// Returns `nil` if the pattern is empty or has too many wildcards.
     init?(_ text: String) {
         self.text = text
         self.pattern = Array(text.utf8)
@@ -157,9 +160,11 @@ package struct CloudFrontResource: Equatable, Sendable {
         guard !text.isEmpty, wildcards <= Self.wildcardLimit else { return nil }
     }
 
+    /// Returns whether the pattern matches a request.
+    ///
     /// - Parameters:
-    ///   - url: nothing decoded, and without a query.
-    ///   - query: what stands behind the `?`; nil where there is none.
+    ///   - url: The URL without its query, not decoded.
+    ///   - query: The text after the `?`, or `nil` if there is none.
     func matches(_ url: [UInt8], query: [UInt8]?) -> Bool {
         if Self.matches(self.pattern[...], url) { return true }
         guard let query else { return false }
@@ -169,17 +174,17 @@ package struct CloudFrontResource: Equatable, Sendable {
         }
     }
 
-    /// Whether the pattern matches a URL with its query, as CloudFront itself matches.
+    /// Returns whether the pattern matches a URL including its query, as CloudFront does.
     func matches(whole url: [UInt8]) -> Bool { Self.matches(self.pattern[...], url) }
 
     private static let any = UInt8(ascii: "*")
     private static let one = UInt8(ascii: "?")
 
-    /// Only the last star ever has to take in more: what an earlier one took was the least it
-    /// could, and leaves the most to those behind it.
+    /// Matches a wildcard pattern. Only the last star needs backtracking, because earlier ones have
+    /// already matched as little as possible.
     private static func matches(_ pattern: ArraySlice<UInt8>, _ text: [UInt8]) -> Bool {
         var (place, position) = (pattern.startIndex, 0)
-        var lastStar: (behind: Int, position: Int)?
+        var lastStar: (after: Int, position: Int)?
         while position < text.count {
             if place < pattern.endIndex, pattern[place] == Self.any {
                 place += 1
@@ -190,8 +195,8 @@ package struct CloudFrontResource: Equatable, Sendable {
                 place += 1
                 position += 1
             } else if let star = lastStar {
-                lastStar = (star.behind, star.position + 1)
-                (place, position) = (star.behind, star.position + 1)
+                lastStar = (star.after, star.position + 1)
+                (place, position) = (star.after, star.position + 1)
             } else {
                 return false
             }

@@ -1,5 +1,5 @@
 extension IPAddress: CustomStringConvertible {
-    /// Dotted decimal, or eight groups of hexadecimal digits, none left out.
+    /// The address in dotted decimal, or as eight hexadecimal groups without `::` compression.
     package var description: String {
         guard self.bytes.count == 16 else {
             return self.bytes.map { "\($0)" }.joined(separator: ".")
@@ -11,7 +11,7 @@ extension IPAddress: CustomStringConvertible {
 }
 
 extension IPNetwork: CustomStringConvertible {
-    /// `10.0.0.0/8`; a single address stands alone.
+    /// The network in CIDR notation, such as `10.0.0.0/8`. A single address has no prefix length.
     package var description: String {
         self.prefixBits == self.address.bytes.count * 8
             ? "\(self.address)" : "\(self.address)/\(self.prefixBits)"
@@ -19,7 +19,7 @@ extension IPNetwork: CustomStringConvertible {
 }
 
 extension LinkMethods {
-    /// As requests have them.
+    /// The names of the HTTP methods.
     package var names: [String] {
         [("GET", LinkMethods.read), ("PUT", .write), ("DELETE", .delete)].compactMap {
             self.contains($1) ? $0 : nil

@@ -2,17 +2,17 @@ internal import Primitives
 
 /// An IPv4 or IPv6 address.
 package struct IPAddress: Hashable, Sendable {
-    /// 4 or 16, in network order. An IPv4 address mapped into IPv6 (RFC 4291 §2.5.5.2) is held as
-    /// the IPv4 address that it is.
+    /// The 4 or 16 bytes in network order. An IPv4-mapped IPv6 address (RFC 4291 §2.5.5.2) is
+    /// stored as IPv4.
     package let bytes: [UInt8]
 
-    /// Reads dotted decimal, or the text forms of RFC 4291 §2.2 without a zone.
+    /// Parses dotted decimal, or the IPv6 forms of RFC 4291 §2.2 without a zone.
     package init?(_ text: String) {
         guard let bytes = Self.readV4(text[...]) ?? Self.readV6(text) else { return nil }
         self.init(bytes: bytes)
     }
 
-    /// Nil unless there are 4 or 16 bytes.
+    /// Returns `nil` unless there are 4 or 16 bytes.
     package init?(bytes: [UInt8]) {
         guard bytes.count == 4 || bytes.count == 16 else { return nil }
         let mapped: [UInt8] = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff]
@@ -25,7 +25,7 @@ package struct IPAddress: Hashable, Sendable {
         guard parts.count == 4 else { return nil }
         var bytes: [UInt8] = []
         for part in parts {
-            // A leading zero would be octal to some readers.
+            // Some parsers read a leading zero as octal.
             let isPlain = part == "0" || part.utf8.first != UInt8(ascii: "0")
             guard isPlain, part.utf8.allSatisfy({ (0x30...0x39).contains($0) }),
                 let byte = UInt8(part)
@@ -50,7 +50,7 @@ package struct IPAddress: Hashable, Sendable {
         return head + [UInt8](repeating: 0, count: 16 - head.count - tail.count) + tail
     }
 
-    /// Groups of 16 bits between colons; the last may be an IPv4 address.
+    /// Parses colon-separated 16-bit groups. The last may be an IPv4 address.
     private static func readGroups(_ text: ArraySlice<UInt8>) -> [UInt8]? {
         if text.isEmpty { return [] }
         var bytes: [UInt8] = []
@@ -76,13 +76,13 @@ package struct IPAddress: Hashable, Sendable {
     }
 }
 
-/// A network in CIDR form (RFC 4632).
+/// A CIDR block (RFC 4632).
 package struct IPNetwork: Hashable, Sendable {
     package let address: IPAddress
     package let prefixBits: Int
 
-    /// Nil when the prefix is longer than the address or leaves address bits behind it set, which
-    /// would make two texts of one network.
+    /// Returns `nil` if the prefix is longer than the address or any host bit is set, so that each
+    /// network has one representation.
     package init?(address: IPAddress, prefixBits: Int) {
         guard (0...address.bytes.count * 8).contains(prefixBits) else { return nil }
         self.address = address
@@ -91,7 +91,7 @@ package struct IPNetwork: Hashable, Sendable {
         guard masked == address.bytes else { return nil }
     }
 
-    /// Reads `10.0.0.0/8`; an address alone is the network of itself.
+    /// Parses CIDR notation such as `10.0.0.0/8`, or a single address.
     package init?(_ text: String) {
         guard let slash = text.firstByteIndex(of: "/") else {
             guard let address = IPAddress(text) else { return nil }

@@ -1,10 +1,10 @@
 package import Primitives
 
-/// Why a link opens nothing here and now.
+/// The reason why a signed URL does not allow a request.
 package enum LinkRefusal: Error, Equatable, Sendable {
-    /// Not a link, or one whose policy no maker would have signed.
+    /// The link can't be parsed, or has a policy that would never have been signed.
     case malformed
-    /// No link key of this cluster has the number.
+    /// The cluster has no link key with this ID.
     case unknownKey(LinkKeyID)
     case badSignature
     case notYetValid(fromSeconds: Int64)
@@ -13,32 +13,26 @@ package enum LinkRefusal: Error, Equatable, Sendable {
     case wrongPath
     case wrongNetwork
     case staleEpoch
-    /// This one link was withdrawn.
+    /// This link was revoked individually.
     case revoked
 
-    // Of links that are signed by somebody's own key, for CloudFront.
+    // The remaining cases apply to CloudFront links, which users sign with their own keys.
 
     case unknownSigner(String)
-    case unsoundPolicy(CloudFrontPolicyFlaw)
-    /// The key opens other buckets or folders, or those of another owner.
-    case beyondGrant
+    case invalidPolicy(CloudFrontPolicyError)
+    /// The key is restricted to other buckets or folders, or belongs to another owner.
+    case outsideGrant
 }
 
-package enum LinkVerdict: Equatable, Sendable {
-    /// The holder may do what was asked, within the policy's size and version.
-    case allowed
-    case refused(LinkRefusal)
-}
-
-/// A policy and its signature, as they travel in a URL: `/f/BUCKET/KEY?hf-policy=…&hf-signature=…`,
-/// both in base 64 for URLs.
+/// A signed URL's policy and signature, both in URL-safe Base64:
+/// `/f/BUCKET/KEY?hf-policy=…&hf-signature=…`.
 package struct Link: Equatable, Sendable {
     package static let policyParameter = "hf-policy"
     package static let signatureParameter = "hf-signature"
-    /// What is signed begins with this and a zero byte, so that a link's signature is good for
-    /// nothing else, and nothing else's for a link.
+    /// The domain separator that prefixes the signed message, so that link signatures and other
+    /// signatures can't be substituted for each other.
     private static let domain = Array("holdfast-link-1".utf8) + [0]
-    /// How far an edge's clock and a maker's may differ.
+    /// The allowed clock skew between an edge and the node that signed the link.
     package static let allowedSkewSeconds: Int64 = 60
 
     package let policy: LinkPolicy
@@ -49,8 +43,10 @@ package struct Link: Equatable, Sendable {
         self.signature = signature
     }
 
-    /// Reads the link of a request's raw query. Other parameters may stand beside it; each of its
-    /// own stands once. Nil: the query has no part of a link.
+    /// Parses the link in a raw query, which may contain other parameters too.
+    ///
+    /// - Returns: The link, or `nil` if the query has neither of its parameters.
+    /// - Throws: `LinkRefusal.malformed` if a parameter is missing, repeated or invalid.
     package static func read(rawQuery: [UInt8]) throws(LinkRefusal) -> Link? {
         guard let query = QueryParameters(rawQuery) else { throw .malformed }
         guard query.contains(Self.policyParameter) || query.contains(Self.signatureParameter) else {
@@ -68,12 +64,12 @@ package struct Link: Equatable, Sendable {
         } catch { throw .malformed }
     }
 
-    /// The parameters to append to a URL.
+    /// The query string to append to a URL.
     package var query: String {
         self.parameters.map { "\($0.name)=\($0.value)" }.joined(separator: "&")
     }
 
-    /// None of them needs to be escaped in a URL.
+    /// The query parameters. None of them needs percent-encoding.
     package var parameters: [(name: String, value: String)] {
         [
             (Self.policyParameter, Base64.encodeForURL(self.policy.encoded())),
@@ -81,11 +77,11 @@ package struct Link: Equatable, Sendable {
         ]
     }
 
-    /// Whether the link key's holder made this link. The answer never changes, so an edge may
-    /// remember it; all else must be asked each time, with `verdict`.
+    /// Returns whether the signature is valid. This result can be cached; expiry and revocation
+    /// must be checked for every request.
     ///
-    /// - Parameter verify: whether the signature is one of the message, by the public key of
-    ///   `policy.keyID` (RFC 8032).
+    /// - Parameter verify: Verifies an Ed25519 signature (RFC 8032) with the public key of
+    ///   `policy.keyID`.
     package func isAuthentic(
         _ verify: (_ signature: [UInt8], _ message: [UInt8]) -> Bool
     ) -> Bool {
@@ -93,31 +89,24 @@ package struct Link: Equatable, Sendable {
             && verify(self.signature, Self.message(of: self.policy))
     }
 
-    /// Judges an authentic link: may this be done now, from there? Pass the epochs in force, and
-    /// whether the link's id is on the denylist of its bucket.
-    package func verdict(
-        on request: LinkRequest, epochs: LinkEpochs, isRevoked: Bool
-    ) -> LinkVerdict {
-        let refusal =
-            self.refusal(of: request) ?? self.withdrawal(epochs: epochs, isRevoked: isRevoked)
-        return refusal.map { .refused($0) } ?? .allowed
-    }
-
-    /// Why the link does not allow a request, by what it says itself.
+    /// Returns why the policy does not allow a request, or `nil` if it does. Authenticity and
+    /// revocation are checked separately.
     package func refusal(of request: LinkRequest) -> LinkRefusal? {
-        guard self.opens(rawPath: request.rawPath) else { return .wrongPath }
+        guard self.covers(rawPath: request.rawPath) else { return .wrongPath }
         return self.refusal(of: request.method, from: request.client, at: request.now)
     }
 
-    /// Whether the link is for a name, which stands behind `/f/` as it stood on the wire. The answer
-    /// never changes, so an edge may remember it.
-    package func opens(rawPath: ArraySlice<UInt8>) -> Bool {
+    /// Returns whether the link covers a raw path, given without the leading `/f/`. This result can
+    /// be cached.
+    package func covers(rawPath: ArraySlice<UInt8>) -> Bool {
         LinkTarget(rawPath: rawPath)?.matches(self.policy.path) ?? false
     }
 
-    /// The same for a name that the link is for.
+    /// Returns why the policy does not allow a request for a path that it covers, or `nil` if it
+    /// does.
     ///
-    /// - Parameter client: asked for only where the link names a network.
+    /// - Parameter client: The client's address, evaluated only if the link is restricted to a
+    ///   network.
     package func refusal(
         of method: String, from client: @autoclosure () -> IPAddress?, at time: Timestamp
     ) -> LinkRefusal? {
@@ -138,16 +127,17 @@ package struct Link: Equatable, Sendable {
         return nil
     }
 
-    /// Why the link holds no longer, by what the cluster has said since it was made.
-    package func withdrawal(epochs: LinkEpochs, isRevoked: Bool) -> LinkRefusal? {
+    /// Returns why the link was revoked, or `nil` if it wasn't, given the current epochs and
+    /// whether its ID is on the bucket's revocation list.
+    package func revocation(epochs: LinkEpochs, isRevoked: Bool) -> LinkRefusal? {
         if self.policy.epochs != epochs { return .staleEpoch }
         return isRevoked ? .revoked : nil
     }
 
     static func message(of policy: LinkPolicy) -> [UInt8] { Self.domain + policy.encoded() }
 
-    /// Whether S, the second half, is below the group's order L (RFC 8032 §5.1.7): else who has one
-    /// signature can make a second.
+    /// Returns whether S, the second half of the signature, is less than the group order L (RFC
+    /// 8032 §5.1.7). Without this check, signatures would be malleable.
     private static func hasCanonicalScalar(_ signature: [UInt8]) -> Bool {
         guard signature.count == 64 else { return false }
         return signature[32...].reversed().lexicographicallyPrecedes(Self.order)
@@ -161,12 +151,12 @@ package struct Link: Equatable, Sendable {
     ]
 }
 
-/// What a request with a link asks for.
+/// The parts of a request that a link is checked against.
 package struct LinkRequest: Sendable {
     package var method: String
-    /// The path behind `/f/`, as it stood on the wire: `bucket/key`.
+    /// The path after `/f/`, not decoded: `bucket/key`.
     package var rawPath: ArraySlice<UInt8>
-    /// Where the client is, as the edge saw it.
+    /// The client's address as seen by the edge.
     package var client: IPAddress?
     package var now: Timestamp
 
@@ -180,14 +170,14 @@ package struct LinkRequest: Sendable {
     }
 }
 
-/// Makes links. Only meta nodes have the key that `sign` uses.
+/// Signs links. Only meta nodes have the private key.
 package struct LinkSigner: Sendable {
     private let sign: @Sendable (_ message: [UInt8]) -> [UInt8]
 
     package init(sign: @escaping @Sendable (_ message: [UInt8]) -> [UInt8]) { self.sign = sign }
 
-    /// Nil for a policy that edges would refuse: no method, a doubtful path, an end before the
-    /// beginning, a field over its limit.
+    /// Signs a policy. Returns `nil` if edges would reject it, because it has no method, an
+    /// ambiguous path, an empty validity period or a field over its limit.
     package func link(for policy: LinkPolicy) -> Link? {
         let encoded = policy.encoded()
         let decoded: LinkPolicy

@@ -1,6 +1,6 @@
 package import Primitives
 
-/// The number of a link key: group 0 gives it out, and edges find the public key by it.
+/// The ID of a link signing key. Group 0 assigns it, and edges use it to look up the public key.
 package struct LinkKeyID: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible
 {
     package let rawValue: UInt32
@@ -10,7 +10,8 @@ package struct LinkKeyID: RawRepresentable, Hashable, Comparable, Sendable, Cust
     package var description: String { "\(self.rawValue)" }
 }
 
-/// The name of one link, random: what a denylist row holds until the link would have ended.
+/// The random ID of a link. A revoked link's ID stays on the revocation list until the link
+/// expires.
 package struct LinkID: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible {
     package let rawValue: UInt64
     package init(rawValue: UInt64) { self.rawValue = rawValue }
@@ -19,11 +20,11 @@ package struct LinkID: RawRepresentable, Hashable, Comparable, Sendable, CustomS
     package var description: String { String(self.rawValue, radix: 16) }
 }
 
-/// What a link lets its holder do. The bits are stored in links that are out in the world: forever.
+/// The methods that a link allows. Raw values are embedded in issued links and must never change.
 package struct LinkMethods: OptionSet, Hashable, Sendable {
     package let rawValue: UInt8
     package init(rawValue: UInt8) { self.rawValue = rawValue }
-    /// GET, and HEAD with it.
+    /// GET and HEAD.
     package static let read = LinkMethods(rawValue: 1)
     /// PUT.
     package static let write = LinkMethods(rawValue: 2)
@@ -31,7 +32,7 @@ package struct LinkMethods: OptionSet, Hashable, Sendable {
     package static let delete = LinkMethods(rawValue: 4)
     static let known: LinkMethods = [.read, .write, .delete]
 
-    /// What a request's method needs; nil for a method that no link allows.
+    /// Returns the permission that an HTTP method requires, or `nil` if no link allows it.
     package init?(method: String) {
         switch method {
         case "GET", "HEAD": self = .read
@@ -42,10 +43,10 @@ package struct LinkMethods: OptionSet, Hashable, Sendable {
     }
 }
 
-/// Which names a link opens, as decoded bytes of `bucket/key`.
+/// The objects that a link covers, as the decoded bytes of `bucket/key`.
 package enum LinkPath: Hashable, Sendable {
     case exact([UInt8])
-    /// Everything below. Ends with a slash, so that `photos/a/` never opens `photos/ab`.
+    /// All objects under a prefix. It ends with a slash, so `photos/a/` never covers `photos/ab`.
     case prefix([UInt8])
 
     package var bytes: [UInt8] {
@@ -55,12 +56,11 @@ package enum LinkPath: Hashable, Sendable {
     }
 }
 
-/// The numbers that withdraw many links at once: a link is good while neither has changed since it
-/// was made.
+/// The counters that revoke many links at once. A link is valid only while both are unchanged.
 package struct LinkEpochs: Hashable, Sendable {
-    /// Of the bucket: raised to withdraw all its links.
+    /// The bucket's epoch, incremented to revoke all of its links.
     package var bucket: Epoch
-    /// Of the user who made the link: changes to withdraw all of that user's links.
+    /// The epoch of the link's creator, changed to revoke all of that user's links.
     package var creator: Epoch
     package init(bucket: Epoch, creator: Epoch) {
         self.bucket = bucket
@@ -68,9 +68,9 @@ package struct LinkEpochs: Hashable, Sendable {
     }
 }
 
-/// All that a signed link says. Immutable, and signed as just these bytes.
+/// The signed content of a link.
 package struct LinkPolicy: Hashable, Sendable {
-    /// A bucket's name, a slash, and an S3 key.
+    /// The maximum path length: a bucket name, a slash and an S3 key.
     package static let pathLimitBytes = 63 + 1 + 1_024
     package static let versionLimitBytes = 64
     package static let sizeLimitBytes = 1 << 11
@@ -79,16 +79,16 @@ package struct LinkPolicy: Hashable, Sendable {
     package var keyID: LinkKeyID
     package var methods: LinkMethods
     package var path: LinkPath
-    /// Seconds since 1970 from which the link is good.
+    /// The Unix time at which the link becomes valid.
     package var notBeforeSeconds: Int64
-    /// Seconds since 1970 from which it is good no longer.
+    /// The Unix time at which the link expires.
     package var expirySeconds: Int64
     package var epochs: LinkEpochs
-    /// Where the client must be.
+    /// The network that the client must be in, if any.
     package var network: IPNetwork?
-    /// The most bytes that one upload through the link may have.
+    /// The maximum size of an upload through the link, if limited.
     package var bodyLimitBytes: UInt64?
-    /// The one version of the object that may be read.
+    /// The only object version that may be read, if restricted.
     package var version: [UInt8]?
 
     package init(

@@ -1,12 +1,12 @@
 package import Primitives
 
-/// The bytes of a policy, format 1 (little-endian, as `ByteWriter` writes):
-/// version 1 | id u64 | key u32 | methods u8 | 0 exact or 1 prefix | path | not before i64 |
-/// expiry i64 | bucket epoch u64 | maker epoch u64 | network? (4 or 6, prefix bits, address) |
-/// body limit u64? | object version?
+/// The encoding of a policy, little-endian: version u8 (1), ID u64, key ID u32, methods u8, path
+/// kind u8 (0 exact, 1 prefix), path, not-before i64, expiry i64, bucket epoch u64, creator epoch
+/// u64, then the optional network (4 or 6, prefix bits, address), body limit u64 and object
+/// version.
 ///
-/// One policy has one encoding, and what decodes encodes to the same bytes again. There is no
-/// checksum: the signature covers every byte.
+/// The encoding is canonical: decoding and re-encoding yields the same bytes. There is no checksum,
+/// because the signature covers every byte.
 extension LinkPolicy {
     private static let formatVersion: UInt8 = 1
 
@@ -31,6 +31,9 @@ extension LinkPolicy {
         return writer.bytes
     }
 
+    /// Decodes a policy.
+    ///
+    /// - Throws: `FormatError` if it is malformed, allows no method or has an invalid path.
     package init(decoding bytes: [UInt8]) throws(FormatError) {
         var reader = ByteReader(bytes)
         let format = try reader.read(UInt8.self)
@@ -64,15 +67,15 @@ extension LinkPolicy {
         let isPrefix = try reader.readBool(field: "path kind")
         let bytes = Array(try reader.readBytes(field: "path", limit: Self.pathLimitBytes))
         let path = isPrefix ? LinkPath.prefix(bytes) : .exact(bytes)
-        guard path.isSound else { throw .invalid(field: "path", offset: at) }
+        guard path.isValid else { throw .invalid(field: "path", offset: at) }
         return path
     }
 }
 
 extension LinkPath {
-    /// Whether a link may be made for this: a bucket and a slash at least, nothing that a proxy or
-    /// a file system could read as another name, and a prefix that ends at a slash.
-    package var isSound: Bool {
+    /// Whether a link may be created for this path. It must start with a bucket and a slash, must
+    /// not be ambiguous to a proxy or file system, and must end with a slash if it is a prefix.
+    package var isValid: Bool {
         guard let slash = self.bytes.firstIndex(of: UInt8(ascii: "/")), slash > 0,
             !LinkTarget.isAmbiguous(self.bytes)
         else { return false }

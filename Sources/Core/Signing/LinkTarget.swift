@@ -1,14 +1,14 @@
 internal import Primitives
 
-/// The name that a request asks for, after the doubtful ones are refused.
+/// A requested object path that is known to be unambiguous.
 package struct LinkTarget: Equatable, Sendable {
-    /// `bucket/key`, decoded.
+    /// The decoded `bucket/key`.
     package let bytes: [UInt8]
-    /// A slash was percent-encoded: one name to us, perhaps another to a proxy before us.
+    /// Whether a slash was percent-encoded, which a proxy might interpret differently.
     let hasEncodedSlash: Bool
 
-    /// Reads the path behind `/f/` as it stood on the wire. Nil when it is not well encoded, or
-    /// holds a NUL, a backslash, or a `.` or `..` segment in any encoding.
+    /// Parses the raw path after `/f/`. Returns `nil` if its percent-encoding is invalid, or if it
+    /// contains a NUL, a backslash, or a `.` or `..` segment in any encoding.
     package init?(rawPath: ArraySlice<UInt8>) {
         guard let bytes = PercentCoding.decode(rawPath), !Self.isAmbiguous(bytes) else {
             return nil

@@ -1,21 +1,24 @@
 package import Primitives
 
-/// A signature of version 2 in a URL's query, read but not yet checked (Amazon S3 Developer Guide,
-/// "Signing and authenticating REST requests", query string authentication). SDKs still make them
-/// for clients that name one of Amazon's first regions.
+/// An unverified Signature Version 2 in a URL's query (Amazon S3 Developer Guide, "Signing and
+/// authenticating REST requests"). SDKs still create these for Amazon's oldest regions.
 ///
-/// Only the secret itself checks it, so an edge has it checked where the secret may be used.
+/// Verification needs the secret key itself, so edges delegate it to a node that may use the
+/// secret.
 package struct SigV2Claim: Equatable, Sendable {
     package let accessKey: String
     package let expiry: Timestamp
-    /// What was signed, by HMAC with SHA-1.
+    /// The input to HMAC-SHA1.
     package let stringToSign: String
     package let signature: [UInt8]
 
-    /// Of HMAC with SHA-1.
+    /// The size of an HMAC-SHA1 signature.
     package static let signatureBytes = 20
 
-    /// Nil: the request carries none.
+    /// Parses a request's signature, or returns `nil` if it has none.
+    ///
+    /// - Throws: `SigV4Refusal` if the query is malformed or the request is also signed another
+    ///   way.
     package static func read(_ request: SignableRequest) throws(SigV4Refusal) -> SigV2Claim? {
         if request.rawQuery.isEmpty { return nil }
         guard let query = QueryParameters(request.rawQuery) else { throw .malformedTarget }
@@ -45,20 +48,21 @@ package struct SigV2Claim: Equatable, Sendable {
             signature: signature)
     }
 
-    /// Whether the URL's time has come to its end.
-    package func refusalOfTime(now: Timestamp) -> SigV4Refusal? {
+    /// Returns a refusal if the URL has expired.
+    package func timeRefusal(now: Timestamp) -> SigV4Refusal? {
         now <= self.expiry ? nil : .expired(at: self.expiry, serverTime: now)
     }
 
     private static let keyParameter = "AWSAccessKeyId"
-    /// The year 9999, behind which times have no text.
+    /// The end of the year 9999, after which times can't be formatted.
     private static let latestExpirySeconds: Int64 = 253_402_300_799
 
     private static func value(_ name: String, of request: SignableRequest) -> String {
         request.values(of: name).first.map { String(decoding: $0, as: UTF8.self) } ?? ""
     }
 
-    /// Every `x-amz-` header by name, with its values joined, each on a line.
+    /// Returns the canonicalized `x-amz-` headers: sorted by name, one per line, with values
+    /// joined.
     private static func amazonHeaders(of request: SignableRequest) -> String {
         let names = Set(request.headers.map(\.name).filter { $0.hasPrefix("x-amz-") })
         return names.sorted().map { name in
@@ -67,8 +71,7 @@ package struct SigV2Claim: Equatable, Sendable {
         }.joined()
     }
 
-    /// Parameters that name another thing than the path alone, and those that change the answer:
-    /// the rest of a query is not signed.
+    /// The subresources and response overrides. Other query parameters are not signed.
     private static let signedParameters: Set<String> = [
         "accelerate", "acl", "analytics", "cors", "delete", "inventory", "lifecycle", "location",
         "logging", "metrics", "notification", "object-lock", "partNumber", "policy", "replication",

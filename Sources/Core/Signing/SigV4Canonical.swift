@@ -1,13 +1,13 @@
 internal import Primitives
 
-/// The canonical forms of Signature Version 4 for S3 ("Authenticating Requests: Using the
-/// Authorization Header", Amazon S3 API Reference). S3 encodes the path once, normalising nothing.
+/// The canonical forms of Signature Version 4 ("Authenticating Requests: Using the Authorization
+/// Header", Amazon S3 API Reference). For S3, the path is encoded once and not normalized.
 package enum SigV4Canonical {
     package static let algorithm = "AWS4-HMAC-SHA256"
 
-    /// Method, path, query, headers, their names, payload. Nil when the target is not well encoded.
+    /// Returns the canonical request, or `nil` if the target's percent-encoding is invalid.
     ///
-    /// - Parameter signedHeaders: lower case, sorted.
+    /// - Parameter signedHeaders: The header names, in lower case and sorted.
     package static func request(
         _ request: SignableRequest, signedHeaders: [String], payload: String
     ) -> [UInt8]? {
@@ -52,14 +52,14 @@ package enum SigV4Canonical {
 
     private static let newline = UInt8(ascii: "\n")
 
-    /// By their names; those of one name in the order they came.
+    /// Sorts headers by name, stably.
     private static func sorted(_ headers: [SignableRequest.Header]) -> [SignableRequest.Header] {
         headers.enumerated().sorted {
             ($0.element.name, $0.offset) < ($1.element.name, $1.offset)
         }.map(\.element)
     }
 
-    /// All parameters but the signature, encoded and then sorted by name and value.
+    /// Returns all parameters except the signature, encoded and then sorted by name and value.
     private static func query(_ query: QueryParameters) -> [UInt8] {
         let signature = Array("X-Amz-Signature".utf8)
         let encoded = query.parameters.filter { $0.name != signature }.map {
@@ -77,17 +77,17 @@ package enum SigV4Canonical {
         return Array(pairs.joined(separator: [UInt8(ascii: "&")]))
     }
 
-    /// Without blanks at the ends, and with one for each run of them inside.
+    /// Appends a value with its whitespace trimmed and inner runs collapsed to one space.
     private static func append(trimmed value: [UInt8], to text: inout [UInt8]) {
         let start = text.count
-        var isBehindBlank = false
+        var isAfterWhitespace = false
         for byte in value {
             if byte == UInt8(ascii: " ") || byte == UInt8(ascii: "\t") {
-                isBehindBlank = true
+                isAfterWhitespace = true
                 continue
             }
-            if isBehindBlank, text.count > start { text.append(UInt8(ascii: " ")) }
-            isBehindBlank = false
+            if isAfterWhitespace, text.count > start { text.append(UInt8(ascii: " ")) }
+            isAfterWhitespace = false
             text.append(byte)
         }
     }

@@ -1,14 +1,14 @@
 internal import Primitives
 
-/// The chain of signatures over the chunks of an `aws-chunked` body: each covers its chunk and the
-/// signature before it ("Transferring Payload in Multiple Chunks", Amazon S3 API Reference).
+/// Verifies the chained signatures of an `aws-chunked` body, each of which covers its chunk and the
+/// previous signature ("Transferring Payload in Multiple Chunks", Amazon S3 API Reference).
 package struct SigV4ChunkChain: Sendable {
     private let key: SigV4SigningKey
     private let date: String
     private let scope: SigV4Scope
     private var last: String
 
-    /// Begins behind the request's own signature.
+    /// Starts a chain with the request's signature as its seed.
     package init(_ request: SigV4Acceptance, key: SigV4SigningKey) {
         self.key = key
         self.date = request.date
@@ -16,8 +16,8 @@ package struct SigV4ChunkChain: Sendable {
         self.last = request.signature
     }
 
-    /// Whether `signature` is that of the next chunk, whose SHA-256 is `chunkHash`. The last chunk
-    /// is empty and signed too. After false the body must be refused.
+    /// Verifies the signature of the next chunk, whose SHA-256 is `chunkHash`. The final, empty
+    /// chunk is signed too. On `false`, the body must be rejected.
     package mutating func accepts(
         chunkHash: [UInt8], signature: String, using primitives: any SigningPrimitives
     ) -> Bool {
@@ -27,9 +27,9 @@ package struct SigV4ChunkChain: Sendable {
         return self.accepts(stringToSign, signature: signature, using: primitives)
     }
 
-    /// Whether `signature` is that of the trailer.
+    /// Verifies the signature of the trailer.
     ///
-    /// - Parameter trailer: the trailing header lines as `name:value\n`, without the signature's.
+    /// - Parameter trailer: The trailing headers as `name:value\n` lines, excluding the signature.
     package mutating func accepts(
         trailer: [UInt8], signature: String, using primitives: any SigningPrimitives
     ) -> Bool {

@@ -1,14 +1,16 @@
 internal import Primitives
 
-/// The two forms in which a request carries a signature.
+/// Parsing of the `Authorization` header and of presigned URLs.
 extension SigV4Claim {
-    /// `Authorization: AWS4-HMAC-SHA256 Credential=…, SignedHeaders=…, Signature=…`, the commas
-    /// with or without a blank behind them.
+    /// Parses `Authorization: AWS4-HMAC-SHA256 Credential=…, SignedHeaders=…, Signature=…`. The
+    /// spaces after the commas are optional.
     static func readHeader(of request: SignableRequest) throws(SigV4Refusal) -> SigV4Claim {
         guard let text = request.only("authorization") else {
-            throw .malformedHeader("it must stand once, in UTF-8.")
+            throw .malformedHeader("it must appear once and be valid UTF-8.")
         }
-        guard text.utf8.count <= Self.headerLimitBytes else { throw .malformedHeader("too long.") }
+        guard text.utf8.count <= Self.headerLimitBytes else {
+            throw .malformedHeader("it is too long.")
+        }
         guard text.hasPrefix(SigV4Canonical.algorithm + " ") else {
             throw text.hasPrefix("AWS ") || text.hasPrefix("AWS4-ECDSA")
                 ? .notImplemented("this signature version; use AWS4-HMAC-SHA256")
@@ -18,7 +20,7 @@ extension SigV4Claim {
         let (date, time) = try Self.readDate(of: request)
         let (accessKey, scope) = try Self.credential(fields.credential) { .malformedHeader($0) }
         guard date.hasPrefix(scope.day) else {
-            throw .malformedHeader("the credential's date is not the request's.")
+            throw .malformedHeader("the credential's date must match the request's.")
         }
         guard let signedHeaders = Self.readNames(fields.signedHeaders) else {
             throw .malformedHeader("SignedHeaders must be lower case, sorted, without repeats.")
@@ -33,8 +35,7 @@ extension SigV4Claim {
             payloadText: request.only(Self.payloadHeader) ?? payload.text)
     }
 
-    /// `?X-Amz-Algorithm=…&X-Amz-Credential=…&X-Amz-Date=…&X-Amz-Expires=…&X-Amz-SignedHeaders=…`
-    /// `&X-Amz-Signature=…`
+    /// Parses the `X-Amz-…` parameters of a presigned URL.
     static func readQuery(
         _ query: QueryParameters, of request: SignableRequest
     ) throws(SigV4Refusal) -> SigV4Claim {
@@ -57,8 +58,8 @@ extension SigV4Claim {
         }
         guard let time = SigV4Date.parse(date), date.hasPrefix(scope.day) else {
             throw .malformedQuery(
-                "X-Amz-Date must be in the ISO8601 Long Format \"yyyyMMdd'T'HHmmss'Z'\", of the "
-                    + "credential's day")
+                "X-Amz-Date must be in the ISO8601 Long Format \"yyyyMMdd'T'HHmmss'Z'\" and "
+                    + "match the credential's date")
         }
         guard let signedHeaders = Self.readNames(names) else {
             throw .malformedQuery("X-Amz-SignedHeaders must be sorted, in lower case")
@@ -98,7 +99,7 @@ extension SigV4Claim {
         {
             let trimmed = field.drop { $0 == UInt8(ascii: " ") }
             guard let equals = trimmed.firstIndex(of: UInt8(ascii: "=")) else {
-                throw .malformedHeader("a field has no value.")
+                throw .malformedHeader("a component has no value.")
             }
             let value = String(Substring(trimmed[trimmed.index(after: equals)...]))
             let before: String?
@@ -106,12 +107,12 @@ extension SigV4Claim {
             case "Credential": before = Self.replace(&credential, with: value)
             case "SignedHeaders": before = Self.replace(&names, with: value)
             case "Signature": before = Self.replace(&signature, with: value)
-            default: throw .malformedHeader("it takes Credential, SignedHeaders and Signature.")
+            default: throw .malformedHeader("it requires Credential, SignedHeaders and Signature.")
             }
-            guard before == nil else { throw .malformedHeader("a field is repeated.") }
+            guard before == nil else { throw .malformedHeader("a component is repeated.") }
         }
         guard let credential, let names, let signature else {
-            throw .malformedHeader("it takes Credential, SignedHeaders and Signature.")
+            throw .malformedHeader("it requires Credential, SignedHeaders and Signature.")
         }
         return (credential, names, signature)
     }
@@ -121,7 +122,7 @@ extension SigV4Claim {
         return field
     }
 
-    /// `ACCESSKEY/yyyymmdd/region/s3/aws4_request`, or the reason why it is not.
+    /// Parses `ACCESSKEY/yyyymmdd/region/s3/aws4_request`.
     private static func readCredential(_ text: String) -> Result<(String, SigV4Scope), Reason> {
         let parts = text.utf8.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
             .map { Substring($0) }
@@ -156,7 +157,7 @@ extension SigV4Claim {
         try result.mapError { refusal($0.text) }.get()
     }
 
-    /// Sorted, lower case and each once, as the canonical request needs them.
+    /// Parses the signed header names, which must be in lower case, sorted and unique.
     private static func readNames(_ text: String) -> [String]? {
         let names = text.utf8.split(separator: UInt8(ascii: ";"), omittingEmptySubsequences: false)
             .map { String(Substring($0)) }
@@ -180,7 +181,7 @@ extension SigV4Claim {
         return Hex.decode(text)
     }
 
-    /// `x-amz-date`, or `Date` in its place; the form of the string to sign, and the time.
+    /// Parses `x-amz-date`, or else `Date`. Returns its form in the string to sign, and the time.
     private static func readDate(
         of request: SignableRequest
     ) throws(SigV4Refusal) -> (String, Timestamp) {
@@ -195,8 +196,8 @@ extension SigV4Claim {
         return (SigV4Date.text(time), time)
     }
 
-    /// Clients whose requests have no body may leave the header out (curl does): that means the
-    /// hash of nothing.
+    /// Parses the payload hash header. Clients such as curl omit it from requests without a body,
+    /// which implies the hash of the empty string.
     private static func readPayload(
         of request: SignableRequest
     ) throws(SigV4Refusal) -> SigV4Payload {

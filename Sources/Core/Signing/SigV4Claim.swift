@@ -1,10 +1,15 @@
+// Signing creates and verifies request signatures. The cryptography is injected by the caller. Each
+// scheme has a type for a parsed but unverified signature: `SigV4Claim` and `SigV2Claim` for S3,
+// `Link` for Holdfast's Ed25519 signed URLs, and `CloudFrontClaim` for CloudFront's. Start with
+// `SigV4Claim`. `SigV4Signer` and `LinkSigner` are the signing side.
+
 package import Primitives
 
-/// What a cluster asks of every signed request.
+/// The requirements that a cluster places on signed requests.
 package struct SigV4Rules: Sendable {
-    /// The region that scopes must name; nil accepts any.
+    /// The region that credential scopes must name, or `nil` to accept any.
     package var region: String?
-    /// How far a client's clock may be off, either way.
+    /// The maximum clock skew of a client, in either direction.
     package var allowedSkew: Duration
 
     package init(region: String? = nil, allowedSkew: Duration = .seconds(900)) {
@@ -13,28 +18,32 @@ package struct SigV4Rules: Sendable {
     }
 }
 
-/// A signature that a request carries, read but not yet checked: whose it says it is, and for what.
-/// The door fetches the signing key of `accessKey` and `scope`, and then asks for the verdict.
+/// A parsed but unverified Signature Version 4.
+///
+/// The caller fetches the signing key for `accessKey` and `scope`, then calls `verdict`.
 package struct SigV4Claim: Equatable, Sendable {
     package static let headerLimitBytes = 8_192
     package static let signedHeadersLimit = 1_024
-    /// Seven days.
+    /// The maximum lifetime of a presigned URL: seven days.
     package static let expiresLimitSeconds: Int64 = 604_800
 
     package let accessKey: String
     package let scope: SigV4Scope
     package let payload: SigV4Payload
-    /// As the client wrote it; the day agrees with the scope's.
+    /// The request time as it appears in the string to sign. Its day matches the scope's.
     package let date: String
     package let time: Timestamp
-    /// How long a presigned URL is valid; nil for a signature in the header.
+    /// The lifetime of a presigned URL, or `nil` for a signature in the header.
     package let expiresSeconds: Int64?
     let signedHeaders: [String]
     let signature: [UInt8]
-    /// What stands for the payload in the canonical request.
+    /// The payload hash as it appears in the canonical request.
     let payloadText: String
 
-    /// Reads the signature of a request. Nil: it carries none and is anonymous.
+    /// Parses a request's signature, or returns `nil` if the request is anonymous.
+    ///
+    /// - Throws: `SigV4Refusal` if the signature is malformed, names the wrong region or omits a
+    ///   header that must be signed.
     package static func read(
         _ request: SignableRequest, rules: SigV4Rules
     ) throws(SigV4Refusal) -> SigV4Claim? {
@@ -57,12 +66,12 @@ package struct SigV4Claim: Equatable, Sendable {
         return claim
     }
 
-    /// Judges the claim. `request` must be the one that it was read from.
+    /// Verifies the time and the signature. `request` must be the one that the claim was read from.
     package func verdict(
         on request: SignableRequest, key: SigV4SigningKey, now: Timestamp, rules: SigV4Rules,
         using primitives: any SigningPrimitives
     ) -> SigV4Verdict {
-        if let refusal = self.refusalOfTime(now: now, rules: rules) { return .refused(refusal) }
+        if let refusal = self.timeRefusal(now: now, rules: rules) { return .refused(refusal) }
         let canonicalRequest = SigV4Canonical.request(
             request, signedHeaders: self.signedHeaders, payload: self.payloadText)
         guard let canonicalRequest else { return .refused(.malformedTarget) }
@@ -83,7 +92,7 @@ package struct SigV4Claim: Equatable, Sendable {
                 signature: Hex.encode(self.signature)))
     }
 
-    private func refusalOfTime(now: Timestamp, rules: SigV4Rules) -> SigV4Refusal? {
+    private func timeRefusal(now: Timestamp, rules: SigV4Rules) -> SigV4Refusal? {
         guard let expiresSeconds = self.expiresSeconds else {
             let isNear =
                 now - self.time <= rules.allowedSkew
@@ -97,21 +106,22 @@ package struct SigV4Claim: Equatable, Sendable {
         return now <= end ? nil : .expired(at: end, serverTime: now)
     }
 
-    /// An unsigned header that changes what a request does could be added by anybody who sees it.
+    /// Requires `Host` and all `x-amz-` headers to be signed. Otherwise anyone who sees the request
+    /// could add one and change its effect.
     private func checkSignedHeaders(of request: SignableRequest) throws(SigV4Refusal) {
         guard self.signedHeaders.contains("host") else { throw .unsignedHeader("host") }
         for header in request.headers where header.name.hasPrefix("x-amz-") {
-            // An unsigned payload hash of a presigned request says nothing, because
-            // UNSIGNED-PAYLOAD stands in its place.
-            let saysNothing =
+            // In a presigned request, an unsigned payload hash is ignored in favor of
+            // UNSIGNED-PAYLOAD.
+            let isIgnored =
                 self.expiresSeconds != nil && header.name == SigV4Claim.payloadHeader
-            guard saysNothing || self.signs(header.name) else {
+            guard isIgnored || self.signs(header.name) else {
                 throw .unsignedHeader(header.name)
             }
         }
     }
 
-    /// Whether the signature covers a header; its list is sorted.
+    /// Returns whether a header is signed, by binary search.
     private func signs(_ name: String) -> Bool {
         var range = self.signedHeaders[...]
         while !range.isEmpty {

@@ -1,21 +1,21 @@
 package import Primitives
 
-/// The forms of a time that Signature Version 4 uses.
+/// The date formats of Signature Version 4.
 package enum SigV4Date {
-    /// `20130524T000000Z`.
+    /// Formats a time as `20130524T000000Z`.
     package static func text(_ time: Timestamp) -> String {
         let at = CalendarTime(time)
         return "\(Self.day(time))T\(Self.padded(at.hour))\(Self.padded(at.minute))"
             + "\(Self.padded(at.second))Z"
     }
 
-    /// `20130524`.
+    /// Formats a day as `20130524`.
     package static func day(_ time: Timestamp) -> String {
         let at = CalendarTime(time)
         return Self.padded(at.year, width: 4) + Self.padded(at.month) + Self.padded(at.day)
     }
 
-    /// Reads `20130524T000000Z`, and nothing else.
+    /// Parses exactly the format `20130524T000000Z`.
     package static func parse(_ text: String) -> Timestamp? {
         let bytes = Array(text.utf8)
         guard bytes.count == 16, bytes[8] == UInt8(ascii: "T"), bytes[15] == UInt8(ascii: "Z"),
@@ -28,13 +28,12 @@ package enum SigV4Date {
                 year: year, month: month, day: day, hour: hour, minute: minute, second: second))
     }
 
-    /// Reads the preferred form of an HTTP date (RFC 9110 §5.6.7), `Fri, 24 May 2013 00:00:00 GMT`,
-    /// and what libraries for mail make of the same moment (RFC 5322 §3.3): `24 May 2013 00:00:00
-    /// -0000`.
+    /// Parses an IMF-fixdate (RFC 9110 §5.6.7) such as `Fri, 24 May 2013 00:00:00 GMT`, or the form
+    /// that mail libraries produce for UTC (RFC 5322 §3.3), `24 May 2013 00:00:00 -0000`.
     package static func parseHTTP(_ text: String) -> Timestamp? {
         var words = text.utf8.split(separator: UInt8(ascii: " ")).map { Array($0) }
         if words.first?.last == UInt8(ascii: ",") { words.removeFirst() }
-        guard words.count == 5, Self.worldTimes.contains(words[4]), (1...2) ~= words[0].count,
+        guard words.count == 5, Self.utcZones.contains(words[4]), (1...2) ~= words[0].count,
             words[2].count == 4, words[3].count == 8,
             let day = Self.number(words[0][...]),
             let month = Self.months.firstIndex(of: words[1]), let year = Self.number(words[2][...])
@@ -47,13 +46,13 @@ package enum SigV4Date {
                 second: time[2]))
     }
 
-    private static let worldTimes = ["GMT", "UTC", "UT", "+0000", "-0000"].map { Array($0.utf8) }
+    private static let utcZones = ["GMT", "UTC", "UT", "+0000", "-0000"].map { Array($0.utf8) }
 
     private static let months = [
         "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec",
     ].map { Array($0.utf8) }
 
-    /// Nil for a date that no calendar has (a leap second included): the round trip finds it.
+    /// Returns `nil` for a nonexistent date or a leap second, detected by a round trip.
     private static func checked(_ time: CalendarTime) -> Timestamp? {
         guard (1...12).contains(time.month), (1...31).contains(time.day), time.year >= 1970 else {
             return nil

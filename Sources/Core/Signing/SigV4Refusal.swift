@@ -1,47 +1,47 @@
 package import Primitives
 
-/// What came of a request's signature.
+/// The result of verifying a signature.
 package enum SigV4Verdict: Equatable, Sendable {
     case accepted(SigV4Acceptance)
     case refused(SigV4Refusal)
 }
 
-/// A request whose signature holds: who signed it, and what is left for the body to prove.
+/// A verified signature: who signed the request, and how its body must still be verified.
 package struct SigV4Acceptance: Equatable, Sendable {
     package let accessKey: String
     package let scope: SigV4Scope
     package let payload: SigV4Payload
     package let isPresigned: Bool
-    /// `x-amz-date`, as the client wrote it.
+    /// The request time as it appears in the string to sign.
     package let date: String
-    /// The seed of a chain of signed chunks.
+    /// The signature, which seeds the chain of a body with signed chunks.
     package let signature: String
 }
 
-/// Why a request is not let in, each with the answer that S3 gives to it.
+/// The reason why authentication failed, with the corresponding S3 error.
 package enum SigV4Refusal: Error, Equatable, Sendable {
-    /// No access key has this id.
+    /// The access key does not exist.
     case unknownAccessKey(String)
-    /// Both strings help who debugs a client, and neither holds a secret.
+    /// The signature is wrong. Both strings help to debug a client, and neither contains a secret.
     case signatureMismatch(canonicalRequest: String, stringToSign: String)
     case clockSkewed(requestTime: Timestamp, serverTime: Timestamp)
-    /// A presigned URL after its end.
+    /// The presigned URL has expired.
     case expired(at: Timestamp, serverTime: Timestamp)
-    /// A presigned URL more than the allowed skew before its date.
+    /// The presigned URL's date is further in the future than the allowed skew.
     case notYetValid(from: Timestamp, serverTime: Timestamp)
     case malformedHeader(String)
-    /// The scope names another region than this cluster's.
+    /// The scope's region is not this cluster's.
     case wrongRegion(String, expected: String)
     case malformedQuery(String)
-    /// A signature in the header and one in the query.
+    /// Both the header and the query have a signature.
     case signedTwice
     /// A header that must be signed is not.
     case unsignedHeader(String)
-    /// Neither `x-amz-date` nor `Date` holds a time.
+    /// Neither `x-amz-date` nor `Date` contains a valid time.
     case missingDate
     case missingPayloadHash
     case invalidPayloadHash
-    /// The path or the query is not well percent-encoded.
+    /// The path or query has invalid percent-encoding.
     case malformedTarget
     case notImplemented(String)
 

@@ -1,8 +1,8 @@
 internal import Primitives
 
-/// What a signing key is good for: one day, one region, the service `s3`.
+/// A credential scope: one day, one region and the service `s3`.
 package struct SigV4Scope: Hashable, Sendable, CustomStringConvertible {
-    /// `yyyymmdd`.
+    /// The day, as `yyyymmdd`.
     package let day: String
     package let region: String
 
@@ -14,12 +14,12 @@ package struct SigV4Scope: Hashable, Sendable, CustomStringConvertible {
     package var description: String { "\(self.day)/\(self.region)/s3/aws4_request" }
 }
 
-/// The key that signs within one scope. Whoever has it can sign for that day and region, and cannot
-/// find the secret from it.
+/// A key derived for one scope. It can sign for that day and region, but does not reveal the secret
+/// key.
 package struct SigV4SigningKey: Hashable, Sendable, CustomStringConvertible, CustomReflectable {
     package let bytes: [UInt8]
 
-    /// A key that was derived elsewhere, by a node that holds the secret.
+    /// Wraps a key that was derived by a node with access to the secret.
     package init(derived bytes: [UInt8]) { self.bytes = bytes }
 
     package init(secret: String, scope: SigV4Scope, using primitives: any SigningPrimitives) {
@@ -30,7 +30,7 @@ package struct SigV4SigningKey: Hashable, Sendable, CustomStringConvertible, Cus
         self.bytes = key
     }
 
-    /// The lower-case hexadecimal signature of a string to sign.
+    /// Returns the signature of a string to sign, in lower-case hexadecimal.
     package func sign(_ stringToSign: String, using primitives: any SigningPrimitives) -> String {
         Hex.encode(primitives.hmacSHA256(Array(stringToSign.utf8), key: self.bytes))
     }
@@ -41,20 +41,21 @@ package struct SigV4SigningKey: Hashable, Sendable, CustomStringConvertible, Cus
 
 /// How the body of a request is covered by its signature (`x-amz-content-sha256`).
 package enum SigV4Payload: Hashable, Sendable {
-    /// The body's SHA-256, 32 bytes: the door compares (else `XAmzContentSHA256Mismatch`).
+    /// The body's 32-byte SHA-256. The caller must compare it, and fail with
+    /// `XAmzContentSHA256Mismatch` on a difference.
     case hash([UInt8])
-    /// The body is plain and not covered.
+    /// The body is not signed.
     case unsigned
-    /// `aws-chunked`; each chunk carries a signature that `SigV4ChunkChain` checks.
+    /// An `aws-chunked` body whose chunk signatures `SigV4ChunkChain` verifies.
     case signedChunks(withTrailer: Bool)
-    /// `aws-chunked` without signatures, a checksum in the trailer.
+    /// An unsigned `aws-chunked` body with a checksum in the trailer.
     case unsignedChunksWithTrailer
 
-    /// The SHA-256 of no bytes.
+    /// The SHA-256 of the empty string.
     package static let emptyHash =
         "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 
-    /// The form that stands in the header and in the canonical request.
+    /// The value as it appears in the header and in the canonical request.
     package var text: String {
         switch self {
         case .hash(let bytes): Hex.encode(bytes)

@@ -1,6 +1,6 @@
 package import Primitives
 
-/// Signs requests as S3 clients do: the other side of `SigV4Claim`.
+/// Signs requests with Signature Version 4. This is the client-side counterpart of `SigV4Claim`.
 package struct SigV4Signer: Sendable {
     private let accessKey: String
     private let secret: String
@@ -16,10 +16,10 @@ package struct SigV4Signer: Sendable {
         self.primitives = primitives
     }
 
-    /// Adds `x-amz-date`, `x-amz-content-sha256` and `Authorization`; signs every header that is
-    /// there, so `host` must be, and nothing between may add or change those.
+    /// Adds the `x-amz-date`, `x-amz-content-sha256` and `Authorization` headers. All existing
+    /// headers are signed, so they must not change afterwards, and they must include `host`.
     package func sign(_ request: inout SignableRequest, payload: SigV4Payload, at now: Timestamp) {
-        invariant(request.only("host") != nil, "a signed request names its host")
+        invariant(request.only("host") != nil, "a signed request must have a Host header")
         let scope = SigV4Scope(day: SigV4Date.day(now), region: self.region)
         let date = SigV4Date.text(now)
         let own = ["x-amz-date", SigV4Claim.payloadHeader, "authorization"]
@@ -36,15 +36,15 @@ package struct SigV4Signer: Sendable {
                     + "SignedHeaders=\(names.joined(separator: ";")), Signature=\(signature)"))
     }
 
-    /// Adds the parameters that let anybody who has the URL send this request, with just these
-    /// headers, until `expiresSeconds` (1...604,800) from now.
+    /// Adds the query parameters of a presigned URL, which is valid with exactly these headers for
+    /// `expiresSeconds` (1...604,800).
     package func presign(
         _ request: inout SignableRequest, expiresSeconds: Int64, at now: Timestamp
     ) {
         invariant(
             (1...SigV4Claim.expiresLimitSeconds).contains(expiresSeconds),
             "a presigned request is valid for at most a week")
-        invariant(request.only("host") != nil, "a signed request names its host")
+        invariant(request.only("host") != nil, "a signed request must have a Host header")
         let scope = SigV4Scope(day: SigV4Date.day(now), region: self.region)
         let date = SigV4Date.text(now)
         let names = Self.names(of: request)
@@ -65,7 +65,7 @@ package struct SigV4Signer: Sendable {
         let canonical = SigV4Canonical.request(
             request, signedHeaders: names, payload: payload.text)
         guard let canonical else {
-            brokenInvariant("a request of our own has a well-encoded target")
+            brokenInvariant("the request target must be valid percent-encoding")
         }
         let stringToSign = SigV4Canonical.stringToSign(
             date: date, scope: scope, canonicalRequest: canonical, using: self.primitives)
@@ -91,7 +91,7 @@ extension SignableRequest {
         self.rawQuery += PercentCoding.encode(value.utf8, keepingSlashes: false)
     }
 
-    /// The target in origin form, to stand in a request line or behind a host in a URL.
+    /// The request target in origin form, for use in a request line or after the host in a URL.
     package var target: String {
         let query = self.rawQuery.isEmpty ? [] : [UInt8(ascii: "?")] + self.rawQuery
         return String(decoding: self.rawPath + query, as: UTF8.self)

@@ -1,9 +1,9 @@
 internal import Primitives
 
-/// What signing sees of an HTTP request: the bytes as they stood on the wire.
+/// The parts of an HTTP request that a signature covers, exactly as sent.
 package struct SignableRequest: Hashable, Sendable {
     package struct Header: Hashable, Sendable {
-        /// Lower case.
+        /// The name in lower case.
         package let name: String
         package let value: [UInt8]
 
@@ -16,13 +16,14 @@ package struct SignableRequest: Hashable, Sendable {
     }
 
     package var method: String
-    /// As the client encoded it, never normalised: frameworks that clean paths break signatures.
+    /// The path as the client encoded it. Normalizing it would break the signature.
     package var rawPath: [UInt8]
-    /// `/BUCKET` where the host names the bucket; else empty. Signatures of version 2 are over it.
+    /// `/BUCKET` for a virtual-hosted-style request, otherwise empty. Version 2 signatures cover
+    /// it.
     package var bucketPrefix: [UInt8] = []
-    /// Behind the first `?`, without it; empty when there is none.
+    /// The text after the first `?`, or empty if there is none.
     package var rawQuery: [UInt8]
-    /// In the order they came; a name may repeat.
+    /// The headers in the order received. Names may repeat.
     package var headers: [Header]
 
     package init(method: String, rawPath: [UInt8], rawQuery: [UInt8] = [], headers: [Header]) {
@@ -47,7 +48,8 @@ package struct SignableRequest: Hashable, Sendable {
 
     package func contains(_ name: String) -> Bool { self.headers.contains { $0.name == name } }
 
-    /// The value of a header that may stand once: nil when it is absent, repeated or not UTF-8.
+    /// Returns the value of a single-valued header, or `nil` if it is absent, repeated or not
+    /// UTF-8.
     package func only(_ name: String) -> String? {
         guard let place = self.headers.firstIndex(where: { $0.name == name }),
             !self.headers[(place + 1)...].contains(where: { $0.name == name })
@@ -56,7 +58,7 @@ package struct SignableRequest: Hashable, Sendable {
     }
 }
 
-/// The parameters of a query, decoded, in their order.
+/// The decoded parameters of a query, in order.
 struct QueryParameters {
     struct Parameter: Hashable {
         let name: [UInt8]
@@ -65,7 +67,8 @@ struct QueryParameters {
 
     let parameters: [Parameter]
 
-    /// Nil when something is not well percent-encoded. A parameter without `=` has the empty value.
+    /// Returns `nil` if the percent-encoding is invalid. A parameter without `=` has an empty
+    /// value.
     init?(_ rawQuery: [UInt8]) {
         var parameters: [Parameter] = []
         for piece in rawQuery.split(separator: UInt8(ascii: "&")) {
@@ -84,7 +87,8 @@ struct QueryParameters {
         return self.parameters.filter { $0.name == name }.map(\.value)
     }
 
-    /// The value of a parameter that may stand once: nil when it is absent, repeated or not UTF-8.
+    /// Returns the value of a single-valued parameter, or `nil` if it is absent, repeated or not
+    /// UTF-8.
     func only(_ name: String) -> String? {
         let values = self.values(of: name)
         guard values.count == 1, let value = values.first else { return nil }

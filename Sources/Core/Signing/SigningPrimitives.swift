@@ -1,13 +1,12 @@
-/// The cryptography that signing needs, passed in so that this module stays a pure core.
+/// The cryptographic functions that signing needs, injected so that this module needs no library.
 package protocol SigningPrimitives: Sendable {
-    /// 32 bytes.
+    /// Returns the 32-byte SHA-256 digest.
     func sha256(_ bytes: [UInt8]) -> [UInt8]
-    /// 32 bytes.
+    /// Returns the 32-byte HMAC-SHA256.
     func hmacSHA256(_ bytes: [UInt8], key: [UInt8]) -> [UInt8]
 }
 
-/// Compares in a time that depends on the lengths alone, so that a wrong signature teaches nothing
-/// about the right one.
+/// Compares in a time that depends only on the lengths, to prevent timing attacks on signatures.
 func equalInConstantTime(_ a: [UInt8], _ b: [UInt8]) -> Bool {
     guard a.count == b.count else { return false }
     var difference: UInt8 = 0

@@ -3,19 +3,19 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// Copies of folders, and copies to other drives.
+/// Copying folders, and copying and moving between drives.
 extension DriveAccess {
-    /// What is to be copied, and to where.
+    /// The source, target and options of a copy or move.
     package struct Copy: Sendable {
         package let source: ItemPath
         package let sourceDrive: BucketName
         package let target: ItemPath
         package let targetDrive: BucketName
         package let subject: Subject
-        package var makesFolders = false
-        /// Of the target, if it is a file.
+        package var createsParents = false
+        /// The precondition on the target, if a file is copied.
         package var precondition = ItemPrecondition.absent
-        /// Whether it is a part of a larger copy, which is in the audit log already.
+        /// Whether this belongs to a larger copy that is already in the audit log.
         var isPart = false
 
         package init(
@@ -30,10 +30,10 @@ extension DriveAccess {
         }
     }
 
-    /// Copies a file, or a folder with everything in it. Within a drive no bytes move. What a copy of a folder has
-    /// made is removed if it fails.
+    /// Copies a file, or a folder recursively. Within a drive no bytes move. If a folder copy
+    /// fails, the partial copy is removed.
     ///
-    /// - Parameter stepTimeout: for a file.
+    /// - Parameter stepTimeout: The timeout for each step, such as one file.
     package func copy(
         _ copy: Copy, on loop: any EventLoop, stepTimeout: Duration
     ) async throws(DriveError) -> LocatedItem {
@@ -44,14 +44,17 @@ extension DriveAccess {
         return try await self.copy(file: source.item, copy, on: loop, stepTimeout: stepTimeout)
     }
 
-    /// Moves an item to another drive. It is copied there, and goes to the trash of its drive when all of it is there,
-    /// and nothing of it has changed meanwhile. Versions travel along, and links are revoked. A file that is
-    /// replaced gets only the current content.
+    /// Moves an item to another drive.
+    ///
+    /// The item is copied, and the source goes to the trash once the copy is complete. Old versions
+    /// move with it, and links are revoked. A file that is replaced gets only the current content.
+    ///
+    /// - Throws: `.refused(.changed)` if the source changed during the copy.
     package func move(
         _ copy: Copy, on loop: any EventLoop, stepTimeout: Duration
     ) async throws(DriveError) -> LocatedItem {
         let source = try await self.source(of: copy, deadline: loop.now + stepTimeout)
-        // A job replaces nothing.
+        // Jobs can't replace an existing file.
         guard !source.item.isFolder, copy.precondition != .absent else {
             return try await self.finish(copy, of: source, isMove: true, on: loop)
         }
@@ -68,7 +71,7 @@ extension DriveAccess {
         return file
     }
 
-    /// Gives a file's copy in another drive the old versions that the mover may read, the latest
+    /// Copies the old versions that the user may read to a file's copy in another drive, newest
     /// first, until that drive's allowance is full. The source keeps all of them.
     func copyVersions(
         of source: DriveItem, to target: DriveItem, by mover: LiveSubject, on loop: any EventLoop,
@@ -76,7 +79,7 @@ extension DriveAccess {
     ) async throws(DriveError) {
         let path = ItemPath(from: source.number)
         var subject = try await mover.current(deadline: loop.now + stepTimeout)
-        let versions = try await self.ask(
+        let versions = try await self.query(
             FileVersionsQuery(of: path, in: source.drive, for: subject, includesReaders: true),
             deadline: loop.now + stepTimeout)
         for (rank, version) in versions.enumerated() {
@@ -100,7 +103,7 @@ extension DriveAccess {
                     object, from: source.drive, as: upload, on: loop, stepTimeout: stepTimeout)
             } catch {
                 if error == .refused(.trashFull) { return }
-                // An edge that has died during this move copied it already.
+                // An edge that failed during this move has already copied it.
                 guard error == .refused(.nameTaken) else { throw error }
             }
         }
@@ -108,30 +111,28 @@ extension DriveAccess {
 
     /// Finishes a move to another drive: moves the source to the trash, and revokes its links.
     ///
-    /// - Throws: `.refused(.changed)` if the source has changed since `change`. It then stays.
+    /// - Throws: `.refused(.changed)` if the source has changed since `change`. It then stays in
+    ///   place.
     func deleteMoved(
         _ source: DriveItem, unchangedSince change: VersionID, by subject: Subject,
         stepTimeout: Duration
     ) async throws(DriveError) {
-        _ = try await self.change(
-            DeleteItem(
-                ItemPath(from: source.number), in: source.drive, by: subject,
-                precondition: .change(change)),
-            deadline: self.environment.now + stepTimeout)
+        try await self.drive(
+            source.drive, for: subject, deadline: self.environment.now + stepTimeout
+        )
+        .delete(ItemPath(from: source.number), precondition: .change(change))
         var start: [UInt8] = []
         repeat {
             let outcome = try await self.submit(
                 RevokeNestedLinks(below: source, by: subject, start: start),
                 deadline: self.environment.now + stepTimeout)
-            // Otherwise somebody has restored or purged the source already.
+            // Any other outcome means that the source has already been restored or purged.
             guard case .nestedLinksRevoked(let next) = outcome else { return }
             start = next
         } while !start.isEmpty
     }
 
-    private func source(
-        of copy: Copy, deadline: Instant
-    ) async throws(DriveError) -> LocatedItem {
+    private func source(of copy: Copy, deadline: Instant) async throws(DriveError) -> LocatedItem {
         let place = try await self.find(
             copy.source, in: copy.sourceDrive, for: copy.subject, deadline: deadline
         ).place
@@ -142,51 +143,44 @@ extension DriveAccess {
     private func finish(
         _ copy: Copy, of source: LocatedItem, isMove: Bool, on loop: any EventLoop
     ) async throws(DriveError) -> LocatedItem {
-        do throws(AccessError) { try await self.bytes.metadata.lease?.validate() } catch {
+        do throws(AccessError) { try await self.objects.metadata.lease?.validate() } catch {
             throw .access(error)
         }
         return try await DriveJobs(self, for: copy.subject, on: loop).finish(
             source, in: copy.sourceDrive, to: copy.target, in: copy.targetDrive, isMove: isMove,
-            makesFolders: copy.makesFolders)
+            createsParents: copy.createsParents)
     }
 
     private func copy(
         file: Item, _ copy: Copy, on loop: any EventLoop, stepTimeout: Duration
     ) async throws(DriveError) -> LocatedItem {
-        // The log of the other drive has the new files.
+        // The target drive's audit log records the new files.
         if copy.sourceDrive != copy.targetDrive, !copy.isPart {
             self.reads.noteCopy(of: file, in: copy.sourceDrive, by: copy.subject, on: loop)
         }
         return try await self.copyFile(copy, on: loop, stepTimeout: stepTimeout)
     }
 
-    /// Copies a folder without what is in it.
+    /// Copies a folder and its properties, without its contents.
     package func createFolder(
         _ copy: Copy, of source: Item, on loop: any EventLoop, _ timeout: Duration
     ) async throws(DriveError) -> LocatedItem {
-        let folder = try await self.change(
-            CreateFolder(
-                copy.target, in: copy.targetDrive, by: copy.subject,
-                makesFolders: copy.makesFolders),
-            deadline: loop.now + timeout)
+        let drive = self.drive(copy.targetDrive, for: copy.subject, deadline: loop.now + timeout)
+        let folder = try await drive.createFolder(copy.target, createsParents: copy.createsParents)
         guard !source.properties.isEmpty else { return folder }
-        return try await self.change(
-            SetProperties(
-                source.properties, of: ItemPath(from: folder.item.number), in: copy.targetDrive,
-                by: copy.subject),
-            deadline: loop.now + timeout)
+        return try await drive.setProperties(
+            source.properties, of: ItemPath(from: folder.item.number))
     }
 
     private func copyFile(
         _ copy: Copy, on loop: any EventLoop, stepTimeout: Duration
     ) async throws(DriveError) -> LocatedItem {
         guard copy.sourceDrive != copy.targetDrive else {
-            return try await self.change(
-                CopyFile(
-                    copy.source, to: copy.target, in: copy.sourceDrive, by: copy.subject,
-                    missingFolders: copy.makesFolders ? .made : .refused,
-                    precondition: copy.precondition),
-                deadline: loop.now + stepTimeout)
+            let deadline = loop.now + stepTimeout
+            return try await self.drive(copy.sourceDrive, for: copy.subject, deadline: deadline)
+                .copyFile(
+                    copy.source, to: copy.target, createsParents: copy.createsParents,
+                    precondition: copy.precondition)
         }
         let found = try await self.find(
             copy.source, in: copy.sourceDrive, for: copy.subject, withBytes: true,
@@ -196,13 +190,13 @@ extension DriveAccess {
         }
         var upload = Upload(to: copy.target, in: copy.targetDrive, by: copy.subject)
         upload.details = file.details
-        upload.makesFolders = copy.makesFolders
+        upload.createsParents = copy.createsParents
         upload.precondition = copy.precondition
         return try await self.transfer(
             object, from: copy.sourceDrive, as: upload, on: loop, stepTimeout: stepTimeout)
     }
 
-    /// Stores content of one drive in another, whose key differs.
+    /// Copies content to another drive, re-encrypting it with that drive's key.
     private func transfer(
         _ object: FoundObject, from drive: BucketName, as upload: Upload, on loop: any EventLoop,
         stepTimeout: Duration
@@ -213,7 +207,7 @@ extension DriveAccess {
         let body: ObjectBody
         do throws(AccessError) {
             body = ObjectBody(
-                try await self.bytes.read(
+                try await self.objects.read(
                     object, in: drive, on: loop, deadline: loop.now + stepTimeout))
         } catch { throw .access(error) }
         do throws(DriveError) {

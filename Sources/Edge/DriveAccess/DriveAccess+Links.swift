@@ -3,47 +3,45 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// Links that open items of drives without an account.
+/// Share links, which give access to an item without an account.
 extension DriveAccess {
     package struct NewLink: Sendable {
         package let path: ItemPath
         package let drive: BucketName
         package let subject: Subject
         package var label = ""
-        /// Nil: the link has no end.
+        /// The link's lifetime, or `nil` if it never expires.
         package var lifetimeSeconds: UInt32?
-        /// Nil: none is needed.
+        /// The link's password, or `nil` if it needs none.
         package var password: String?
-        package var terms = LinkTerms()
+        package var terms = DriveLinkTerms()
 
-        package init(
-            to path: ItemPath, in drive: BucketName, by subject: some SubjectConvertible
-        ) {
+        package init(to path: ItemPath, in drive: BucketName, by subject: some SubjectConvertible) {
             self.path = path
             self.drive = drive
             self.subject = subject.subject
         }
     }
 
-    /// Makes a link. Returns the secret that opens it, which nobody can ask for again.
-    package func make(
+    /// Creates a link, and returns its secret token, which can't be retrieved later.
+    package func createLink(
         _ link: NewLink, deadline: Instant
-    ) async throws(DriveError) -> PersonalSecret {
-        let secret = PersonalSecret(
+    ) async throws(DriveError) -> BearerToken {
+        let secret = BearerToken(
             .link, in: link.drive.slot,
-            random: self.environment.randomBytes(PersonalSecret.randomBytes))
+            random: self.environment.randomBytes(BearerToken.randomBytes))
         let record = try await self.record(of: link.password, for: link.subject)
         var create = CreateDriveLink(
-            SessionToken(of: secret.text), to: link.path, in: link.drive, by: link.subject,
+            TokenHash(of: secret.text), to: link.path, in: link.drive, by: link.subject,
             label: link.label, lifetimeSeconds: link.lifetimeSeconds, password: record)
         create.terms = link.terms
         _ = try await self.change(create, deadline: deadline)
         return secret
     }
 
-    /// Changes a link, whose secret stays the same.
+    /// Changes a link's settings. Its token stays the same.
     ///
-    /// - Parameter password: the new one, which this adds to `changes`. Nil leaves the old one.
+    /// - Parameter password: The new password, or `nil` to keep the current one.
     package func change(
         _ link: DriveLink, _ changes: LinkChanges, password: NewSetting<String>? = nil,
         by subject: Subject, deadline: Instant
@@ -57,6 +55,14 @@ extension DriveAccess {
             deadline: deadline)
     }
 
+    /// Revokes a link. Returns `false` if there is no such link.
+    package func revoke(
+        _ link: DriveLink, by subject: Subject, deadline: Instant
+    ) async throws(DriveError) -> Bool {
+        let delete = DeleteDriveLink(link.token, in: link.item.drive, by: subject)
+        return try await self.submit(delete, deadline: deadline) == .linkDeleted
+    }
+
     private func record(of password: String?, for subject: Subject) async throws(DriveError)
         -> PasswordRecord?
     {
@@ -68,7 +74,8 @@ extension DriveAccess {
         return record
     }
 
-    /// Counts a step of a download against the link's limit. Returns false if it would exceed it.
+    /// Counts a step of a download against the link's limit. Returns `false` if it would exceed the
+    /// limit.
     ///
     /// - Parameter sizeBytes: The size of the whole file or archive.
     package func count(
@@ -82,29 +89,29 @@ extension DriveAccess {
 
     // MARK: Opening
 
-    /// A link, and who asks by it.
+    /// A valid link, and the subject that its visitors act as.
     package struct OpenedLink: Sendable {
         package let link: DriveLink
         package let subject: Subject
     }
 
-    /// What a link opens; nil if it doesn't work.
+    /// Resolves a link's token. Returns `nil` if the link is unknown or no longer valid.
     ///
-    /// - Parameter address: the client's, for the audit log.
+    /// - Parameter address: The client's address, for the audit log.
     package func link(
         _ text: String, address: String, deadline: Instant
     ) async throws(DriveError) -> OpenedLink? {
-        guard let secret = PersonalSecret(text), secret.kind == .link else { return nil }
+        guard let secret = BearerToken(text), secret.kind == .link else { return nil }
         let link: DriveLink
         do throws(DriveError) {
-            link = try await self.ask(
-                DriveLinkQuery(SessionToken(of: text), in: secret.slot), deadline: deadline)
+            link = try await self.query(
+                DriveLinkQuery(TokenHash(of: text), in: secret.slot), deadline: deadline)
         } catch {
             guard case .refused = error else { throw error }
             return nil
         }
         guard !self.hasExpired(link),
-            case .works(var subject) = try await self.state(of: link, deadline: deadline)
+            case .active(var subject) = try await self.state(of: link, deadline: deadline)
         else { return nil }
         subject.scope = link.subject.scope
         subject.origin = RequestOrigin(
@@ -114,19 +121,19 @@ extension DriveAccess {
         return OpenedLink(link: link, subject: subject)
     }
 
-    /// Whether a link works, or why it doesn't.
+    /// Whether a link is active, or why it isn't.
     package enum LinkState: Equatable, Sendable {
-        /// - `creator`: the link's creator, with everything that they may do.
-        case works(creator: Subject)
+        /// The link works. `creator` has the creator's full permissions.
+        case active(creator: Subject)
         case expired
-        /// It was used as often as it may.
+        /// The link has reached its download limit.
         case usedUp
-        /// What it opens is in the trash.
+        /// The item is in the trash.
         case itemDeleted
         case creatorRemoved
         /// The link works again when its creator is enabled.
         case creatorDisabled
-        /// The maker couldn't make it now.
+        /// The creator is no longer a manager of the item.
         case creatorLostRole
     }
 
@@ -135,13 +142,13 @@ extension DriveAccess {
         package let state: LinkState
     }
 
-    /// The links to an item, for a manager.
+    /// Returns the links to an item, with their states. The subject must be a manager.
     package func links(
         to path: ItemPath, in drive: BucketName, for subject: Subject, deadline: Instant
     ) async throws(DriveError) -> [ListedLink] {
-        let links = try await self.ask(
+        let links = try await self.query(
             DriveLinksQuery(to: path, in: drive, for: subject), deadline: deadline)
-        // All of them open the same item, so their makers alone make a difference.
+        // All links are to the same item, so the state depends only on the creator.
         var known: [UserName: LinkState] = [:]
         var listed: [ListedLink] = []
         for link in links {
@@ -159,14 +166,14 @@ extension DriveAccess {
         return listed
     }
 
-    /// Counts the links to an item and to everything below it, and returns the first `limit` of them.
-    /// The subject must be an editor, and gets the links themselves only as a manager.
+    /// Counts the links to an item and to everything below it, and returns the first `limit` of
+    /// them. The subject must be an editor, and gets the links themselves only as a manager.
     package func nestedLinks(
         below item: DriveItem, for subject: Subject, limit: Int, deadline: Instant
     ) async throws(DriveError) -> (count: Int, links: [DriveLink]) {
         var (count, links, start) = (0, [DriveLink](), [UInt8]())
         repeat {
-            let page = try await self.ask(
+            let page = try await self.query(
                 NestedLinksQuery(below: item, for: subject, start: start), deadline: deadline)
             count += Int(page.count)
             links += page.links.prefix(limit - links.count)
@@ -175,17 +182,17 @@ extension DriveAccess {
         return (count, links)
     }
 
-    /// The group's time stands still while nothing changes there, so an edge looks at its own clock too.
+    /// Checks the edge's clock, because a group's time doesn't advance while the group is idle.
     private func hasExpired(_ link: DriveLink) -> Bool {
-        link.ends.map { $0 <= self.environment.wallClock } ?? false
+        link.expires.map { $0 <= self.environment.wallClock } ?? false
     }
 
-    /// Whether the maker of a link could still make it.
+    /// Checks that the link's creator could still create it, and that its item exists.
     private func state(
         of link: DriveLink, deadline: Instant
     ) async throws(DriveError) -> LinkState {
         do throws(DriveError) {
-            let creator = try await self.ask(UserQuery(link.creator), deadline: deadline)
+            let creator = try await self.query(UserQuery(link.creator), deadline: deadline)
             guard !creator.isDisabled else {
                 return creator.isRemoved ? .creatorRemoved : .creatorDisabled
             }
@@ -196,7 +203,7 @@ extension DriveAccess {
                 deadline: deadline
             ).place
             guard place.role >= .manager else { return .creatorLostRole }
-            return place.isPresent ? .works(creator: subject) : .itemDeleted
+            return place.isPresent ? .active(creator: subject) : .itemDeleted
         } catch {
             guard case .refused = error else { throw error }
             return .creatorLostRole
@@ -205,7 +212,7 @@ extension DriveAccess {
 }
 
 extension DriveLink {
-    /// Whether it allows no further download.
+    /// Whether the link has reached its download limit.
     package var isUsedUp: Bool {
         self.terms.maxDownloads.map { self.downloads.count >= $0 } ?? false
     }

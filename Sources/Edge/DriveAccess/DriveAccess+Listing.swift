@@ -2,9 +2,9 @@ import Catalog
 import ObjectAccess
 import Primitives
 
-/// Which drives and shared items a user can open, and where items are.
+/// Listing a user's drives and shares, and looking up many items at once.
 extension DriveAccess {
-    /// What others share with the user or one of their teams now, hidden items included.
+    /// Returns the current shares with the user and their teams, including hidden ones.
     package func shares(
         with subject: Subject, deadline: Instant
     ) async throws(DriveError) -> [Share] {
@@ -12,11 +12,11 @@ extension DriveAccess {
         for recipient in [subject.user] + subject.teams.map(\.team) {
             var last: DriveItem?
             while true {
-                let page = try await self.ask(
+                let page = try await self.query(
                     SharesQuery(with: recipient, after: last), deadline: deadline)
-                // Users may share with their own teams.
+                // Skip what the user has shared with their own teams.
                 shares += page.filter {
-                    $0.ended == nil && $0.notice.sharedBy != subject.user
+                    $0.revoked == nil && $0.notice.sharedBy != subject.user
                 }
                 last = page.last?.notice.item
                 if page.count < CatalogLimits.listPage { break }
@@ -25,14 +25,14 @@ extension DriveAccess {
         return shares
     }
 
-    /// The drives of the user's teams.
+    /// Returns the drives of the user's teams.
     package func teamDrives(
         of subject: Subject, deadline: Instant
     ) async throws(DriveError) -> [BucketName] {
         var drives: [BucketName] = []
         for team in subject.teams {
             do throws(AccessError) {
-                drives += try await self.bytes.buckets.listBuckets(
+                drives += try await self.objects.buckets.listBuckets(
                     of: team.team.owner, deadline: deadline
                 ).filter(\.isDrive).map(\.name)
             } catch { throw .access(error) }
@@ -40,7 +40,7 @@ extension DriveAccess {
         return drives
     }
 
-    /// Where items are. Left out are those that were deleted, and those that the subject may not see.
+    /// Looks up items, omitting those that are deleted or that the subject can't see.
     package func places(
         of items: [DriveItem], for subject: Subject, deadline: Instant
     ) async throws(DriveError) -> [DriveItem: LocatedItem] {
@@ -58,7 +58,7 @@ extension DriveAccess {
         return places
     }
 
-    /// Finds many items, deleted ones included. Returns a result for each, in the given order.
+    /// Looks up items, including deleted ones. Returns a result for each, in the given order.
     package func find(
         _ items: [DriveItem], for subject: Subject, deadline: Instant
     ) async -> [Result<LocatedItem, DriveError>] {

@@ -2,40 +2,40 @@ import Catalog
 import IORuntime
 import Primitives
 
-/// Deleted items and old versions.
+/// The trash and old versions.
 extension DriveAccess {
-    /// How many names are tried if others have taken that of the item.
+    /// The maximum number of names to try if a restored item's name is taken.
     private static let maxNames = 100
 
-    /// Brings an item back to where it was, or to the nearest folder that is left. If its name is taken, it gets another.
+    /// Restores an item from the trash, and adds "(restored)" to its name if that is taken.
+    ///
+    /// - Throws: `.refused(.noSuchItem)` if the item isn't in the trash.
     package func restore(
         _ item: DriveItem, by subject: Subject, deadline: Instant
     ) async throws(DriveError) -> LocatedItem {
         let path = ItemPath(from: item.number)
         let found = try await self.find(path, in: item.drive, for: subject, deadline: deadline)
         guard !found.place.isPresent else { throw .refused(.noSuchItem) }
-        let folder = found.place.folderToRestoreTo
+        let drive = self.drive(item.drive, for: subject, deadline: deadline)
         for count in 0..<Self.maxNames {
             let mark = count == 0 ? "" : count == 1 ? " (restored)" : " (restored \(count))"
             guard let name = found.item.name.with(mark, isFolder: found.item.isFolder) else {
                 break
             }
             do throws(DriveError) {
-                return try await self.change(
-                    MoveItem(
-                        path, to: ItemPath(from: folder, [name]), in: item.drive, by: subject),
-                    deadline: deadline)
+                return try await drive.restore(found.place, as: name)
             } catch { guard error == .refused(.nameTaken) else { throw error } }
         }
         throw .refused(.nameTaken)
     }
 
-    /// Restores many items, with the same result in whatever order they are given. Folders come back
-    /// before what was in them, and of several items with one path the last deleted gets the name.
+    /// Restores many items, with a result that doesn't depend on their order. Folders are restored
+    /// before their contents, and if several items have the same path, the one deleted last gets
+    /// the name.
     ///
-    /// - Parameter stepTimeout: For each item.
-    /// - Returns: A result for each item, in the given order. An item that is present already counts
-    ///   as restored.
+    /// - Parameter stepTimeout: The timeout for each item.
+    /// - Returns: A result for each item, in the given order. An item that is already present
+    ///   counts as restored.
     package func restore(
         _ items: [(place: LocatedItem, drive: BucketName)], by subject: Subject,
         stepTimeout: Duration
@@ -74,7 +74,7 @@ extension DriveAccess {
             return try await self.restore(item, by: subject, deadline: deadline)
         } catch {
             guard error == .refused(.noSuchItem) else { throw error }
-            // It came back with its folder, or by a request whose response was lost.
+            // It was restored with its folder, or by a request whose response was lost.
             let found = try await self.find(
                 ItemPath(from: item.number), in: item.drive, for: subject, deadline: deadline)
             guard found.place.isPresent else { throw error }
@@ -102,13 +102,13 @@ extension DriveAccess {
         }
     }
 
-    /// Deletes for good what was deleted from a drive.
+    /// Permanently deletes everything in a drive's trash.
     package func emptyTrash(
         of drive: BucketName, by subject: Subject, deadline: Instant
     ) async throws(DriveError) {
         while true {
             switch try await self.submit(EmptyTrash(of: drive, by: subject), deadline: deadline) {
-            case .trashLeft: continue
+            case .trashNotEmpty: continue
             case .trashEmptied: return
             case .noSuchBucket: throw .refused(.noSuchDrive)
             case .forbidden: throw .refused(.forbidden)
@@ -117,19 +117,12 @@ extension DriveAccess {
     }
 }
 
-extension LocatedItem {
-    /// Where a deleted item was, or the nearest folder that is left. Users who see nothing above a shared folder restore
-    /// to that folder.
-    package var folderToRestoreTo: ItemNumber {
-        self.folders.prefix { $0.isPresent }.last?.number ?? self.top
-    }
-}
-
 extension ItemName {
-    /// What follows the last dot is a suffix up to this length. A longer one would leave no room for a mark.
+    /// The maximum length of a file extension. A longer one would leave no space for the mark.
     private static let maxSuffixBytes = 32
 
-    /// The name with a mark behind it, or before the suffix of a file. Nil if there is no such name.
+    /// Returns the name with `mark` appended, before the extension if it is a file. The name is
+    /// truncated to fit. Returns `nil` if the result is invalid.
     func with(_ mark: String, isFolder: Bool) -> ItemName? {
         let text = self.description
         let dot = isFolder ? nil : text.lastByteIndex(of: ".")
@@ -137,8 +130,9 @@ extension ItemName {
             dot != text.startIndex && text[dot...].utf8.count <= Self.maxSuffixBytes
         }
         let end = dot.flatMap { isSuffix($0) ? $0 : nil } ?? text.endIndex
-        let room =
+        let maxStemBytes =
             CatalogLimits.itemNameBytes.upperBound - mark.utf8.count - text[end...].utf8.count
-        return ItemName(String(text[..<end]).prefix(bytes: max(0, room)) + mark + text[end...])
+        return ItemName(
+            String(text[..<end]).prefix(bytes: max(0, maxStemBytes)) + mark + text[end...])
     }
 }

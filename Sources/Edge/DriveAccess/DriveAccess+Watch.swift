@@ -4,13 +4,14 @@ import ObjectAccess
 import Primitives
 
 extension DriveAccess {
-    /// Begins to watch drives. The caller ends the watch by `bytes.driveWatchers.end`.
+    /// Starts watching drives for changes. The caller must call `objects.driveWatchers.end`
+    /// afterwards.
     package func watch(
         _ drives: Set<BucketName>, deadline: Instant
     ) async throws(DriveError) -> DriveWatch {
         do throws(AccessError) {
-            return try await self.bytes.metadata.asking { () throws(ClusterError) in
-                try await self.bytes.driveWatchers.watch(Array(drives), deadline: deadline)
+            return try await self.objects.metadata.mappingErrors { () throws(ClusterError) in
+                try await self.objects.driveWatchers.watch(Array(drives), deadline: deadline)
             }
         } catch { throw .access(error) }
     }

@@ -1,20 +1,31 @@
+// DriveAccess implements the operations on drives and accounts that the APIs share, independent of
+// any protocol. It builds on ObjectAccess, since a drive is a bucket with a tree of items.
+//
+// Start with `DriveAccess`, which finds and stores files, and `DriveHandle`, which lists, moves,
+// deletes and restores them. `DriveJobs` runs long copies, `FileUploads` handles resumable uploads,
+// and `Accounts` manages users and teams.
+
 import Catalog
 import Cryptography
 import IORuntime
 import ObjectAccess
 import Primitives
 
-/// What a door can do with the drives of users.
+/// An edge's access to drives.
 ///
-/// Each request asks the drive's group once, for one user. The group finds the item, decides what the
-/// user may do with it, and returns both. An edge remembers nothing of a tree.
+/// Each operation is one call to the drive's group on behalf of one user. The group resolves the
+/// path and checks the permission together. Edges don't cache the tree.
+///
+/// Unless noted otherwise, methods throw `DriveError.refused` if the drive rejects the operation,
+/// and `DriveError.access` if the cluster fails.
 package final class DriveAccess: Sendable {
-    private let objects: ObjectAccess
+    /// The object layer, which stores and reads the content of files.
+    package let objects: ObjectAccess
     package let passwords: PasswordHashing
     package let linkPasswords: LinkPasswords
     package let reads: ReadAudit
     let thumbnails: Thumbnails
-    /// The access of the whole process, if this one belongs to a request.
+    /// The process-wide instance, if this one belongs to a request.
     private let shared: DriveAccess?
     package var environment: any Environment { self.objects.environment }
 
@@ -27,7 +38,7 @@ package final class DriveAccess: Sendable {
         self.shared = nil
     }
 
-    /// The same access for one request. It commits nothing once the request's lease is revoked.
+    /// Creates an instance for one request. It commits nothing once the request's lease is revoked.
     package init(_ drives: DriveAccess, lease: AccessLease) {
         self.objects = ObjectAccess(drives.objects, lease: lease)
         self.passwords = drives.passwords
@@ -37,14 +48,16 @@ package final class DriveAccess: Sendable {
         self.shared = drives.withoutLease
     }
 
-    /// The access for work that outlives a request or is shared between requests.
+    /// The instance for work that outlives a request or is shared between requests.
     var withoutLease: DriveAccess { self.shared ?? self }
 
-    /// Asks the group of a drive or a user.
-    package func ask<Asked: Query>(
-        _ query: Asked, deadline: Instant
-    ) async throws(DriveError) -> Asked.Answer {
-        let result: QueryResult<Asked.Answer>
+    /// Runs a query on the group of a drive or user.
+    ///
+    /// - Throws: `.refused(.noSuchItem)` or `.refused(.noSuchDrive)` if there is no result.
+    package func query<Q: Query>(
+        _ query: Q, deadline: Instant
+    ) async throws(DriveError) -> Q.Answer {
+        let result: QueryResult<Q.Answer>
         do throws(AccessError) {
             result = try await self.objects.metadata.query(query, deadline: deadline)
         } catch { throw .access(error) }
@@ -55,32 +68,35 @@ package final class DriveAccess: Sendable {
         }
     }
 
-    /// Has a command decided, by the group of its slot.
-    package func submit<Asked: Command>(
-        _ command: Asked, deadline: Instant
-    ) async throws(DriveError) -> Asked.Outcome {
+    /// Submits a command and returns its outcome.
+    package func submit<C: Command>(
+        _ command: C, deadline: Instant
+    ) async throws(DriveError) -> C.Outcome {
         do throws(AccessError) {
             return try await self.objects.metadata.submit(command, deadline: deadline)
         } catch { throw .access(error) }
     }
 
-    /// Has a change decided. Returns the item as the change left it.
-    package func change<Asked: Command>(
-        _ command: Asked, deadline: Instant
-    ) async throws(DriveError) -> LocatedItem where Asked.Outcome == DriveOutcome {
+    /// Submits a command that changes an item, and returns the item's new state. Prefer the methods
+    /// of `DriveHandle`.
+    package func change<C: Command>(
+        _ command: C, deadline: Instant
+    ) async throws(DriveError) -> LocatedItem where C.Outcome == DriveOutcome {
         let outcome = try await self.submit(command, deadline: deadline)
         switch outcome {
         case .itemChanged(let item): return item
         case .driveRefused(let refusal): throw .refused(refusal)
-        case .bucketReplaced, .chunkCondemned:
-            throw .access(.broken("a command without bytes came to \(outcome)"))
+        case .bucketReplaced, .chunkMarkedForDeletion:
+            throw .access(.broken("unexpected outcome of a command without content"))
         }
     }
 
-    /// Calls that `concurrently` has in flight. A group decides several commands at once.
+    /// The maximum number of calls that `concurrently` has in flight. A group commits them in
+    /// batches.
     private static let maxConcurrentCalls = 64
 
-    /// Makes a call for each input, several at a time, and returns the results in the inputs' order.
+    /// Makes a call for each input, several at a time, and returns the results in the inputs'
+    /// order.
     package static func concurrently<Input: Sendable>(
         _ inputs: [Input],
         call: @escaping @Sendable (Input) async throws(DriveError) -> LocatedItem
@@ -105,25 +121,22 @@ package final class DriveAccess: Sendable {
 
     // MARK: Finding
 
-    /// A file or folder that the subject may see.
+    /// Looks up a file or folder that the subject can see. It may be in the trash.
     ///
-    /// - Parameter withBytes: whether the answer has what a reader needs.
+    /// - Parameter withBytes: Whether to include the manifest, which is needed to read the content.
     package func find(
         _ path: ItemPath, version: VersionID? = nil, in drive: BucketName,
         for subject: some SubjectConvertible,
         withBytes: Bool = false, deadline: Instant
     ) async throws(DriveError) -> FoundItem {
-        try await self.ask(
+        try await self.query(
             ItemQuery(path, version: version, in: drive, for: subject, withManifest: withBytes),
             deadline: deadline)
     }
 
-    /// The objects that files are made of, for doors that answer with their bytes.
-    package var bytes: ObjectAccess { self.objects }
-
     // MARK: Storing
 
-    /// What a client asks for together with the bytes of a file.
+    /// The destination and options for storing a file.
     package struct Upload: Sendable {
         package var path: ItemPath
         package var drive: BucketName
@@ -131,21 +144,19 @@ package final class DriveAccess: Sendable {
         package var stated = StatedBody()
         package var attributes = ObjectAttributes()
         package var details = FileDetails()
-        package var makesFolders = false
+        package var createsParents = false
         package var precondition = ItemPrecondition.none
         /// If set, the content becomes an old version of the file.
         var imported: ImportedVersion?
 
-        package init(
-            to path: ItemPath, in drive: BucketName, by subject: some SubjectConvertible
-        ) {
+        package init(to path: ItemPath, in drive: BucketName, by subject: some SubjectConvertible) {
             self.path = path
             self.drive = drive
             self.subject = subject.subject
         }
     }
 
-    /// Stores a file. Returns when enough stores hold its bytes durably and the tree names them.
+    /// Stores a file. Returns once its content is durable and the file is committed to the tree.
     package func store(
         _ source: any BodySource, _ upload: Upload, on loop: any EventLoop, deadline: Instant
     ) async throws(DriveError) -> LocatedItem {
@@ -157,24 +168,23 @@ package final class DriveAccess: Sendable {
         let isOwn = bucket.bucket.owner == upload.subject.user.owner
         // An old version doesn't count against the quota for files.
         if upload.imported == nil, !isOwn || upload.stated.sizeBytes ?? 0 > Self.largeFileBytes {
-            try await self.checkRoom(for: upload, deadline: deadline)
+            try await self.preflight(for: upload, deadline: deadline)
         }
         if !isOwn {
             self.requireWritePermission(at: upload.path, in: upload.drive, for: upload.subject)
         }
         do throws(AccessError) {
-            outcome = try await self.store(
-                source, upload, in: bucket, on: loop, deadline: deadline)
+            outcome = try await self.store(source, upload, in: bucket, on: loop, deadline: deadline)
         } catch { throw .access(error) }
         switch outcome {
-        case .itemChanged(let item): return item.hidingName(behind: upload.path.names.last)
+        case .itemChanged(let item): return item.maskingName(as: upload.path.names.last)
         case .driveRefused(let refusal): throw .refused(refusal)
         case .bucketReplaced: throw .access(self.objects.buckets.bucketReplaced(bucket))
-        case .chunkCondemned: throw .access(self.objects.bodies.commitCondemned())
+        case .chunkMarkedForDeletion: throw .access(self.objects.bodies.lateCommit())
         }
     }
 
-    /// The bucket of a drive, with its key.
+    /// Returns a drive's bucket, with its key.
     func open(_ drive: BucketName, deadline: Instant) async throws(DriveError) -> OpenBucket {
         do throws(AccessError) {
             let bucket = try await self.objects.buckets.open(drive, deadline: deadline)
@@ -185,30 +195,33 @@ package final class DriveAccess: Sendable {
         throw .refused(.noSuchDrive)
     }
 
-    /// Throws if the group would refuse the file. It decides when the bytes are stored; but nobody should send, and no
-    /// store should take, many bytes in vain. Owners send small files sooner than an answer could come.
-    private func checkRoom(for upload: Upload, deadline: Instant) async throws(DriveError) {
+    /// Throws if the group would refuse the file, so that large bodies aren't sent and stored in
+    /// vain. The group still decides at commit. Owners' small files skip this, since they arrive
+    /// faster than the check.
+    private func preflight(for upload: Upload, deadline: Instant) async throws(DriveError) {
         let size = upload.stated.sizeBytes ?? 0
-        let query = RoomQuery(for: size, at: upload.path, in: upload.drive, by: upload.subject)
-        if let refusal = try await self.ask(query, deadline: deadline).refusal {
+        let drive = self.drive(upload.drive, for: upload.subject, deadline: deadline)
+        if let refusal = try await drive.refusalOfUpload(to: upload.path, sizeBytes: size) {
             throw .refused(refusal)
         }
     }
 
     private static let largeFileBytes: UInt64 = 8 << 20
 
-    /// Uploads of drives are never found by a key.
+    /// A placeholder: uploads to drives are never looked up by key.
     private static let uploadKey = ObjectKey("file")
 
-    /// Stores the bytes of a file that no tree names yet.
+    /// Stores a file's content, without committing it to the tree.
     func write(
         _ source: any BodySource, _ stated: StatedBody, _ attributes: ObjectAttributes,
         _ details: FileDetails, in bucket: OpenBucket, on loop: any EventLoop, deadline: Instant
     ) async throws(AccessError) -> (NewFile, WrittenBody) {
-        guard let key = Self.uploadKey else { brokenInvariant("a constant is a key") }
+        guard let key = Self.uploadKey else {
+            brokenInvariant("the upload key constant must be a valid key")
+        }
         let hashed = HashedBody.isOneBlock(stated) ? nil : HashedBody(source)
         let body = try await self.objects.write(
-            hashed ?? source, stated, for: BodyPurpose(key: key, bucket: bucket), on: loop,
+            hashed ?? source, stated, for: BodyDestination(key: key, bucket: bucket), on: loop,
             deadline: deadline)
         var details = details
         details.contentHash = hashed?.contentHash ?? SHA256.hash(body.sha256)
@@ -239,7 +252,7 @@ package final class DriveAccess: Sendable {
         func put(_ content: FileContent) -> PutFile {
             var put = PutFile(
                 file, content, to: upload.path, in: upload.drive, by: subject,
-                missingFolders: upload.makesFolders ? .made : .refused,
+                missingFolders: upload.createsParents ? .created : .refused,
                 precondition: upload.precondition)
             put.imported = upload.imported
             return put
@@ -247,11 +260,11 @@ package final class DriveAccess: Sendable {
         switch body.content {
         case .row(let row):
             return try await bodies.submit(
-                naming: row, in: bucket, on: loop, deadline: body.commitDeadline
+                referencing: row, in: bucket, on: loop, deadline: body.commitDeadline
             ) { put(.object($0)) }
         case .upload(let long):
             return try await bodies.submit(
-                put(.upload(long.name.id, revision: long.revision, long.parts)), naming: long,
+                put(.upload(long.name.id, revision: long.revision, long.parts)), referencing: long,
                 on: loop, deadline: body.commitDeadline
             ) { (outcome) throws(AccessError) in outcome }
         }
@@ -273,21 +286,21 @@ package final class DriveAccess: Sendable {
         at path: ItemPath, in drive: BucketName, for subject: Subject
     ) {
         self.require(.writePermission, of: subject) { drives, subject, deadline in
-            let query = RoomQuery(for: 0, at: path, in: drive, by: subject)
-            let refusal = try await drives.ask(query, deadline: deadline).refusal
+            let refusal = try await drives.drive(drive, for: subject, deadline: deadline)
+                .refusalOfUpload(to: path)
             return refusal != .forbidden && refusal != .noSuchItem
         }
     }
 
-    /// Registers a check that gets the subject with their current teams. If the drive refuses one
-    /// of the check's queries, the permission counts as revoked.
+    /// Registers a lease check that gets the subject with their current teams. If the drive refuses
+    /// one of its queries, the permission counts as revoked.
     func require(
         _ requirement: AccessLease.Requirement, of subject: Subject,
         _ check: @escaping @Sendable (DriveAccess, Subject, Instant) async throws -> Bool
     ) {
         let drives = self.withoutLease
         let live = LiveSubject(subject, drives)
-        self.bytes.metadata.lease?.require(requirement) { deadline in
+        self.objects.metadata.lease?.require(requirement) { deadline in
             do {
                 return try await check(drives, try await live.current(deadline: deadline), deadline)
             } catch DriveError.refused {
@@ -300,7 +313,7 @@ package final class DriveAccess: Sendable {
     /// request runs.
     package func requireLink(_ link: DriveLink, secret: String) {
         let drives = self.withoutLease
-        self.bytes.metadata.lease?.require(.credential) { deadline in
+        self.objects.metadata.lease?.require(.credential) { deadline in
             let current = try await drives.link(secret, address: "", deadline: deadline)?.link
             return current?.terms.role == link.terms.role
                 && (current?.password == nil || current?.password == link.password)

@@ -6,12 +6,13 @@ import Primitives
 import Synchronization
 import Wire
 
-/// Copies of folders, and moves to other drives. They can go on after their request was answered.
+/// Runs folder copies and moves between drives as jobs, which can outlive their request and their
+/// edge.
 package struct DriveJobs: Sendable {
     private static let recordPeriod: Duration = .seconds(2)
     private static let stepTimeout: Duration = .seconds(30)
-    /// Files that are copied at the same time.
-    private static let together = 8
+    /// The number of files that are copied concurrently.
+    private static let maxConcurrency = 8
 
     private let drives: DriveAccess
     private let subject: Subject
@@ -26,29 +27,28 @@ package struct DriveJobs: Sendable {
         self.loop = loop
     }
 
-    /// Begins to copy an item into a folder. Returns when the job is written down.
+    /// Starts a copy or move in the background. Returns once the job is recorded.
     package func start(
         _ source: LocatedItem, in drive: BucketName, to target: ItemPath,
-        in targetDrive: BucketName, isMove: Bool, makesFolders: Bool = false
+        in targetDrive: BucketName, isMove: Bool, createsParents: Bool = false
     ) async throws(DriveError) -> DriveJob {
         try await self.run(
             try await self.prepare(
                 source, in: drive, to: target, in: targetDrive, isMove: isMove,
-                makesFolders: makesFolders))
+                createsParents: createsParents))
     }
 
-    /// Copies an item into a folder, and returns the copy when all of it is there. If that takes long, it is written
-    /// down as a job, so that another edge goes on if this one dies.
+    /// Runs a copy or move to completion, and returns the new item. If it takes long, it is
+    /// recorded as a job, so that another edge can resume it.
     package func finish(
         _ source: LocatedItem, in drive: BucketName, to target: ItemPath,
-        in targetDrive: BucketName, isMove: Bool, makesFolders: Bool = false
+        in targetDrive: BucketName, isMove: Bool, createsParents: Bool = false
     ) async throws(DriveError) -> LocatedItem {
         let job = try await self.prepare(
             source, in: drive, to: target, in: targetDrive, isMove: isMove,
-            makesFolders: makesFolders)
-        // Another edge wouldn't know what a session or a link allows.
-        let record = JobRecord(
-            job, self.drives, self.subject.scope == nil ? .whenLong : .never)
+            createsParents: createsParents)
+        // Another edge wouldn't know the scope of a session or link, so such jobs aren't recorded.
+        let record = JobRecord(job, self.drives, self.subject.scope == nil ? .whenLong : .never)
         let result = try await self.finish(record).get()
         return try await self.drives.find(
             ItemPath(from: result), in: targetDrive, for: try await self.current(),
@@ -58,16 +58,15 @@ package struct DriveJobs: Sendable {
 
     private func prepare(
         _ source: LocatedItem, in drive: BucketName, to target: ItemPath,
-        in targetDrive: BucketName, isMove: Bool, makesFolders: Bool
+        in targetDrive: BucketName, isMove: Bool, createsParents: Bool
     ) async throws(DriveError) -> DriveJob {
         let deadline = self.loop.now + Self.stepTimeout
         guard let name = target.names.last else { throw .refused(.nameTaken) }
         let above = ItemPath(from: target.start, target.names.dropLast())
         let folder =
-            makesFolders && !above.names.isEmpty
-            ? try await self.drives.change(
-                CreateFolder(above, in: targetDrive, by: self.subject, makesFolders: true),
-                deadline: deadline)
+            createsParents && !above.names.isEmpty
+            ? try await self.drives.drive(targetDrive, for: self.subject, deadline: deadline)
+                .createFolder(above, createsParents: true)
             : try await self.drives.find(
                 above, in: targetDrive, for: self.subject, deadline: deadline
             ).place
@@ -98,54 +97,54 @@ package struct DriveJobs: Sendable {
             totalBytes: source.item.bytes)
     }
 
-    /// The user's jobs as they were written down last. If an edge has died, this one goes on with what it did.
+    /// Returns the user's jobs as last recorded, and resumes those whose edge has stopped updating
+    /// them.
     package func jobs(deadline: Instant) async throws(DriveError) -> [DriveJob] {
-        var jobs = try await self.drives.ask(
-            JobsQuery(of: self.subject.user), deadline: deadline)
+        var jobs = try await self.drives.query(JobsQuery(of: self.subject.user), deadline: deadline)
         for place in jobs.indices where jobs[place].state == .running {
             let silence = self.drives.environment.wallClock - jobs[place].updated
-            guard silence > JobNews.silence else { continue }
+            guard silence > ResumeJobsMessage.stallTimeout else { continue }
             do throws(DriveError) {
-                jobs[place] = try await self.run(jobs[place], isTakenUp: true)
+                jobs[place] = try await self.run(jobs[place], isResumed: true)
             } catch {
-                // Another edge was faster, or the next question tries again.
+                // Another edge was faster, or the next call tries again.
                 continue
             }
         }
         return jobs
     }
 
-    /// Goes on with the jobs whose edges have died, of the user whom a `JobNews` names.
-    package static func takeUp(
+    /// Resumes the stalled jobs of the user named in a message from their group's leader.
+    package static func resume(
         _ message: [UInt8], _ drives: DriveAccess, on loop: any EventLoop
     ) async {
         let user: UserName
-        do throws(FormatError) { user = try JobNews(decoding: message).user } catch { return }
+        do throws(FormatError) { user = try ResumeJobsMessage(decoding: message).user } catch { return }
         do throws(DriveError) {
             let deadline = loop.now + Self.stepTimeout
             var subject = Subject(user)
-            subject.teams = try await drives.ask(UserQuery(user), deadline: deadline).teams
+            subject.teams = try await drives.query(UserQuery(user), deadline: deadline).teams
             subject.origin = RequestOrigin(address: "", label: "copy")
             _ = try await DriveJobs(drives, for: subject, on: loop).jobs(deadline: deadline)
         } catch {
-            // The leader of the user's group soon tells another edge.
+            // The leader will soon notify another edge.
         }
     }
 
-    /// Writes the job down, and goes on with it in the background.
+    /// Records the job, and runs it in the background.
     private func run(
-        _ job: DriveJob, isTakenUp: Bool = false
+        _ job: DriveJob, isResumed: Bool = false
     ) async throws(DriveError) -> DriveJob {
-        let record = JobRecord(job, self.drives, .always, isTakenUp: isTakenUp)
+        let record = JobRecord(job, self.drives, .always, isResumed: isResumed)
         guard try await record.write(deadline: self.loop.now + Self.stepTimeout) else {
-            throw .access(.unavailable("another edge goes on with the job"))
+            throw .access(.unavailable("another edge has taken over the job"))
         }
         let begun = record.job
         self.loop.spawn { _ = await self.finish(record) }
         return begun
     }
 
-    /// Who has the job done, as the group knows them now.
+    /// Returns the job's user with their current teams.
     private func current() async throws(DriveError) -> Subject {
         try await self.live.current(deadline: self.loop.now + Self.stepTimeout)
     }
@@ -162,12 +161,12 @@ package struct DriveJobs: Sendable {
             progress.state = .finished(result: copy)
             result = .success(copy)
         } catch {
-            // The source may still be deleted if metadata didn't answer.
+            // After a cluster error, deleting the source may still have succeeded.
             let mayBeDone = if case .access = error { isCopied } else { false }
             let rest =
                 mayBeDone
-                ? ". Everything was copied, and may be at its old place too"
-                : await self.takeBack(progress, record)
+                ? ". Everything was copied, but the originals may not have been removed"
+                : await self.rollBack(progress, record)
             progress.state = .failed(
                 reason: "\(Self.reason(error))\(rest)".prefix(bytes: CatalogLimits.jobReasonBytes))
             result = .failure(error)
@@ -179,22 +178,22 @@ package struct DriveJobs: Sendable {
     private static func reason(_ error: DriveError) -> String {
         switch error {
         case .refused(.noSuchItem), .refused(.noSuchDrive), .refused(.forbidden):
-            "something was deleted meanwhile, or you have lost the right to it"
-        case .refused(.quotaExceeded), .refused(.trashFull): "the drive is full"
-        case .refused(.changed): "it changed while it was copied"
-        case .refused(let refusal): "the drive refused it: \(refusal)"
-        case .access(let error): "\(error)"
+            "An item was deleted in the meantime, or you no longer have access to it"
+        case .refused(.quotaExceeded), .refused(.trashFull): "The drive is full"
+        case .refused(.changed): "The item changed while it was being copied"
+        case .refused(let refusal): refusal.description
+        case .access(let error): "The operation failed: \(error)"
         }
     }
 
-    /// Ends a move. A source that has changed since its copy began stays where it is.
+    /// Finishes a move. A source that has changed since the copy began stays in place.
     private func deleteSource(of job: DriveJob) async throws(DriveError) {
         try await self.drives.deleteMoved(
             job.source, unchangedSince: job.sourceChange, by: try await self.current(),
             stepTimeout: Self.stepTimeout)
     }
 
-    /// Lets the old versions of a file follow its copy, if the job is a move.
+    /// Copies a file's old versions, if the job is a move.
     private func moveVersions(
         of file: Item, to copy: ItemNumber, _ job: DriveJob
     ) async throws(DriveError) {
@@ -205,13 +204,14 @@ package struct DriveJobs: Sendable {
             stepTimeout: Self.stepTimeout)
     }
 
-    /// Returns what the user should know of what was copied.
-    private func takeBack(_ job: DriveJob, _ record: JobRecord) async -> String {
-        // The folder is the first item, maybe of an edge that has died. A file is copied as a whole or not at all.
+    /// Removes a partial copy. Returns a sentence for the user about what is left.
+    private func rollBack(_ job: DriveJob, _ record: JobRecord) async -> String {
+        // The folder is the first item, possibly created by a previous edge. A single file is
+        // copied atomically.
         guard job.items > 0 || record.job.items > 0 else { return "" }
-        let left = ". A part may be at \(job.name) in the drive \(job.target.drive)"
+        let left = ". A partial copy may remain at \(job.name) in the drive \(job.target.drive)"
         do throws(DriveError) {
-            // Another edge may have taken the job over, and needs what is there.
+            // If another edge has taken over the job, it needs the partial copy.
             guard try await record.write(deadline: self.loop.now + Self.stepTimeout) else {
                 return left
             }
@@ -233,24 +233,24 @@ package struct DriveJobs: Sendable {
             try await self.moveVersions(of: source.item, to: copy, job)
             return copy
         }
-        // A folder that is there already was made before another edge died, or is none of this job.
+        // An existing folder is ours only if this job was resumed from another edge.
         let folder = try await self.createFolder(
-            job, like: source.item, at: place, mayBeThere: record.isTakenUp)
+            job, like: source.item, at: place, mayExist: record.isResumed)
         job.items = 1
-        var walk = FolderWalk(
+        var walk = DriveWalk(
             job.source.number, named: "", in: job.source.drive, for: self.live, self.drives)
         while true {
             let entries = try await walk.next(deadline: self.loop.now + Self.stepTimeout)
             if entries.isEmpty { return folder }
             try await self.copy(entries, into: folder, &job)
             guard try await record.write(job, after: Self.recordPeriod) else {
-                throw .access(.unavailable("another edge goes on with the job"))
+                throw .access(.unavailable("another edge has taken over the job"))
             }
         }
     }
 
     private func copy(
-        _ entries: [FolderWalk.Entry], into folder: ItemNumber, _ job: inout DriveJob
+        _ entries: [DriveWalk.Entry], into folder: ItemNumber, _ job: inout DriveJob
     ) async throws(DriveError) {
         let wanted = job
         var failure: DriveError?
@@ -260,7 +260,7 @@ package struct DriveJobs: Sendable {
         }
         await withTaskGroup(of: (Int, DriveError?).self) { group in
             for (place, entry) in entries.enumerated() where failure == nil {
-                if place >= Self.together, let result = await group.next() { take(result) }
+                if place >= Self.maxConcurrency, let result = await group.next() { take(result) }
                 group.addTask { (place, await self.copy(entry, into: folder, wanted)) }
             }
             while let result = await group.next() { take(result) }
@@ -271,7 +271,7 @@ package struct DriveJobs: Sendable {
     }
 
     private func copy(
-        _ entry: FolderWalk.Entry, into folder: ItemNumber, _ job: DriveJob
+        _ entry: DriveWalk.Entry, into folder: ItemNumber, _ job: DriveJob
     ) async -> DriveError? {
         let names = entry.path.splitBytes(separator: "/").compactMap { ItemName(String($0)) }
         let place = ItemPath(from: folder, names)
@@ -287,24 +287,24 @@ package struct DriveJobs: Sendable {
     }
 
     private func createFolder(
-        _ job: DriveJob, like source: Item, at place: ItemPath, mayBeThere: Bool = true
+        _ job: DriveJob, like source: Item, at place: ItemPath, mayExist: Bool = true
     ) async throws(DriveError) -> ItemNumber {
         var copy = DriveAccess.Copy(
             ItemPath(from: source.number), in: job.source.drive, to: place, in: job.target.drive,
             by: try await self.current())
-        copy.makesFolders = mayBeThere
+        copy.createsParents = mayExist
         return try await self.drives.createFolder(copy, of: source, on: self.loop, Self.stepTimeout)
             .item.number
     }
 
-    /// Copies a file, unless an edge that has died did so before.
+    /// Copies a file, unless a previous edge already has.
     private func copy(
         _ job: DriveJob, _ item: Item, to place: ItemPath
     ) async throws(DriveError) -> ItemNumber {
         var copy = DriveAccess.Copy(
             ItemPath(from: item.number), in: job.source.drive, to: place, in: job.target.drive,
             by: try await self.current())
-        copy.makesFolders = true
+        copy.createsParents = true
         copy.isPart = true
         do throws(DriveError) {
             return try await self.drives.copy(

@@ -3,26 +3,27 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// What a copy of a folder has made before it failed.
+/// Cleans up after a failed folder copy.
 ///
-/// It goes to the trash as a whole, so nobody finds a part of a folder. Then it is deleted for good, unless somebody
-/// has put something else there.
+/// The partial copy goes to the trash as a whole, so that users never see an incomplete folder. It
+/// is then permanently deleted, unless it contains something that the source doesn't.
 struct FailedCopy {
     private static let stepTimeout: Duration = .seconds(30)
 
-    enum Rest: CustomStringConvertible {
+    enum Outcome: CustomStringConvertible {
         case gone
         case inTrash(of: BucketName)
-        /// It isn't the job's, or is all that there is.
+        /// The folder stays, because it isn't the job's or is the only remaining copy.
         case left(ItemName, in: BucketName)
 
         var description: String {
             switch self {
-            case .gone: ". Nothing of the copy is left, and everything is still at its old place"
+            case .gone: ". The partial copy was removed, and the originals are unchanged"
             case .inTrash(let drive):
-                ". Everything is still at its old place. The part that was copied is in the trash of "
-                    + "the drive \(drive), with what somebody has changed in it"
-            case .left(let name, let drive): ". A part was copied to \(name) in the drive \(drive)"
+                ". The originals are unchanged. The partial copy had been modified, and is in "
+                    + "the trash of the drive \(drive)"
+            case .left(let name, let drive):
+                ". A partial copy remains at \(name) in the drive \(drive)"
             }
         }
     }
@@ -39,32 +40,28 @@ struct FailedCopy {
         self.loop = loop
     }
 
-    func remove() async throws(DriveError) -> Rest {
+    func remove() async throws(DriveError) -> Outcome {
         let (source, target) = (self.job.source, self.job.target)
-        let left = Rest.left(self.job.name, in: target.drive)
+        let left = Outcome.left(self.job.name, in: target.drive)
         // If the source is gone, the copy may be all that is left.
         guard let original = try await self.item(ItemPath(from: source.number), in: source.drive)
         else { return left }
         let place = ItemPath(from: target.number, [self.job.name])
         guard let copy = try await self.item(place, in: target.drive) else { return .gone }
         guard copy.updatedBy == self.job.user else { return left }
-        let owner = try await self.owner(of: target.drive)
-        _ = try await self.drives.change(
-            DeleteItem(ItemPath(from: copy.number), in: target.drive, by: owner),
-            deadline: self.loop.now + Self.stepTimeout)
-        // Nothing in it can change now.
+        let drive = try await self.drive(target.drive)
+        try await drive.delete(ItemPath(from: copy.number))
+        // In the trash, its contents can no longer change.
         guard try await self.isCovered(copy, by: original) else {
             return .inTrash(of: target.drive)
         }
-        _ = try await self.drives.change(
-            PurgeItem(copy.number, in: target.drive, by: owner),
-            deadline: self.loop.now + Self.stepTimeout)
+        try await drive.purge(copy.number)
         return .gone
     }
 
     // MARK: Comparing
 
-    /// Whether the source has everything that is in the copy.
+    /// Returns whether the source contains everything that is in the copy.
     private func isCovered(_ copy: Item, by original: Item) async throws(DriveError) -> Bool {
         var rest = [(copy, original)]
         while let (copy, original) = rest.popLast() {
@@ -75,7 +72,7 @@ struct FailedCopy {
             }
             var copies = try await self.children(of: copy, in: self.job.target.drive)
             var originals = try await self.children(of: original, in: self.job.source.drive)
-            // Both are sorted by their keys.
+            // Both are sorted by name key.
             while let child = try await copies.next() {
                 var match = try await originals.next()
                 while let other = match, other.name.key.lexicographicallyPrecedes(child.name.key) {
@@ -90,55 +87,19 @@ struct FailedCopy {
 
     private func children(
         of folder: Item, in drive: BucketName
-    ) async throws(DriveError) -> Children {
-        Children(
-            folder: folder.number, drive: drive, subject: try await self.owner(of: drive),
-            drives: self.drives, loop: self.loop)
+    ) async throws(DriveError) -> DriveHandle<DriveError>.Children {
+        try await self.drive(drive).children(of: folder.number, pageSize: CatalogLimits.listPage)
     }
 
-    /// What is in a folder, which may be in the trash.
-    private struct Children {
-        let folder: ItemNumber
-        let drive: BucketName
-        let subject: Subject
-        let drives: DriveAccess
-        let loop: any EventLoop
-        private var page: ArraySlice<Item> = []
-        private var after: [UInt8]?
-        private var hasMore = true
+    // MARK: Permissions
 
-        init(
-            folder: ItemNumber, drive: BucketName, subject: Subject, drives: DriveAccess,
-            loop: any EventLoop
-        ) {
-            self.folder = folder
-            self.drive = drive
-            self.subject = subject
-            self.drives = drives
-            self.loop = loop
-        }
-
-        mutating func next() async throws(DriveError) -> Item? {
-            if self.page.isEmpty, self.hasMore {
-                let page = try await self.drives.ask(
-                    ChildrenQuery(
-                        of: ItemPath(from: self.folder), in: self.drive, for: self.subject,
-                        after: self.after, limit: CatalogLimits.listPage),
-                    deadline: self.loop.now + FailedCopy.stepTimeout)
-                self.page = page.children[...]
-                self.after = page.children.last?.name.key
-                self.hasMore = page.hasMore
-            }
-            return self.page.popFirst()
-        }
+    private func drive(_ name: BucketName) async throws(DriveError) -> DriveHandle<DriveError> {
+        let owner = try await self.owner(of: name)
+        return self.drives.drive(name, for: owner, deadline: self.loop.now + Self.stepTimeout)
     }
 
-    // MARK: Rights
-
-    /// An item that isn't in the trash, even if the user can no longer see it.
-    private func item(
-        _ path: ItemPath, in drive: BucketName
-    ) async throws(DriveError) -> Item? {
+    /// Returns an item unless it is missing or in the trash, even if the user can no longer see it.
+    private func item(_ path: ItemPath, in drive: BucketName) async throws(DriveError) -> Item? {
         do throws(DriveError) {
             let place = try await self.drives.find(
                 path, in: drive, for: try await self.owner(of: drive),
@@ -151,8 +112,8 @@ struct FailedCopy {
         }
     }
 
-    /// The user with the right of a drive's owner, only to tidy up what the job itself has made. The user may have
-    /// lost their own.
+    /// Returns the user with the permissions of the drive's owner, since they may have lost their
+    /// own. Use it only to clean up what the job created.
     private func owner(of drive: BucketName) async throws(DriveError) -> Subject {
         let owner = try await self.drives.open(drive, deadline: self.loop.now + Self.stepTimeout)
             .bucket.owner
@@ -165,14 +126,14 @@ struct FailedCopy {
 }
 
 extension StoredFile {
-    /// Whether both have the same bytes, as far as hashes tell.
+    /// Returns whether two files have the same content, judging by size and hashes.
     func hasBytes(of other: StoredFile) -> Bool {
         guard self.head.size == other.head.size else { return false }
         let hashes = [
             (self.head.sha256, other.head.sha256),
             (self.details.contentHash, other.details.contentHash),
         ].filter { $0.0 != nil && $0.1 != nil }
-        // Without a common hash, only a copy within the drive has the same tag.
+        // Without a common hash, compare ETags, which a copy within a drive keeps.
         guard !hashes.isEmpty else { return self.head.etag == other.head.etag }
         return hashes.allSatisfy { $0.0 == $0.1 }
     }

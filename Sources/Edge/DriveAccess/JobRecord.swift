@@ -3,12 +3,12 @@ import IORuntime
 import Primitives
 import Synchronization
 
-/// What the user's group knows of a job.
+/// A job's progress record in its user's group.
 final class JobRecord: Sendable {
-    /// When a job is written down.
-    enum Occasion {
+    /// When a job is recorded.
+    enum Policy {
         case always
-        /// When it has taken some time.
+        /// Only once it has been running for a while.
         case whenLong
         case never
     }
@@ -16,60 +16,58 @@ final class JobRecord: Sendable {
     private struct State: Sendable {
         var job: DriveJob
         var written: Instant
-        /// Whether the group knows the job, or should.
-        var isKept: Bool
+        /// Whether the job is recorded in the group, or is about to be.
+        var isPersisted: Bool
     }
 
     private let drives: DriveAccess
-    private let occasion: Occasion
-    /// Whether another edge has begun the job.
-    let isTakenUp: Bool
+    private let policy: Policy
+    /// Whether another edge started the job.
+    let isResumed: Bool
     private let state: Mutex<State>
 
-    /// How often the end of a job is written if metadata doesn't answer.
-    private static let maxTries = 20
+    /// The number of attempts to record the end of a job while metadata is unavailable.
+    private static let maxAttempts = 20
     private static let timeout: Duration = .seconds(30)
 
-    init(
-        _ job: DriveJob, _ drives: DriveAccess, _ occasion: Occasion, isTakenUp: Bool = false
-    ) {
+    init(_ job: DriveJob, _ drives: DriveAccess, _ policy: Policy, isResumed: Bool = false) {
         self.drives = drives
-        self.isTakenUp = isTakenUp
-        self.occasion = occasion
+        self.isResumed = isResumed
+        self.policy = policy
         self.state = Mutex(
-            State(job: job, written: drives.environment.now, isKept: occasion == .always))
+            State(job: job, written: drives.environment.now, isPersisted: policy == .always))
     }
 
     var job: DriveJob { self.state.withLock { $0.job } }
 
-    /// False if another edge has taken the job over.
+    /// Writes the record. Returns `false` if another edge has taken over the job.
     func write(deadline: Instant) async throws(DriveError) -> Bool {
-        let (job, isKept) = self.state.withLock { ($0.job, $0.isKept) }
-        guard isKept else { return true }
+        let (job, isPersisted) = self.state.withLock { ($0.job, $0.isPersisted) }
+        guard isPersisted else { return true }
         let record = RecordJob(job, known: job.updated)
         switch try await self.drives.submit(record, deadline: deadline) {
         case .jobRecorded(let time):
             let now = self.drives.environment.now
             self.state.withLock {
-                $0 = State(job: job.recorded(at: time), written: now, isKept: true)
+                $0 = State(job: job.recorded(at: time), written: now, isPersisted: true)
             }
             return true
         case .jobTakenOver: return false
         case .limitReached:
-            guard self.occasion == .whenLong else { throw .refused(.limitReached) }
-            // It goes on without a record, and tries again later.
+            guard self.policy == .whenLong else { throw .refused(.limitReached) }
+            // The job continues without a record, and tries again later.
             let now = self.drives.environment.now
-            self.state.withLock { ($0.isKept, $0.written) = (false, now) }
+            self.state.withLock { ($0.isPersisted, $0.written) = (false, now) }
             return true
         }
     }
 
-    /// Writes how far the job has come, if that was last written a while ago.
+    /// Records the job's progress if `period` has passed since the last write.
     func write(_ progress: DriveJob, after period: Duration) async throws(DriveError) -> Bool {
         let now = self.drives.environment.now
         guard now - self.state.withLock({ $0.written }) >= period else { return true }
         self.take(progress)
-        if self.occasion == .whenLong { self.state.withLock { $0.isKept = true } }
+        if self.policy == .whenLong { self.state.withLock { $0.isPersisted = true } }
         return try await self.write(deadline: now + Self.timeout)
     }
 
@@ -81,7 +79,7 @@ final class JobRecord: Sendable {
 
     func end(_ progress: DriveJob, on loop: any EventLoop) async {
         self.take(progress)
-        for _ in 0..<Self.maxTries {
+        for _ in 0..<Self.maxAttempts {
             do throws(DriveError) {
                 _ = try await self.write(deadline: loop.now + Self.timeout)
                 return

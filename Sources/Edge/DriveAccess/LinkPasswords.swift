@@ -7,40 +7,41 @@ import Primitives
 import Synchronization
 import Wire
 
-/// Checks the passwords of links. Wrong ones slow down only the address that they come from, and only for that link.
+/// Verifies the passwords of share links. Wrong guesses delay only their own network, and only for
+/// that link.
 ///
-/// Edges tell each other of each guess, so that five edges don't give a client five times as many.
+/// Edges broadcast each guess, so that more edges don't give an attacker more guesses.
 package final class LinkPasswords: Sendable {
-    /// The kind of the messages between edges.
+    /// The message kind with which edges broadcast guesses.
     package static let messageKind: UInt16 = 0x0305
 
     fileprivate struct Source: Hashable, Sendable {
-        let link: SessionToken
+        let link: TokenHash
         let address: String
     }
 
-    /// What edges tell each other.
+    /// The message that reports a guess to the other edges.
     fileprivate struct Guess: WireMessage {
         let source: Source
         let isRight: Bool
     }
 
     package enum Verdict: Sendable {
-        /// Has what scrypt made of the password. It proves the password for less work.
+        /// The password is correct. `key` is its scrypt output, which is cheaper to verify again.
         case right(key: [UInt8])
         case wrong
         case mustWait(seconds: UInt64)
     }
 
-    /// Wrong passwords without a wait.
+    /// The number of wrong passwords allowed before delays begin.
     private static let free = 5
-    /// For a guess that finds too many others waiting.
-    private static let crowdSeconds: UInt64 = 3
+    /// The wait when too many passwords are queued for hashing.
+    private static let busyRetrySeconds: UInt64 = 3
 
     private let hashing: PasswordHashing
     private let environment: any Environment
     private let metadata: Metadata
-    private let delays = Mutex(GuessDelays<Source>())
+    private let delays = Mutex(GuessThrottle<Source>())
 
     init(_ hashing: PasswordHashing, _ objects: ObjectAccess) {
         self.hashing = hashing
@@ -48,13 +49,15 @@ package final class LinkPasswords: Sendable {
         self.metadata = objects.metadata
     }
 
-    /// - Parameter address: the client's.
+    /// Verifies a password, unless the client has to wait.
+    ///
+    /// - Parameter address: The client's address.
     package func check(
         _ password: String, _ record: PasswordRecord, of link: DriveLink, from address: String
     ) async -> Verdict {
         let source = Source(link: link.token, address: ClientNetwork(address).text)
         let now = self.environment.now
-        // A guess counts as wrong until it has proven right: many may come at once.
+        // Count the guess as wrong until it is verified, since many may arrive at once.
         let wait = self.delays.withLock { delays -> Duration? in
             if let wait = delays.wait(for: source, free: Self.free, now: now) { return wait }
             delays.failed(source, now: now)
@@ -65,17 +68,17 @@ package final class LinkPasswords: Sendable {
             of: password, salt: record.salt, costBits: record.costBits, from: address)
         guard let key else {
             self.delays.withLock { $0.forgive(source) }
-            return .mustWait(seconds: Self.crowdSeconds)
+            return .mustWait(seconds: Self.busyRetrySeconds)
         }
         let isRight = ConstantTime.equal(SHA256.hash(key), record.sha256)
-        self.metadata.cluster.tellOtherEdges(
+        self.metadata.cluster.broadcastToEdges(
             Guess(source: source, isRight: isRight).encoded, kind: Self.messageKind)
         guard isRight else { return .wrong }
         self.delays.withLock { $0.succeeded(source) }
         return .right(key: key)
     }
 
-    /// Counts a guess at another edge.
+    /// Counts a guess that another edge has reported.
     package func receive(_ message: [UInt8]) {
         let guess: Guess
         do throws(FormatError) { guess = try Guess(decoding: message) } catch { return }
@@ -101,7 +104,7 @@ extension LinkPasswords.Guess {
     init(from reader: inout ByteReader) throws(FormatError) {
         let version = try reader.read(UInt8.self)
         guard version == 1 else { throw .unknownVersion(Int(version)) }
-        let link = try SessionToken(from: &reader)
+        let link = try TokenHash(from: &reader)
         let address = try reader.readString(field: "address", limit: CatalogLimits.addressBytes)
         self.init(source: .init(link: link, address: address), isRight: try reader.readBool())
     }

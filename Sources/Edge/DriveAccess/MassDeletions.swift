@@ -2,18 +2,18 @@ import Catalog
 import IORuntime
 import Primitives
 
-/// Many items that somebody's programs have deleted from a drive in a short time, perhaps by mistake.
+/// A burst of deletions from a drive, which may have been a mistake.
 package struct MassDeletion: Equatable, Sendable {
-    /// When the first and the last of them were deleted.
+    /// The time of the first deletion. `until` is that of the last.
     package var since: Timestamp
     package var until: Timestamp
     package var items: UInt64
     package var users: [UserName]
 
-    /// An entry of the trash.
+    /// An entry in the trash.
     package struct Entry: Equatable, Sendable {
         package let time: Timestamp
-        /// The item itself and everything below it.
+        /// The number of deleted items: the entry itself and its descendants.
         package let items: UInt64
         package let user: UserName
 
@@ -24,23 +24,23 @@ package struct MassDeletion: Equatable, Sendable {
         }
     }
 
-    /// Deletions with a longer pause between them are apart.
+    /// A pause this long separates two bursts.
     package static let period: Duration = .seconds(60)
     private static let manyItems: UInt64 = 1_000
-    /// A part of a smaller drive is nothing to speak of.
+    /// Drives with fewer items are exempt from the rule about half of the drive.
     private static let minItems: UInt64 = 50
 
-    /// The mass deletions among entries of the trash: more than 1,000 items within a minute, or more than half of the
-    /// drive.
+    /// Finds the bursts that deleted more than 1,000 items, or more than half of the drive, within
+    /// a minute.
     ///
     /// - Parameters:
-    ///   - entries: the latest first.
-    ///   - present: how many items the drive has now.
+    ///   - entries: The trash entries, newest first.
+    ///   - present: The number of items now in the drive.
     package static func find(in entries: [Entry], present: UInt64) -> [MassDeletion] {
         var found: [MassDeletion] = []
         var rest = entries[...]
         while let last = rest.first {
-            // Everything without a pause belongs together.
+            // Consecutive deletions without a pause form one burst.
             var end = rest.startIndex + 1
             while end < rest.endIndex, rest[end - 1].time < rest[end].time + Self.period {
                 end += 1
@@ -48,9 +48,9 @@ package struct MassDeletion: Equatable, Sendable {
             let together = rest[..<end]
             rest = rest[end...]
             let items = together.reduce(0) { $0 + $1.items }
-            let most = self.maxInPeriod(together)
-            let isHalf = present + items >= Self.minItems && most > (present + items) / 2
-            guard let first = together.last, most > Self.manyItems || isHalf else { continue }
+            let peak = self.maxInPeriod(together)
+            let isHalf = present + items >= Self.minItems && peak > (present + items) / 2
+            guard let first = together.last, peak > Self.manyItems || isHalf else { continue }
             found.append(
                 MassDeletion(
                     since: first.time, until: last.time, items: items,
@@ -60,7 +60,7 @@ package struct MassDeletion: Equatable, Sendable {
     }
 
     private static func maxInPeriod(_ entries: ArraySlice<Entry>) -> UInt64 {
-        var (most, sum) = (UInt64(0), UInt64(0))
+        var (peak, sum) = (UInt64(0), UInt64(0))
         var start = entries.startIndex
         for entry in entries {
             sum += entry.items
@@ -68,22 +68,23 @@ package struct MassDeletion: Equatable, Sendable {
                 sum -= entries[start].items
                 start += 1
             }
-            most = max(most, sum)
+            peak = max(peak, sum)
         }
-        return most
+        return peak
     }
 }
 
 extension DriveAccess {
-    /// How far back mass deletions are looked for.
+    /// How far back to search.
     private static let lookBack: Duration = .seconds(-7 * 86_400)
     private static let maxEntries = 10_000
 
-    /// What somebody may have deleted from a drive by mistake. Only the trash knows, so deleting costs nothing more.
+    /// Returns a drive's mass deletions of the last week. They are derived from the trash, so
+    /// detection adds no cost to deleting.
     package func massDeletions(
         in drive: BucketName, for subject: some SubjectConvertible, deadline: Instant
     ) async throws(DriveError) -> [MassDeletion] {
-        let use = try await self.ask(DriveQuery(drive, for: subject), deadline: deadline)
+        let use = try await self.query(DriveQuery(drive, for: subject), deadline: deadline)
         let trash = try await self.trash(
             of: drive, for: subject, since: self.environment.wallClock + Self.lookBack,
             deadline: deadline)
@@ -91,18 +92,18 @@ extension DriveAccess {
             guard case .deleted(let time, let user) = place.item.state else { return nil }
             return MassDeletion.Entry(at: time, items: place.item.count, by: user)
         }
-        // The drive's own folder is none of its items.
+        // The root folder doesn't count.
         return MassDeletion.find(in: entries, present: use.root.count - 1)
     }
 
-    /// The latest entries of the trash, the latest first.
+    /// Returns the trash entries deleted since a time, newest first, up to about `maxEntries`.
     private func trash(
         of drive: BucketName, for subject: some SubjectConvertible, since: Timestamp,
         deadline: Instant
     ) async throws(DriveError) -> [LocatedItem] {
-        var (found, after) = ([LocatedItem](), TrashPlace?.none)
+        var (found, after) = ([LocatedItem](), TrashPosition?.none)
         while found.count < Self.maxEntries {
-            let page = try await self.ask(
+            let page = try await self.query(
                 TrashQuery(of: drive, for: subject, after: after), deadline: deadline)
             found += page.items.prefix { $0.item.wasDeleted(since: since) }
             guard let next = page.next, next.deleted >= since else { break }
@@ -111,10 +112,10 @@ extension DriveAccess {
         return found
     }
 
-    /// Brings back everything that was deleted in a time, to where it was.
+    /// Restores everything that was deleted within a time range, inclusive.
     ///
-    /// - Parameter stepTimeout: for each of them.
-    /// - Returns: how many entries of the trash came back, and how many could not.
+    /// - Parameter stepTimeout: The timeout for each item.
+    /// - Returns: The numbers of trash entries that were and weren't restored.
     package func restoreAll(
         in drive: BucketName, since: Timestamp, until: Timestamp, by subject: Subject,
         stepTimeout: Duration
@@ -130,7 +131,7 @@ extension DriveAccess {
 }
 
 extension Item {
-    /// The item itself and everything below it.
+    /// The number of items: this one and its descendants.
     fileprivate var count: UInt64 { self.sums.map { 1 + $0.files + $0.folders } ?? 1 }
 
     fileprivate func wasDeleted(since time: Timestamp) -> Bool {

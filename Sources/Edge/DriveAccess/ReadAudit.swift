@@ -6,8 +6,8 @@ import Synchronization
 
 /// Who has read which file, for the audit logs of drives.
 ///
-/// An edge collects reads and writes them down once a minute: one entry for each user, file and hour. If the edge dies, its
-/// last minute is missing.
+/// An edge collects reads and writes them down once a minute: one entry for each user, file and
+/// hour. If the edge dies, its last minute is missing.
 package final class ReadAudit: Sendable {
     private struct Key: Hashable, Sendable {
         let drive: BucketName
@@ -31,7 +31,7 @@ package final class ReadAudit: Sendable {
     private static let period: Duration = .seconds(60)
     private static let timeout: Duration = .seconds(30)
     /// Collected together. Beyond this number, the oldest minute is written at once.
-    private static let most = 50_000
+    private static let maxEntries = 50_000
 
     private let objects: ObjectAccess
     private let state = Mutex(State())
@@ -47,7 +47,9 @@ package final class ReadAudit: Sendable {
             label: origin.label)
         let now = self.objects.environment.wallClock
         let mustBegin = self.state.withLock { state in
-            guard state.reads.count < Self.most || state.reads[key] != nil else { return false }
+            guard state.reads.count < Self.maxEntries || state.reads[key] != nil else {
+                return false
+            }
             let name = item.number == .root ? drive.text : item.name.description
             state.reads[key, default: Reads(name: name, first: now)].count += 1
             defer { state.isWriting = true }

@@ -8,15 +8,16 @@ import Primitives
 import Synchronization
 import Wire
 
-/// Keeps one client from taking an edge away from all others: limits the requests and bytes of each address and session.
+/// Rate-limits the requests and bytes of each client address and session, so that one client can't
+/// starve the others.
 final class ClientLimits: Sendable {
-    /// The kind of the messages in which edges tell each other what clients use.
+    /// The message kind with which edges exchange `UsageReport`s.
     static let messageKind: UInt16 = 0x0301
 
     private struct State: Sendable {
         var requests: RateLimiter?
         var bytes: RateLimiter?
-        var isTelling = false
+        var isReporting = false
     }
 
     private let environment: any Environment
@@ -24,11 +25,9 @@ final class ClientLimits: Sendable {
     private let state: Mutex<State>
 
     /// - Parameters:
-    ///   - requests: a second; 0: no limit.
-    ///   - bytes: a second; 0: no limit.
-    init(
-        requests: Int, bytes: Int, environment: any Environment, cluster: ClusterClient
-    ) {
+    ///   - requests: The limit in requests per second, or 0 for no limit.
+    ///   - bytes: The limit in bytes per second, or 0 for no limit.
+    init(requests: Int, bytes: Int, environment: any Environment, cluster: ClusterClient) {
         self.environment = environment
         self.cluster = cluster
         self.state = Mutex(
@@ -37,37 +36,39 @@ final class ClientLimits: Sendable {
                 bytes: bytes > 0 ? RateLimiter(perSecond: Double(bytes)) : nil))
     }
 
-    /// The client's address, unless it is this machine, and the session that it uses.
-    private func clients(of visit: APIExchange) -> [UInt64] {
-        let address = visit.request.remoteAddress
-        let session = UserAuthenticator.token(of: visit)
+    /// Returns the hashes of the client's network (unless it is loopback) and of its session token.
+    private func clients(of exchange: APIExchange) -> [UInt64] {
+        let address = exchange.request.remoteAddress
+        let session = UserAuthenticator.token(of: exchange)
         return (address.isLoopback ? [] : [StableHash.of(ClientNetwork(address.host).text.utf8)])
             + (session.map { [StableHash.of($0.utf8)] } ?? [])
     }
 
-    /// Counts a request. Returns how long its client must wait before the next one; nil: the request may be served.
-    func admit(_ visit: APIExchange) -> Duration? {
+    /// Counts a request. Returns how long the client must wait, or `nil` if the request may be
+    /// served.
+    func admit(_ exchange: APIExchange) -> Duration? {
         guard self.state.withLock({ $0.requests != nil || $0.bytes != nil }) else { return nil }
-        let clients = self.clients(of: visit)
+        let clients = self.clients(of: exchange)
         guard !clients.isEmpty else { return nil }
         let now = self.environment.now
-        let (wait, mustTell, limitsBytes) = self.state.withLock { state in
+        let (wait, mustStartReporting, limitsBytes) = self.state.withLock { state in
             let waits = clients.map { client -> Duration? in
-                // Refused requests don't count. Otherwise a client that tries again too early would never be served.
+                // Rejected requests don't count. Otherwise a client that retries too early would
+                // never be served.
                 if let wait = state.requests?.wait(of: client, at: now) { return wait }
                 return state.requests?.add(1, to: client, at: now)
             }
-            defer { state.isTelling = true }
-            return (waits.compactMap { $0 }.max(), !state.isTelling, state.bytes != nil)
+            defer { state.isReporting = true }
+            return (waits.compactMap { $0 }.max(), !state.isReporting, state.bytes != nil)
         }
-        if mustTell { self.cluster.loop.spawn { await self.tell() } }
+        if mustStartReporting { self.cluster.loop.spawn { await self.sendReports() } }
         if limitsBytes {
-            visit.pace = { [weak self] count in self?.moved(count, by: clients) }
+            exchange.pace = { [weak self] count in self?.moved(count, by: clients) }
         }
         return wait
     }
 
-    /// How long a transfer must pause.
+    /// Counts transferred bytes, and returns how long the transfer must pause.
     private func moved(_ count: Int, by clients: [UInt64]) -> Duration? {
         let now = self.environment.now
         return self.state.withLock { state in
@@ -77,29 +78,31 @@ final class ClientLimits: Sendable {
 
     // MARK: Other edges
 
-    /// Tells the other edges what clients use, until nobody uses much.
-    private func tell() async {
+    /// Periodically sends usage reports to the other edges, until there is nothing to report.
+    private func sendReports() async {
         while true {
-            do { try await self.cluster.loop.sleep(for: RateLimiter.newsPeriod) } catch { return }
-            let news = self.state.withLock { state in
-                let news = UseNews(
-                    requests: state.requests?.takeNews() ?? [],
-                    bytes: state.bytes?.takeNews() ?? [])
-                if news.requests.isEmpty, news.bytes.isEmpty { state.isTelling = false }
-                return news
+            do { try await self.cluster.loop.sleep(for: RateLimiter.reportInterval) } catch {
+                return
             }
-            guard !news.requests.isEmpty || !news.bytes.isEmpty else { return }
-            self.cluster.tellOtherEdges(news.encoded, kind: Self.messageKind)
+            let report = self.state.withLock { state in
+                let report = UsageReport(
+                    requests: state.requests?.takeReport() ?? [],
+                    bytes: state.bytes?.takeReport() ?? [])
+                if report.requests.isEmpty, report.bytes.isEmpty { state.isReporting = false }
+                return report
+            }
+            guard !report.requests.isEmpty || !report.bytes.isEmpty else { return }
+            self.cluster.broadcastToEdges(report.encoded, kind: Self.messageKind)
         }
     }
 
     func receive(_ message: [UInt8]) {
-        let news: UseNews
-        do throws(FormatError) { news = try UseNews(decoding: message) } catch { return }
+        let report: UsageReport
+        do throws(FormatError) { report = try UsageReport(decoding: message) } catch { return }
         let now = self.environment.now
         self.state.withLock { state in
-            for entry in news.requests { state.requests?.heard(entry, at: now) }
-            for entry in news.bytes { state.bytes?.heard(entry, at: now) }
+            for entry in report.requests { state.requests?.merge(entry, at: now) }
+            for entry in report.bytes { state.bytes?.merge(entry, at: now) }
         }
     }
 }

@@ -1,33 +1,33 @@
 import Primitives
 
-/// The names of an edge, by which it finds out whether a request's host names a bucket.
+/// The host names of an edge, used to recognize virtual-hosted-style S3 requests.
 ///
-/// If the domain is known, `photos.s3.example.com/a.jpg` means the same as
-/// `s3.example.com/photos/a.jpg`. If the edge did not know the domain, it would create or delete a
-/// bucket `a.jpg`. So it refuses unknown hosts.
+/// For a known domain, `photos.s3.example.com/a.jpg` is the same as `s3.example.com/photos/a.jpg`.
+/// For an unknown domain, the same request would create or delete a bucket `a.jpg`, so S3 requests
+/// for unknown hosts are refused.
 package struct EdgeHosts: Sendable {
-    /// The meaning of a request's host.
+    /// What a request's `Host` header refers to.
     package enum Meaning: Equatable, Sendable {
-        /// The edge. The path names the bucket.
+        /// The edge itself. The path names the bucket.
         case edge
-        /// A bucket, by the text before the domain, which may be no valid name.
+        /// A bucket. The text before the domain is not necessarily a valid bucket name.
         case bucket(String)
         case unknown(String)
     }
 
-    /// In lower case, the longest first, since a name belongs to the closest domain.
+    /// Lowercased and sorted longest first, so that the most specific domain matches.
     private let domains: [String]
     private let isOwnName: @Sendable (String) -> Bool
 
     /// - Parameters:
-    ///   - domains: names of the cluster whose subdomains are buckets.
-    ///   - isOwnName: whether this is the name of an edge, without a bucket.
+    ///   - domains: The cluster's domains, whose subdomains are buckets.
+    ///   - isOwnName: Returns whether a name refers to an edge itself.
     package init(domains: [String], isOwnName: @escaping @Sendable (String) -> Bool) {
         self.domains = domains.map { $0.lowercased() }.sorted { $0.utf8.count > $1.utf8.count }
         self.isOwnName = isOwnName
     }
 
-    /// - Parameter host: the value of the Host field, with or without a port; nil if there is none.
+    /// Classifies a `Host` header, with or without a port. A missing header refers to the edge.
     package func meaning(of host: ArraySlice<UInt8>?) -> Meaning {
         guard let host, !Self.isAddress(host) else { return .edge }
         var name = String(
@@ -40,11 +40,11 @@ package struct EdgeHosts: Sendable {
             let before = name.dropLast(domain.utf8.count)
             if before.hasByteSuffix(".") { return .bucket(String(before.dropLast())) }
         }
-        // A name without a dot has no bucket before it.
+        // A name without a dot can't include a bucket.
         return !name.containsByte(".") || self.isOwnName(name) ? .edge : .unknown(name)
     }
 
-    /// `127.0.0.1:9001` and `[::1]:9001`, as most requests have it.
+    /// Returns whether the host is an IP address, such as `127.0.0.1:9001` or `[::1]:9001`.
     private static func isAddress(_ host: ArraySlice<UInt8>) -> Bool {
         host.first == UInt8(ascii: "[")
             || host.prefix { $0 != UInt8(ascii: ":") }.allSatisfy {

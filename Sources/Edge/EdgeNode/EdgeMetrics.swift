@@ -2,9 +2,9 @@ import HTTPSyntax
 import Primitives
 import Telemetry
 
-/// Counts an edge's requests.
+/// The request metrics of an edge.
 struct EdgeMetrics: Sendable {
-    /// By method, then by the first digit of the status.
+    /// Indexed by method, then by status class.
     private let requests: [[Counter]]
     private let latency: Histogram
     private let receivedBytes: Counter
@@ -18,19 +18,19 @@ struct EdgeMetrics: Sendable {
             Self.classes.map { statusClass in
                 registry.counter(
                     "holdfast_edge_requests_total", ["method": method, "status": statusClass],
-                    help: "Requests answered, by method and class of status.")
+                    help: "HTTP requests served, by method and status class.")
             }
         }
         self.latency = registry.histogram(
             "holdfast_edge_request_seconds",
-            help: "From a request's head to the end of its response.")
+            help: "Time from receiving a request's headers to the end of its response.")
         self.receivedBytes = registry.counter(
-            "holdfast_edge_received_bytes_total", help: "Body bytes of requests.")
+            "holdfast_edge_received_bytes_total", help: "Request body bytes received.")
         self.sentBytes = registry.counter(
-            "holdfast_edge_sent_bytes_total", help: "Body bytes of responses.")
+            "holdfast_edge_sent_bytes_total", help: "Response body bytes sent.")
     }
 
-    func answered(
+    func record(
         _ method: Method, _ status: Status, in span: Duration, receivedBytes: UInt64,
         sentBytes: UInt64
     ) {

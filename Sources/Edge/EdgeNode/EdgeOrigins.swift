@@ -1,11 +1,12 @@
-/// Where browsers find the other edges of the cluster, and which of them share the sessions of this one.
+/// The origins at which browsers can reach the other edges, and which of them share sessions with
+/// this one.
 package struct EdgeOrigins: Sendable {
     /// An edge that has announced its ports.
     package struct Edge: Sendable {
-        /// Its address without the port.
+        /// The edge's address, without a port.
         let machine: String
         let plainPort: UInt16
-        /// Nil: the edge has no certificate.
+        /// The HTTPS port, or `nil` if the edge has no certificate.
         let securePort: UInt16?
 
         package init(machine: String, plainPort: UInt16, securePort: UInt16?) {
@@ -15,7 +16,7 @@ package struct EdgeOrigins: Sendable {
         }
     }
 
-    /// The address of this edge without its port.
+    /// This edge's address, without a port.
     private let machine: String?
     private let others: [Edge]
 
@@ -24,10 +25,10 @@ package struct EdgeOrigins: Sendable {
         self.others = others
     }
 
-    /// The origins of the other edges, such as `http://10.0.0.2:9002`.
+    /// Returns the origins of the other edges, such as `http://10.0.0.2:9002`.
     ///
-    /// - Parameter host: what the browser calls this edge. Edges of the same machine get that name too, because
-    ///   browsers send a session only to the name that it came from.
+    /// - Parameter host: The name that the browser uses for this edge. Edges on the same machine
+    ///   get the same name, because browsers send a cookie only to the host that set it.
     package func all(isSecure: Bool, asSeenAt host: ArraySlice<UInt8>?) -> [String] {
         let name = host.flatMap(Self.name)
         return self.others.compactMap { edge in
@@ -36,17 +37,18 @@ package struct EdgeOrigins: Sendable {
         }
     }
 
-    /// Whether a page of another origin may use the session that its requests carry. This is the only place that
-    /// decides it.
+    /// Returns whether a web page from another origin may use the session cookie on its requests.
+    /// This is the only place that decides it.
     ///
-    /// The page of an edge goes on at another one when its own edge dies. Browsers send a session's cookie to all
-    /// ports of a host, and let pages of all these ports send requests with it. So any program that listens on the
-    /// same host could use the session if its pages were allowed. Only a port that an edge of the cluster has
-    /// announced is one of ours. It stays so while the edge is down, because then its page needs the others.
+    /// The web app fails over to another edge when its own goes down. Browsers send a cookie to all
+    /// ports of a host, so any program listening on that host could use the session if its pages
+    /// were allowed. Only ports that an edge has announced are trusted. They remain trusted while
+    /// that edge is down, because that is when its web app needs the others.
     ///
-    /// Edges of other hosts are refused: the cookie doesn't reach them, so their pages have sessions of their own.
+    /// Edges on other hosts are refused. The cookie doesn't reach them, so they have their own
+    /// sessions.
     ///
-    /// - Parameter host: that of the request.
+    /// - Parameter host: The request's `Host` header.
     package func mayUseSession(
         pageOf origin: String, isSecure: Bool, host: ArraySlice<UInt8>?
     ) -> Bool {
@@ -57,7 +59,8 @@ package struct EdgeOrigins: Sendable {
         }
     }
 
-    /// The name or IPv4 address in a Host field. Nil for anything else: it goes into the page's policy.
+    /// Returns the host name or IPv4 address in a `Host` header. Anything else yields `nil`,
+    /// because the result ends up in a `Content-Security-Policy`.
     private static func name(_ host: ArraySlice<UInt8>) -> String? {
         let name = host.prefix { $0 != UInt8(ascii: ":") }
         let isPlain = name.allSatisfy { byte in
@@ -73,7 +76,7 @@ package struct EdgeOrigins: Sendable {
 }
 
 extension EdgeOrigins.Edge {
-    /// As browsers write it: without the usual port.
+    /// Returns the origin as browsers serialize it, without the default port.
     fileprivate func origin(isSecure: Bool, host: String) -> String? {
         guard isSecure else {
             return "http://\(host)" + (self.plainPort == 80 ? "" : ":\(self.plainPort)")

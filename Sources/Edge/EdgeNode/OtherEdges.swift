@@ -6,10 +6,11 @@ import Primitives
 import Synchronization
 import Wire
 
-/// Where browsers find the other edges, so that the page can go on when its own edge dies.
+/// Tracks the ports of the other edges, so that the web app can fail over when its own edge goes
+/// down.
 ///
-/// Only an edge knows its ports. It tells them to the others now and then, and when another one starts and asks. A page learns
-/// them only once, when it is opened.
+/// Each edge announces its ports periodically, and when another edge starts and asks for them. The
+/// web app reads them only once, when it loads.
 final class OtherEdges: Sendable {
     static let messageKind: UInt16 = 0x0310
     private static let period: Duration = .seconds(10)
@@ -37,9 +38,9 @@ final class OtherEdges: Sendable {
         self.cluster.loop.spawn {
             var pause = Self.firstPause
             while true {
-                self.cluster.tellOtherEdges(message, kind: Self.messageKind)
+                self.cluster.broadcastToEdges(message, kind: Self.messageKind)
                 if pause < Self.period {
-                    self.cluster.tellOtherEdges(Self.question, kind: Self.messageKind)
+                    self.cluster.broadcastToEdges(Self.question, kind: Self.messageKind)
                 }
                 do { try await self.cluster.loop.sleep(for: pause) } catch { return }
                 pause = min(pause * 2, Self.period)
@@ -50,7 +51,7 @@ final class OtherEdges: Sendable {
     func receive(_ message: [UInt8]) {
         guard message != Self.question else {
             if let own = self.own.withLock({ $0 }) {
-                self.cluster.tellOtherEdges(own, kind: Self.messageKind)
+                self.cluster.broadcastToEdges(own, kind: Self.messageKind)
             }
             return
         }
@@ -60,7 +61,8 @@ final class OtherEdges: Sendable {
         } catch { return }
     }
 
-    /// Edges that are down are among them: their pages go on elsewhere, and pages of others go on there later.
+    /// Edges that are down are among them: their pages go on elsewhere, and pages of others go on
+    /// there later.
     var origins: EdgeOrigins {
         let ports = self.known.withLock { $0 }
         let nodes = self.cluster.nodes.sorted { $0.id < $1.id }

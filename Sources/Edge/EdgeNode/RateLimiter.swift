@@ -1,45 +1,48 @@
 import Primitives
 import Wire
 
-/// How much each client has used lately: a leaky bucket for each, which all edges fill together.
+/// A leaky bucket per client, which all edges fill together.
 ///
-/// An edge adds what it serves at once, and tells the others four times a second of clients that use a fair part of their
-/// rate. So a client that goes to five edges gets little more than one that goes to one.
+/// An edge adds its own traffic immediately, and reports clients that use a significant share of
+/// their rate to the other edges four times a second. A client therefore gains little by spreading
+/// its requests over several edges.
 package struct RateLimiter: Sendable {
     private struct Level: Sendable {
         var amount = 0.0
         var time: Instant
     }
 
-    /// What a client may use at once, in seconds of its rate.
+    /// The burst size, in seconds of the rate.
     static let burstSeconds = 2.0
-    /// Levels remembered together. If there are more, those that are nearly empty are forgotten.
-    private static let most = 100_000
-    /// Levels below this part of the burst may be forgotten.
-    private static let quietPart = 0.25
-    /// How often edges tell each other.
-    static let newsPeriod: Duration = .milliseconds(250)
-    /// Others need not hear of clients that use less than this part of their rate. Ten edges may each leave it out.
-    private static let untoldPart = 0.04
+    /// The maximum number of tracked clients. At this limit, nearly idle clients are evicted.
+    private static let maxClients = 100_000
+    /// A client below this share of the burst size may be evicted.
+    private static let idleShare = 0.25
+    /// The interval between reports to the other edges.
+    static let reportInterval: Duration = .milliseconds(250)
+    /// Clients below this share of their rate aren't reported. It is small enough that ten edges
+    /// can each omit it.
+    private static let minReportedShare = 0.04
 
     let perSecond: Double
     private var levels: [UInt64: Level] = [:]
-    /// What clients have used since the last news.
-    private var untold: [UInt64: Double] = [:]
+    /// Each client's usage since the last report.
+    private var unreported: [UInt64: Double] = [:]
 
     package init(perSecond: Double) { self.perSecond = perSecond }
 
     private var burst: Double { self.perSecond * Self.burstSeconds }
 
-    /// Adds what a client uses. Returns how long it must wait before it may use more; nil: it need not.
+    /// Adds to a client's usage. Returns how long the client must wait, or `nil` if it is within
+    /// its limit.
     package mutating func add(_ amount: Double, to client: UInt64, at now: Instant) -> Duration? {
         let wait = self.wait(of: client, at: now)
         self.update(client, now) { $0.amount += amount }
-        self.untold[client, default: 0] += amount
+        self.unreported[client, default: 0] += amount
         return wait
     }
 
-    /// How long a client must wait; nil: it may go on.
+    /// Returns how long a client must wait, or `nil` if it is within its limit.
     package mutating func wait(of client: UInt64, at now: Instant) -> Duration? {
         let level = self.level(of: client, at: now)
         guard level > self.burst else { return nil }
@@ -53,7 +56,7 @@ package struct RateLimiter: Sendable {
 
     private mutating func update(_ client: UInt64, _ now: Instant, _ change: (inout Level) -> Void)
     {
-        if self.levels.count >= Self.most { self.forgetQuiet(at: now) }
+        if self.levels.count >= Self.maxClients { self.evictIdle(at: now) }
         var level = self.levels[client] ?? Level(time: now)
         level.amount = self.level(of: client, at: now)
         level.time = now
@@ -61,36 +64,36 @@ package struct RateLimiter: Sendable {
         self.levels[client] = level
     }
 
-    private mutating func forgetQuiet(at now: Instant) {
-        let quiet = self.burst * Self.quietPart
+    private mutating func evictIdle(at now: Instant) {
+        let quiet = self.burst * Self.idleShare
         for (client, _) in self.levels where self.level(of: client, at: now) < quiet {
             self.levels[client] = nil
         }
-        if self.levels.count >= Self.most { self.levels = [:] }
+        if self.levels.count >= Self.maxClients { self.levels = [:] }
     }
 
-    /// What the other edges should hear. To be called once in each `newsPeriod`.
-    package mutating func takeNews() -> [UseNews.Entry] {
-        let quiet = self.perSecond * Self.newsPeriod.seconds * Self.untoldPart
-        var news = self.untold.filter { $0.value >= quiet }
-        self.untold = [:]
-        if news.count > UseNews.maxEntries {
-            let most = news.sorted { $0.value > $1.value }.prefix(UseNews.maxEntries)
-            news = Dictionary(uniqueKeysWithValues: most.map { ($0.key, $0.value) })
+    /// Returns and resets the usage to report to other edges. Call it once per `reportInterval`.
+    package mutating func takeReport() -> [UsageReport.Entry] {
+        let quiet = self.perSecond * Self.reportInterval.seconds * Self.minReportedShare
+        var report = self.unreported.filter { $0.value >= quiet }
+        self.unreported = [:]
+        if report.count > UsageReport.maxEntries {
+            let largest = report.sorted { $0.value > $1.value }.prefix(UsageReport.maxEntries)
+            report = Dictionary(uniqueKeysWithValues: largest.map { ($0.key, $0.value) })
         }
-        return news.map { .init(client: $0.key, amount: UInt64($0.value.rounded(.up))) }
+        return report.map { .init(client: $0.key, amount: UInt64($0.value.rounded(.up))) }
     }
 
-    /// Another edge has served a client.
-    package mutating func heard(_ entry: UseNews.Entry, at now: Instant) {
+    /// Adds usage that another edge has reported.
+    package mutating func merge(_ entry: UsageReport.Entry, at now: Instant) {
         self.update(entry.client, now) { $0.amount += Double(entry.amount) }
     }
 }
 
-/// What one edge tells the others of clients that use much.
-package struct UseNews: WireMessage, Equatable {
+/// The message in which an edge reports its busiest clients to the other edges.
+package struct UsageReport: WireMessage, Equatable {
     package struct Entry: Equatable, Sendable {
-        /// The hash of an address or a session.
+        /// The hash of an address or a session token.
         package let client: UInt64
         package let amount: UInt64
 

@@ -1,26 +1,33 @@
+// FilesAPI is the JSON API under `/v1` that the web app, the command line and users' own programs
+// call. `ops/reference/openapi.yaml` is its reference. `Textbook/` adapts it to a second API.
+//
+// Start with `Routes.swift`, which lists every endpoint and its function. `FilesAPI` authenticates
+// and routes a request, and passes it to that function as a `FilesRequest`. Errors are thrown as
+// `Refusal`s, and sent as problem documents.
+
 import Catalog
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
 import Primitives
 
-/// Answers the files API, `/v1`: JSON for users' own programs, pages and devices. `Routes.swift` lists its
-/// operations.
-package struct FilesAPI: Sendable {
+/// Serves the files API (`/v1`) and the textbook API.
+package struct FilesAPI: EdgeAPI {
     package static let pathPrefix = Array("/v1/".utf8)
 
-    /// Whether a request is for this door.
-    package static func answers(_ head: RequestHead) -> Bool {
-        head.path.starts(with: Self.pathPrefix) || FilesRoute.isReference(head)
+    package static func handles(_ head: RequestHead) -> Bool {
+        head.path.starts(with: Self.pathPrefix) || FilesRoute.isTextbook(head)
     }
 
     private let drives: DriveAccess
     private let accounts: Accounts
     private let users: UserAuthenticator
 
-    /// Whether pages of another origin may use the session that a request to this host carries.
+    /// Returns whether a web page from another origin may use the session cookie of a request to
+    /// this host.
     package typealias SessionSharing =
         @Sendable (_ origin: String, _ isSecure: Bool, _ host: ArraySlice<UInt8>?) -> Bool
 
@@ -43,20 +50,18 @@ package struct FilesAPI: Sendable {
         {
             return
         }
-        do throws(Problem) {
+        do throws(Refusal) {
             let document = try await Self.takeTokenFromBody(of: exchange)
-            let signedIn = try await mappingErrors { () throws(Refusal) in
-                try await self.users.user(asking: exchange, deadline: exchange.deadline)
-            }
+            let signedIn = try await self.users.user(asking: exchange, deadline: exchange.deadline)
             let (route, captures) = try Self.route(exchange.head, isSignedIn: signedIn != nil)
             var signer: Subject?
-            if signedIn == nil, route.audience != .everybody {
+            if signedIn == nil, route.audience != .anyone {
                 signer = try await self.signer(of: exchange, route, captures)
             }
             if signer == nil, UserAuthenticator.isFromCookie(exchange.head),
-                route.audience != .everybody
+                route.audience != .anyone
             {
-                try self.checkPage(exchange)
+                try self.checkCookieRequest(exchange)
             }
             var request = try FilesRequest(
                 exchange, self.drives, self.accounts, self.users, signedIn, signer, captures)
@@ -68,14 +73,15 @@ package struct FilesAPI: Sendable {
         }
     }
 
-    /// Authenticates a textbook call by the `auth_token` in its body. Returns the body if it was read.
+    /// Authenticates a textbook call by the `auth_token` in its body. Returns the body if it was
+    /// read.
     private static func takeTokenFromBody(
         of exchange: APIExchange
-    ) async throws(Problem) -> FilesDocument? {
+    ) async throws(Refusal) -> JSONBody? {
         guard FilesRoute.mayHaveTokenInBody(exchange.head) else { return nil }
         let document = try await FilesRequest.readDocument(
-            of: exchange, limitBytes: ReferenceOperations.documentLimitBytes)
-        // Without a token, a cookie must not open these calls.
+            of: exchange, limitBytes: TextbookOperations.documentLimitBytes)
+        // Without a token, these calls must not fall back to a cookie.
         guard let token = try document.text("auth_token") else { throw .notSignedIn }
         exchange.addBearerToken(token)
         return document
@@ -83,27 +89,25 @@ package struct FilesAPI: Sendable {
 
     private static func check(
         _ request: FilesRequest, isFrom audience: FilesRoute.Audience
-    ) async throws(Problem) {
-        let outOfScope = Problem(
-            .forbidden, "forbidden",
-            "An app password or a session with a scope can't do this. Sign in with your password")
+    ) async throws(Refusal) {
+        let outOfScope = Refusal(
+            .forbidden, code: "forbidden",
+            "App passwords and scoped sessions can't do this. Sign in with your password")
         switch audience {
-        case .everybody, .sessions: return
+        case .anyone, .sessions: return
         case .allFiles:
-            // A signed URL has the scope of the session that asked for it.
+            // A signed URL has the scope of the session that requested it.
             guard try request.subject.scope == nil else { throw outOfScope }
         case .users, .recentSignIn:
             guard let session = request.signedIn?.session, session.mayManageAccount else {
                 throw outOfScope
             }
             guard audience == .recentSignIn else { return }
-            let isRecent = try await mappingErrors { () throws(Refusal) in
-                try await request.users.isRecentlyAuthenticated(
-                    session, of: request.exchange, deadline: request.exchange.deadline)
-            }
+            let isRecent = try await request.users.isRecentlyAuthenticated(
+                session, of: request.exchange, deadline: request.deadline)
             guard isRecent else {
-                throw Problem(
-                    .forbidden, "reauthentication-required",
+                throw Refusal(
+                    .forbidden, code: "reauthentication-required",
                     "Confirm your password to do this, or sign in again")
             }
         }
@@ -111,7 +115,7 @@ package struct FilesAPI: Sendable {
 
     private static let uploadsPrefix = Array("/v1/uploads/".utf8)
 
-    /// What a page of another origin may do. Nil: nothing.
+    /// Returns the CORS rule for a request, or `nil` if no cross-origin access is allowed.
     private func rule(
         for request: CrossOriginRequest, _ exchange: APIExchange
     ) -> CrossOriginRule? {
@@ -122,17 +126,17 @@ package struct FilesAPI: Sendable {
                 exposedHeaders: ["Retry-After"], maxAgeSeconds: 600)
         }
         guard exchange.head.path.starts(with: Self.uploadsPrefix) else { return nil }
-        // The URLs of chunks are signed, so any page may send them. Ours does when no edge of its host answers. Browsers
-        // refuse to send a cookie along where the origin is "*".
+        // Chunk URLs are signed, so any origin may use them. The web app does when no edge on its
+        // own host is reachable. Browsers don't send cookies if the allowed origin is "*".
         return CrossOriginRule(
             origins: ["*"], methods: ["PUT"], requestHeaders: ["content-type", "x-requested-with"],
             maxAgeSeconds: 3_600)
     }
 
-    /// Authenticates a request by its signed URL. Throws 401 if it has none that is valid.
+    /// Authenticates a request by its signed URL, and throws 401 if it has no valid one.
     private func signer(
         of exchange: APIExchange, _ route: FilesRoute, _ captures: [String]
-    ) async throws(Problem) -> Subject {
+    ) async throws(Refusal) -> Subject {
         let method = exchange.head.method == .head ? Method.get : exchange.head.method
         let session = try await mappingErrors { () throws(DriveError) in
             try await SignedRequests(self.drives).session(
@@ -141,11 +145,9 @@ package struct FilesAPI: Sendable {
             ) { route.signingDrive(for: captures, user: $0) }
         }
         guard let session else { throw .notSignedIn }
-        let signedIn = try await mappingErrors { () throws(Refusal) in
-            try await self.users.user(
-                withSession: session.token, in: session.user.slot, for: exchange,
-                deadline: exchange.deadline)
-        }
+        let signedIn = try await self.users.user(
+            withSession: session.token, in: session.user.slot, for: exchange,
+            deadline: exchange.deadline)
         guard let signedIn, signedIn.user.name == session.user else { throw .notSignedIn }
         let address = exchange.request.remoteAddress.host
         var subject = signedIn.subject(at: address)
@@ -155,53 +157,53 @@ package struct FilesAPI: Sendable {
 
     private static func route(
         _ head: RequestHead, isSignedIn: Bool
-    ) throws(Problem) -> (FilesRoute, [String]) {
-        let isReference = !head.path.starts(with: Self.pathPrefix)
+    ) throws(Refusal) -> (FilesRoute, [String]) {
+        let isTextbook = !head.path.starts(with: Self.pathPrefix)
         let prefix =
-            isReference ? FilesRoute.referencePrefixBytes(of: head.path) : Self.pathPrefix.count
+            isTextbook ? FilesRoute.textbookPrefixBytes(of: head.path) : Self.pathPrefix.count
         var path: [String] = []
         for segment in head.path.dropFirst(prefix)
             .split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: true)
         {
             guard let text = FilesRequest.text(segment) else {
-                throw .invalid("path", "The path of the URL is not percent-encoded UTF-8")
+                throw .invalid("path", "The URL's path is not percent-encoded UTF-8")
             }
             path.append(text)
         }
-        var known = (isReference ? FilesRoute.reference : FilesRoute.all).compactMap { route in
+        var known = (isTextbook ? FilesRoute.textbook : FilesRoute.all).compactMap { route in
             route.captures(of: path).map { (route, $0) }
         }
-        // `trash/restore` is no item of the trash.
+        // Literal segments win over captures: `trash/restore` isn't an item in the trash.
         let fewest = known.map(\.1.count).min()
         known.removeAll { $0.1.count != fewest }
         let found = known.first { $0.0.method == head.method }
         if let found { return found }
-        // A stranger learns nothing but how to sign in.
+        // Unauthenticated clients learn only how to sign in.
         guard isSignedIn else { throw .notSignedIn }
         guard !known.isEmpty else {
-            throw Problem(.notFound, "no-such-endpoint", "The files API has no such path")
+            throw Refusal(.notFound, code: "no-such-endpoint", "The files API has no such endpoint")
         }
-        var refusal = Refusal(.methodNotAllowed)
-        refusal.allowedMethods = known.map { $0.0.method.description }.joined(separator: ", ")
-        throw Problem(refusal)
+        throw .methodNotAllowed(but: known.map { $0.0.method.description }.joined(separator: ", "))
     }
 
-    /// Browsers send cookies with requests that pages of other sites make.
-    private func checkPage(_ exchange: APIExchange) throws(Problem) {
+    /// Protects against cross-site request forgery, since browsers add cookies to cross-site
+    /// requests.
+    private func checkCookieRequest(_ exchange: APIExchange) throws(Refusal) {
         let head = exchange.head
         if head.headers.contains("upgrade") { try self.checkSocket(exchange) }
-        // Those pages can't set this field.
+        // A cross-site request can't set `X-Requested-With` without a preflight.
         let isRead = head.method == .get || head.method == .head
         guard isRead || head.headers.contains("x-requested-with") else {
-            throw Problem(
-                .forbidden, "forbidden",
-                "Requests that change something with a cookie need the field "
+            throw Refusal(
+                .forbidden, code: "forbidden",
+                "Write requests that are authenticated by a cookie require the header "
                     + "X-Requested-With", field: "X-Requested-With")
         }
     }
 
-    /// Any page can open a WebSocket and read it: browsers leave this check to the server.
-    private func checkSocket(_ exchange: APIExchange) throws(Problem) {
+    /// Checks a WebSocket's origin. Browsers let any page open one, and leave this check to the
+    /// server.
+    private func checkSocket(_ exchange: APIExchange) throws(Refusal) {
         guard let origin = exchange.head.headers.text("origin") else { return }
         let host = String(decoding: exchange.head.host ?? [], as: UTF8.self)
         let isOwn = origin == "http://\(host)" || origin == "https://\(host)"
@@ -209,21 +211,20 @@ package struct FilesAPI: Sendable {
             isOwn
                 || self.mayUseSession(origin, exchange.request.isSecure, exchange.head.host)
         else {
-            throw Problem(
-                .forbidden, "forbidden", "A page of \(origin) can't open this", field: "Origin")
+            throw Refusal(
+                .forbidden, code: "forbidden",
+                "WebSocket connections from \(origin) are not allowed", field: "Origin")
         }
     }
 
     package func refuse(_ refusal: Refusal, _ exchange: APIExchange) async {
-        await self.refuse(Problem(refusal), exchange)
-    }
-
-    private func refuse(_ problem: Problem, _ exchange: APIExchange) async {
-        if problem.status == .unauthorized {
-            exchange.extendHeaders { $0.addChecked("WWW-Authenticate", "Bearer realm=\"holdfast\"") }
+        if refusal.status == .unauthorized {
+            exchange.extendHeaders {
+                $0.addChecked("WWW-Authenticate", "Bearer realm=\"holdfast\"")
+            }
         }
-        await exchange.refuse(problem.refusal, contentType: "application/problem+json") {
-            problem.document(exchange.id)
+        await exchange.refuse(refusal, contentType: "application/problem+json") {
+            refusal.problem(exchange.id).line
         }
     }
 }

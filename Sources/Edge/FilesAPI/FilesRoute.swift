@@ -1,36 +1,37 @@
 import Catalog
+import Gateway
 import HTTPSyntax
 import Primitives
 
-/// An operation of the files API, and the function that answers it.
+/// An endpoint of the files API, and the function that serves it.
 package struct FilesRoute: Sendable {
-    typealias Operation = @Sendable (FilesRequest) async throws(Problem) -> Void
+    typealias Operation = @Sendable (FilesRequest) async throws(Refusal) -> Void
 
     package let method: Method
-    /// The path after `/v1/`. `{}` stands for one segment, and `{*}` for all that are left.
+    /// The path after `/v1/`. `{}` matches one segment, and `{*}` all remaining ones.
     package let pattern: [Substring]
     let audience: Audience
-    /// Nil: the operation takes no signed URLs.
+    /// Which drive signs the route's URLs, or `nil` if it doesn't accept signed URLs.
     private let signingDrive: SigningDrive?
     let operation: Operation
 
     /// Which drive an operation addresses, and so whose key must have signed its URL.
     enum SigningDrive {
-        /// The one in the first capture, `DRIVE:ID`.
+        /// The drive in the first capture, `DRIVE:ID`.
         case driveInPath
         case ownDrive
     }
 
     /// Who may call a route. `FilesAPI` checks it before the operation runs.
     enum Audience {
-        case everybody
+        case anyone
         /// Any session, and signed URLs. Drives enforce the scope.
         case sessions
-        /// Sessions that may use all of their user's files, as those of sync clients may.
+        /// Sessions with access to all of their user's files, such as those of sync clients.
         case allFiles
-        /// Sessions that may manage the account: not those of sync clients, nor app passwords.
+        /// Sessions that may manage the account, which excludes sync clients and app passwords.
         case users
-        /// Like `users`, if the user gave the password in the last ten minutes. For sensitive actions.
+        /// Like `users`, but the password must have been entered in the last ten minutes.
         case recentSignIn
     }
 
@@ -46,7 +47,7 @@ package struct FilesRoute: Sendable {
         self.operation = operation
     }
 
-    /// The only drive whose key may sign a URL with these captures for a user; `nil` if none may.
+    /// Returns the only drive whose key may sign a URL with these captures, or `nil` if none may.
     func signingDrive(for captures: [String], user: UserName) -> BucketName? {
         switch self.signingDrive {
         case .driveInPath:
@@ -56,7 +57,7 @@ package struct FilesRoute: Sendable {
         }
     }
 
-    /// What stands for `{}` and `{*}`; nil where the path is another one.
+    /// Returns the segments that match `{}` and `{*}`, or `nil` if the path doesn't match.
     func captures(of path: [String]) -> [String]? {
         var captures: [String] = []
         for (place, word) in self.pattern.enumerated() {

@@ -1,11 +1,11 @@
 import HTTPSyntax
 
-/// All operations, a line each. `ops/reference/openapi.yaml` describes them.
+/// The endpoints of the files API. `ops/reference/openapi.yaml` documents them.
 extension FilesRoute {
     package static let all: [FilesRoute] = [
-        .init(.post, "sessions", for: .everybody, SessionOperations.create),
+        .init(.post, "sessions", for: .anyone, SessionOperations.create),
         .init(.get, "sessions", for: .users, SessionOperations.list),
-        .init(.delete, "sessions/{}", SessionOperations.end),
+        .init(.delete, "sessions/{}", SessionOperations.revoke),
         .init(.post, "me/reauthenticate", for: .users, SessionOperations.reauthenticate),
         .init(.get, "me", UserOperations.me),
         .init(.patch, "me", for: .users, UserOperations.changeMe),
@@ -26,7 +26,7 @@ extension FilesRoute {
         .init(.patch, "users/{}", for: .recentSignIn, UserOperations.change),
         .init(.delete, "users/{}", for: .recentSignIn, UserOperations.remove),
         .init(.post, "users/{}/invitation", for: .recentSignIn, UserOperations.invite),
-        .init(.post, "invitations", for: .everybody, UserOperations.acceptInvitation),
+        .init(.post, "invitations", for: .anyone, UserOperations.acceptInvitation),
         .init(.get, "access-keys", for: .users, AccessKeyOperations.list),
         .init(.post, "access-keys", for: .recentSignIn, AccessKeyOperations.create),
         .init(.delete, "access-keys/{}", for: .users, AccessKeyOperations.delete),

@@ -5,46 +5,49 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// One request at a door, its deadline, and its response with the fields that every response has.
-/// It belongs to the connection's task.
+/// One request to an API, with its deadline and its response.
+///
+/// It adds the headers that all responses share, and enforces the request's lease and rate limit on
+/// both bodies. It is confined to the connection's task.
 package final class APIExchange {
     package let request: HTTPRequest
     package private(set) var head: RequestHead
-    /// `/BUCKET/KEY` as it was sent, not decoded, even if the host names the bucket.
+    /// The undecoded path as `/BUCKET/KEY`, even if the host names the bucket.
     package let path: ArraySlice<UInt8>
     package let id: RequestID
-    /// For metadata. The transport's least rate bounds the time that a body takes.
+    /// The deadline for metadata calls. Bodies are bounded by the transport's minimum rate instead.
     package let deadline: Instant
-    /// The loop that the request is served on.
+    /// The event loop that serves the request.
     package let loop: any EventLoop
     /// The request's authorization. Bodies stop in both directions once it is revoked.
     package let lease: AccessLease
 
-    /// Of the response; nil before there is one.
+    /// The response status, or `nil` before the response has started.
     package private(set) var status: Status?
     package private(set) var receivedBytes: UInt64 = 0
     package private(set) var sentBytes: UInt64 = 0
     /// `sentBytes`, plus the bytes of a write that failed, some of which may have arrived.
     package private(set) var offeredBytes: UInt64 = 0
-    /// For the log: why the request was refused or its response cut.
+    /// Why the request was refused or its response aborted, for the log.
     package private(set) var cause: String?
 
-    /// Told how many bytes of a body have moved; returns how long the transfer must pause. Nil: it has no limit.
+    /// Called with the number of body bytes transferred, and returns how long to pause. It is `nil`
+    /// if there is no bandwidth limit.
     package var pace: ((Int) -> Duration?)?
 
     /// Called before a response with stored bytes begins. Returns a refusal to prevent it.
     package var admitDownload: ((PlannedDownload) async -> Refusal?)?
 
-    /// What the fields of an object's response take.
+    /// The initial capacity for response headers, enough for a typical object.
     private static let defaultHeaderBytes = 640
-    /// The most that is sent between two validations of the lease, however slow the client is.
+    /// The maximum number of bytes sent between two lease validations, however slow the client is.
     private static let maxWriteBytes = 256 << 10
 
     private let exchange: HTTPExchange
-    /// `Server` and `x-amz-id-2`.
+    /// The headers added to every response.
     private var commonHeaders: HeaderBlock
 
-    /// - Parameter bucket: the bucket that the host names; nil where the path names it.
+    /// - Parameter bucket: The bucket that the host names, or `nil` for a path-style request.
     package init(
         _ request: HTTPRequest, _ exchange: HTTPExchange, id: RequestID, deadline: Instant,
         commonHeaders: HeaderBlock, bucket: String? = nil
@@ -61,21 +64,21 @@ package final class APIExchange {
         self.lease = AccessLease(on: exchange.loop)
     }
 
-    /// The fields that are the same in every response of a process.
+    /// Returns the headers that are the same in all responses of a process.
     package static func commonHeaders(of node: NodeID) -> HeaderBlock {
         var headers = HeaderBlock()
         headers.addChecked("Server", "Holdfast")
-        // A cached response that does not name the page's origin is of no use to its scripts.
+        // Otherwise a cache could serve a response without CORS headers to a script that needs
+        // them.
         headers.addChecked("Vary", "Origin")
-        // Browsers must believe the stored type, and never guess that an object is a script.
+        // Browsers must use the stored type, and never sniff an object as a script.
         headers.addChecked("X-Content-Type-Options", "nosniff")
         headers.addChecked("x-amz-server-side-encryption", "AES256")
-        headers.addChecked(
-            "x-amz-id-2", RequestID(incarnation: 0, count: 0, node: node).host)
+        headers.addChecked("x-amz-id-2", RequestID(incarnation: 0, count: 0, node: node).host)
         return headers
     }
 
-    /// The fields that a response begins with.
+    /// Returns the initial headers for a response.
     package func makeHeaders() -> HeaderBlock {
         var headers = HeaderBlock(capacityBytes: Self.defaultHeaderBytes)
         headers.add(self.commonHeaders)
@@ -83,14 +86,14 @@ package final class APIExchange {
         return headers
     }
 
-    /// `/BUCKET` where the host names the bucket, and nothing else.
+    /// `/BUCKET` if the host names the bucket, and otherwise empty.
     package var bucketPrefix: ArraySlice<UInt8> {
         self.path.dropLast(self.request.head.path.count)
     }
 
-    /// The URL of something in a bucket, by the host and in the form that the client uses.
+    /// Returns the absolute URL for a path, with the host and addressing style of this request.
     ///
-    /// - Parameter path: `/BUCKET/KEY`, percent-encoded.
+    /// - Parameter path: The percent-encoded `/BUCKET/KEY`.
     package func url(of path: String) -> String {
         let scheme = self.request.isSecure ? "https" : "http"
         let host = String(decoding: self.head.host ?? [], as: UTF8.self)
@@ -110,7 +113,7 @@ package final class APIExchange {
         self.head = self.head.adding([header]) ?? self.head
     }
 
-    /// Adds fields to every response to this request, errors included.
+    /// Adds headers to whichever response is sent, including an error response.
     package func extendHeaders(_ add: (inout HeaderBlock) -> Void) { add(&self.commonHeaders) }
 
     /// Requires that the request's credential stays valid for as long as the request runs.
@@ -129,10 +132,10 @@ package final class APIExchange {
         }
     }
 
-    /// Whether this is a long poll or a WebSocket that has waited since it was authenticated.
+    /// Whether this is a long poll or WebSocket that has been waiting since it was authenticated.
     var hasWaited: Bool { self.request.heldUntil != nil || self.status == .switchingProtocols }
 
-    // MARK: The request's body
+    // MARK: Request body
 
     func readBody(upTo limit: Int) async throws(BodyError) -> [UInt8] {
         let bytes: [UInt8]
@@ -162,19 +165,19 @@ package final class APIExchange {
         }
     }
 
-    // MARK: The response
+    // MARK: Response
 
-    /// Whether the client waits, and the request will come again.
+    /// Whether the request is parked as a long poll, and will be dispatched again.
     package private(set) var isHeld = false
 
-    /// See `HTTPExchange.hold`.
+    /// Parks the request as a long poll. See `HTTPExchange.hold`.
     package func hold(until limit: Instant) -> HeldRequest? {
         let held = self.exchange.hold(until: limit)
         self.isHeld = held != nil
         return held
     }
 
-    /// Answers with a whole body. If the client is gone, nothing happens.
+    /// Sends a complete response. If the client has disconnected, only `cause` is set.
     package func respond(_ status: Status, _ headers: HeaderBlock, body: [UInt8] = []) async {
         self.status = status
         let response = OutgoingResponse(status, headers: headers)
@@ -186,12 +189,10 @@ package final class APIExchange {
         }
     }
 
-    /// Answers with a refusal.
+    /// Sends an error response.
     ///
-    /// - Parameter document: makes the body, in the door's own protocol.
-    package func refuse(
-        _ refusal: Refusal, contentType: String, document: () -> [UInt8]
-    ) async {
+    /// - Parameter document: Builds the body in the API's own format.
+    package func refuse(_ refusal: Refusal, contentType: String, document: () -> [UInt8]) async {
         self.cause = refusal.cause
         var headers = self.makeHeaders()
         let wait = refusal.retryAfterSeconds ?? (refusal.status == .unavailable ? 1 : nil)
@@ -208,8 +209,10 @@ package final class APIExchange {
         await self.respond(refusal.status, headers, body: document())
     }
 
-    /// Answers with ranges of an object. Throws if the first bytes cannot be read. A later fault
-    /// cuts the connection, so that no client takes a part for the whole.
+    /// Streams ranges of an object. An error after the response has started aborts the connection,
+    /// so that the client can't mistake a truncated body for a complete one.
+    ///
+    /// - Throws: `Refusal` if the first bytes can't be read.
     package func stream(
         _ status: Status, _ headers: HeaderBlock, _ body: OutgoingRanges, of reader: ObjectReader
     ) async throws(Refusal) {
@@ -237,7 +240,7 @@ package final class APIExchange {
                         OutgoingResponse(status, headers: headers), length: body.lengthBytes)
                 }
                 try await self.write(part.prefix[...])
-                // Taken out, so that what is sent is not held while the next is fetched.
+                // `take()` releases the sent bytes before the next ones are fetched.
                 while let bytes = slice.take() {
                     try await self.write(bytes)
                     do throws(AccessError) { slice = try await reader.next() } catch {
@@ -257,12 +260,13 @@ package final class APIExchange {
         }
     }
 
-    /// Answers with a body that is made while it is sent. Throws if its first bytes can't be made. A later fault cuts the
-    /// connection, so that no client takes a part for the whole.
+    /// Streams a body that is generated while it is sent. An error after the response has started
+    /// aborts the connection.
     ///
     /// - Parameters:
-    ///   - lengthBytes: nil if the length isn't known.
-    ///   - next: returns the next bytes; nil at the end.
+    ///   - lengthBytes: The length of the body, or `nil` if it is unknown.
+    ///   - next: Returns the next bytes, or `nil` at the end.
+    /// - Throws: The error of the first call to `next`.
     package func stream(
         _ status: Status, _ headers: HeaderBlock, lengthBytes: UInt64?,
         _ next: () async throws(Refusal) -> ArraySlice<UInt8>?
@@ -283,27 +287,29 @@ package final class APIExchange {
         }
     }
 
-    /// Goes on in WebSocket. Throws unless the client has asked for it.
+    /// Upgrades the connection to WebSocket. Returns `nil` if the connection has failed.
+    ///
+    /// - Throws: 400 if the request isn't a WebSocket handshake.
     package func switchToWebSocket() async throws(Refusal) -> WebSocketConnection? {
         let headers = self.head.headers
         guard self.head.method == .get, headers.text("upgrade")?.lowercased() == "websocket",
             headers.text("sec-websocket-version") == "13",
             let key = headers.text("sec-websocket-key")
-        else { throw Refusal(.invalidRequest, "This path speaks only WebSocket, version 13") }
-        var answer = HeaderBlock()
-        answer.addChecked("Upgrade", "websocket")
-        answer.addChecked("Sec-WebSocket-Accept", Self.webSocketProof(of: key))
+        else { throw Refusal(.invalidRequest, "This endpoint requires WebSocket version 13") }
+        var response = HeaderBlock()
+        response.addChecked("Upgrade", "websocket")
+        response.addChecked("Sec-WebSocket-Accept", Self.webSocketAccept(of: key))
         self.status = .switchingProtocols
         do throws(HTTPExchangeError) {
-            return try await self.exchange.switchToWebSocket(answer)
+            return try await self.exchange.switchToWebSocket(response)
         } catch {
             self.cause = "\(error)"
             return nil
         }
     }
 
-    /// Shows that the server has read the request (RFC 6455 §4.2.2).
-    private static func webSocketProof(of key: String) -> String {
+    /// Returns the `Sec-WebSocket-Accept` value for a key (RFC 6455 §4.2.2).
+    private static func webSocketAccept(of key: String) -> String {
         Base64.encode(SHA1.hash(Array("\(key)258EAFA5-E914-47DA-95CA-C5AB0DC85B11".utf8)))
     }
 
@@ -326,7 +332,7 @@ package final class APIExchange {
     private func moved(_ count: Int) async {
         guard let pause = self.pace?(count) else { return }
         do { try await self.loop.sleep(for: pause) } catch {
-            // The connection ends anyway.
+            // The connection is closing anyway.
         }
     }
 
@@ -335,7 +341,7 @@ package final class APIExchange {
         self.exchange.abort()
     }
 
-    /// Answers HEAD, where `length` is that of the body that GET would have.
+    /// Responds to HEAD. `length` is that of the body that GET would return.
     package func respondToHead(_ status: Status, _ headers: HeaderBlock, length: UInt64) {
         self.status = status
         do throws(HTTPExchangeError) {

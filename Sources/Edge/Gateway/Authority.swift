@@ -2,9 +2,10 @@ import Catalog
 import ObjectAccess
 import Primitives
 
-/// Decides what a principal may do. Every door asks here, and nowhere else.
+/// Authorizes operations on buckets, for the S3 and signed URL APIs. The APIs for drives don't use
+/// it, because the drive's group checks each of their operations.
 package struct Authority: Sendable {
-    /// What an action is about.
+    /// The target of an action.
     package enum Resource: Sendable {
         case bucket(BucketName)
         case object(ObjectName)
@@ -21,17 +22,20 @@ package struct Authority: Sendable {
 
     package init(_ access: ObjectAccess) { self.access = access }
 
-    /// Throws unless the principal may do this, by what the edge knew of the bucket at most a
-    /// second ago. For a drive of somebody else it asks the drive's group each time, and again
-    /// while the request runs.
+    /// Checks that a principal may perform an action, using bucket metadata that is at most a
+    /// second old.
     ///
-    /// - Parameter action: Amazon's name for an operation of S3 (`GetObject`), or the door's own.
-    package func authorise(
+    /// For another user's drive, it queries the drive's group every time, and again while the
+    /// request runs.
+    ///
+    /// - Parameter action: The name of an S3 operation, such as `GetObject`, or the API's own name.
+    /// - Throws: 403 if the action isn't allowed, or 404 if the bucket doesn't exist.
+    package func authorize(
         _ principal: Principal, to action: String, _ resource: Resource, for exchange: APIExchange
     ) async throws(Refusal) {
         let name = resource.bucket
         do throws(AccessError) {
-            let bucket = try await self.access.buckets.knownBucket(
+            let bucket = try await self.access.buckets.cachedBucket(
                 name, deadline: exchange.deadline)
             if Self.allows(principal, to: action, resource, ownedBy: bucket.owner) { return }
             guard bucket.isDrive, let role = Self.roleInDrives(for: action),
@@ -47,9 +51,13 @@ package struct Authority: Sendable {
         } catch { throw Refusal(of: error) }
     }
 
-    /// Throws unless the principal may create buckets, or the name is in use. Tools such as rclone
-    /// try to create a bucket before they write to it, and rely on the answer that it exists.
-    package func authoriseCreation(
+    /// Checks that a principal may create a bucket.
+    ///
+    /// An existing name always passes. Tools such as rclone try to create a bucket before writing
+    /// to it, and rely on the response that it already exists.
+    ///
+    /// - Throws: 403 if the user lacks the permission.
+    package func authorizeCreation(
         of name: BucketName, by principal: Principal, deadline: Instant
     ) async throws(Refusal) {
         guard principal.accessKey?.id.isFromOperator != true,
@@ -70,14 +78,15 @@ package struct Authority: Sendable {
         }
     }
 
-    /// The rule for buckets: only the owner may do anything with the bucket and its objects.
+    /// Returns whether the principal owns the bucket. Only the owner has access to a plain bucket.
     package static func allows(
         _ principal: Principal, to action: String, _ resource: Resource, ownedBy owner: OwnerID
     ) -> Bool {
         principal.owner == owner
     }
 
-    /// What somebody else needs to be in the whole drive; nil: only the owner may do this.
+    /// Returns the role on the whole drive that an action requires, or `nil` if only the owner may
+    /// perform it.
     package static func roleInDrives(for action: String) -> DriveRole? {
         switch action {
         case "HeadBucket", "GetBucketLocation", "GetBucketVersioning", "ListObjects",
@@ -91,7 +100,8 @@ package struct Authority: Sendable {
         }
     }
 
-    /// Whether the subject has at least this role on the drive's root, and so on everything in it.
+    /// Returns whether the subject has at least this role on the drive's root, and so on all its
+    /// items.
     private func has(
         _ subject: Subject, _ role: DriveRole, in drive: BucketName, deadline: Instant
     ) async throws(AccessError) -> Bool {

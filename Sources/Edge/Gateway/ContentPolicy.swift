@@ -1,15 +1,15 @@
 import HTTPSyntax
 import Primitives
 
-/// Keeps stored content from running as script in the origin where users are signed in.
+/// Prevents stored content from running as script in the origin where users are signed in.
 ///
-/// `ObjectResponse` applies it to every response with stored bytes, in all APIs.
+/// `ObjectResponse` applies it to every response with stored content, in all APIs.
 package enum ContentPolicy: Sendable {
-    /// For a bucket's own host name, which is another origin.
+    /// No restrictions. Used on a bucket's own host name, which is a separate origin.
     case unrestricted
-    /// For S3 and bucket links, which may serve web pages. Their scripts run in an opaque origin.
+    /// Scripts run in an opaque origin. Used by S3 and signed URLs, which may serve web pages.
     case isolatedScripts
-    /// For the files API, WebDAV and share links.
+    /// Scripts don't run. Used by the files API, WebDAV and share links.
     case noScripts
 
     /// The types that browsers only display, play or save. Their PDF and media viewers don't work
@@ -21,7 +21,7 @@ package enum ContentPolicy: Sendable {
         "audio/x-wav", "video/mp4", "video/ogg", "video/quicktime", "video/webm",
     ]
 
-    /// The `Content-Security-Policy` for a response, or `nil` if it needs none.
+    /// Returns the `Content-Security-Policy` for a response, or `nil` if it needs none.
     ///
     /// - Parameter contentType: The header as it will be sent.
     package func sandbox(for contentType: String) -> String? {
@@ -34,7 +34,7 @@ package enum ContentPolicy: Sendable {
         }
     }
 
-    /// The `Content-Type` to send for a stored or requested one.
+    /// Returns the `Content-Type` to send for a stored or requested one.
     ///
     /// Firefox shows each part of a multipart response as a document with the part's own headers,
     /// and not every release applies the sandbox to it. So only S3 clients get such a type.

@@ -3,13 +3,11 @@ import HTTPSyntax
 import ObjectAccess
 import Primitives
 
-/// A request from a page of another origin, or a browser's question whether the page may send it
-/// (Fetch standard, "CORS protocol").
+/// A cross-origin request or its preflight (Fetch Standard, "CORS protocol").
 package struct CrossOriginRequest: Equatable, Sendable {
     package let origin: String
     package let method: String
-    /// Fields that the page's scripts want to send, in lower case. Only the browser's question has
-    /// them.
+    /// The lowercased names in `Access-Control-Request-Headers`. Only a preflight has them.
     package let headers: [String]
 
     package init(origin: String, method: String, headers: [String] = []) {
@@ -18,7 +16,7 @@ package struct CrossOriginRequest: Equatable, Sendable {
         self.headers = headers
     }
 
-    /// Nil if the request does not come from such a page, or names no method to ask for.
+    /// Returns `nil` if the request has no `Origin`, or is a preflight that names no method.
     package init?(_ head: RequestHead) {
         guard let origin = head.headers.text("origin") else { return nil }
         guard head.method == .options else {
@@ -37,15 +35,16 @@ package struct CrossOriginRequest: Equatable, Sendable {
 }
 
 extension CrossOriginRule {
+    /// Returns whether the rule allows the request's origin, method and headers.
     package func allows(_ request: CrossOriginRequest) -> Bool {
         self.origins.contains { Self.matches(request.origin, $0) }
             && self.methods.contains(request.method)
-            && request.headers.allSatisfy { field in
-                self.requestHeaders.contains { Self.matches(field, $0.lowercased()) }
+            && request.headers.allSatisfy { header in
+                self.requestHeaders.contains { Self.matches(header, $0.lowercased()) }
             }
     }
 
-    /// Whether `text` matches `pattern`, whose first `*` matches any text.
+    /// Returns whether `text` matches `pattern`, whose first `*` is a wildcard.
     private static func matches(_ text: String, _ pattern: String) -> Bool {
         guard let star = pattern.utf8.firstIndex(of: UInt8(ascii: "*")) else {
             return text == pattern
@@ -56,8 +55,8 @@ extension CrossOriginRule {
             && text.utf8.suffix(end.count).elementsEqual(end)
     }
 
-    /// Adds the fields by which a browser lets the page read the response.
-    package func addGrant(for request: CrossOriginRequest, to headers: inout HeaderBlock) {
+    /// Adds the headers that let the origin read the response.
+    package func addAllowHeaders(for request: CrossOriginRequest, to headers: inout HeaderBlock) {
         if self.origins.contains("*") {
             headers.addChecked("Access-Control-Allow-Origin", "*")
         } else {
@@ -71,26 +70,24 @@ extension CrossOriginRule {
         }
     }
 
-    /// Answers a browser's question whether a page may send the request. To the response of any other request it adds
-    /// the fields that the browser needs.
+    /// Responds to a preflight, or adds the CORS headers to the response of any other request.
     ///
-    /// - Returns: whether the request was answered.
-    package func apply(
-        to exchange: APIExchange, for request: CrossOriginRequest
-    ) async -> Bool {
+    /// - Returns: Whether a response was sent.
+    package func apply(to exchange: APIExchange, for request: CrossOriginRequest) async -> Bool {
         guard exchange.head.method == .options else {
-            exchange.extendHeaders { self.addGrant(for: request, to: &$0) }
+            exchange.extendHeaders { self.addAllowHeaders(for: request, to: &$0) }
             return false
         }
         var headers = exchange.makeHeaders()
-        self.addPermit(for: request, to: &headers)
+        self.addPreflightHeaders(for: request, to: &headers)
         await exchange.respond(.ok, headers)
         return true
     }
 
-    /// Adds the fields by which a browser lets the page send its request.
-    private func addPermit(for request: CrossOriginRequest, to headers: inout HeaderBlock) {
-        self.addGrant(for: request, to: &headers)
+    /// Adds the headers of a successful preflight response.
+    private func addPreflightHeaders(for request: CrossOriginRequest, to headers: inout HeaderBlock)
+    {
+        self.addAllowHeaders(for: request, to: &headers)
         if !request.headers.isEmpty {
             headers.addChecked(
                 "Access-Control-Allow-Headers", request.headers.joined(separator: ", "))
@@ -102,40 +99,40 @@ extension CrossOriginRule {
     }
 }
 
-/// Applies the CORS rules of buckets. They grant no access: a request still needs its signature or
-/// link.
+/// Applies the CORS rules of buckets. They grant no access: a request still needs a signature.
 package struct CrossOriginGate: Sendable {
     private let buckets: Buckets
 
     package init(buckets: Buckets) { self.buckets = buckets }
 
-    /// Answers a browser's question whether a page may send a request; nobody signs those. To the
-    /// response of any other request it adds the fields that the browser needs.
+    /// Responds to a preflight, which is never signed, or adds the CORS headers to the response of
+    /// any other request.
     ///
-    /// - Parameter path: the bucket's name, and what follows it.
-    /// - Returns: whether the request was answered.
-    package func answerQuestion(
-        _ exchange: APIExchange, about path: ArraySlice<UInt8>
+    /// - Parameter path: The part of the path that begins with the bucket name.
+    /// - Returns: Whether a response was sent.
+    /// - Throws: 400 for an incomplete preflight, or 403 if no rule allows it.
+    package func apply(
+        to exchange: APIExchange, bucketPath path: ArraySlice<UInt8>
     ) async throws(Refusal) -> Bool {
-        let isQuestion = exchange.head.method == .options
-        guard isQuestion || exchange.head.headers.contains("origin"),
+        let isPreflight = exchange.head.method == .options
+        guard isPreflight || exchange.head.headers.contains("origin"),
             let name = PercentCoding.decode(path.prefix { $0 != UInt8(ascii: "/") }),
             let bucket = String(validating: name, as: UTF8.self).flatMap(BucketName.init)
         else { return false }
         guard let request = CrossOriginRequest(exchange.head) else {
             throw Refusal(
                 .invalidRequest,
-                "OPTIONS needs the fields Origin and Access-Control-Request-Method")
+                "OPTIONS requires the Origin and Access-Control-Request-Method headers")
         }
         let rules = await self.buckets.crossOriginRules(of: bucket)
         let rule = rules.first { $0.allows(request) }
         guard let rule else {
-            guard isQuestion else { return false }
+            guard isPreflight else { return false }
             throw Refusal(
                 .forbiddenOrigin,
                 rules.isEmpty
                     ? "CORSResponse: CORS is not enabled for this bucket"
-                    : "CORSResponse: no rule of the bucket allows this origin, method and fields")
+                    : "CORSResponse: no rule of the bucket allows this origin, method and headers")
         }
         return await rule.apply(to: exchange, for: request)
     }

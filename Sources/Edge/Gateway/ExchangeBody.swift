@@ -4,15 +4,15 @@ import ObjectAccess
 /// The body of a request, without its HTTP framing.
 package final class ExchangeBody: BodySource {
     private let exchange: APIExchange
-    private var roomBytes: UInt64
+    private var remainingBytes: UInt64
 
-    /// - Parameter limitBytes: a longer body is refused.
+    /// - Parameter limitBytes: The maximum size. Reading beyond it throws, and sets `refusal`.
     package init(_ exchange: APIExchange, limitBytes: UInt64 = .max) {
         self.exchange = exchange
-        self.roomBytes = limitBytes
+        self.remainingBytes = limitBytes
     }
 
-    /// Why the body was refused, if that says more than a `BodyError`.
+    /// Why the body was rejected, if there is a more specific reason than the `BodyError`.
     package private(set) var refusal: Refusal?
 
     package func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
@@ -30,11 +30,11 @@ package final class ExchangeBody: BodySource {
     }
 
     private func take(_ count: Int) throws(BodyError) {
-        guard UInt64(count) <= self.roomBytes else {
+        guard UInt64(count) <= self.remainingBytes else {
             self.refusal = Refusal(.bodyTooLarge)
-            throw .malformed("the body is over its limit")
+            throw .malformed("the body exceeds the size limit")
         }
-        self.roomBytes -= UInt64(count)
+        self.remainingBytes -= UInt64(count)
     }
 }
 

@@ -4,19 +4,22 @@ import HTTPSyntax
 import ObjectAccess
 import Primitives
 
-/// Answers with the bytes of a file in a drive, for every door that lets users open files in a browser.
+/// Serves the content of a file in a drive, in a way that is safe to open in a browser.
 package enum FileResponse {
+    /// Responds to GET or HEAD, and records the read in the audit log.
+    ///
     /// - Parameters:
-    ///   - isDownload: whether browsers save the file. They show it otherwise.
-    ///   - stated: the modification time to send; nil: that of the file.
-    ///   - tag: the entity tag to send; nil: `Item.tag`.
+    ///   - isDownload: Whether to send the file as an attachment.
+    ///   - stated: The `Last-Modified` to send, or `nil` for the file's own.
+    ///   - etag: The ETag to send, or `nil` for `Item.etag`.
+    /// - Throws: 404 if the item has no content, and whatever `ObjectResponse` throws.
     package static func serve(
         _ found: FoundItem, in drive: BucketName, for subject: Subject, of drives: DriveAccess,
         to exchange: APIExchange, isDownload: Bool = false,
-        modified stated: Timestamp? = nil, tag: String? = nil
+        modified stated: Timestamp? = nil, etag: String? = nil
     ) async throws(Refusal) {
         drives.reads.note(found.item, in: drive, by: subject, on: exchange.loop)
-        guard let object = found.object, let tag = ObjectETag(tag ?? found.item.tag) else {
+        guard let object = found.object, let tag = ObjectETag(etag ?? found.item.etag) else {
             throw Refusal(.noSuchKey)
         }
         var response = ObjectResponse()
@@ -33,7 +36,8 @@ package enum FileResponse {
         response.changed = head.modified
         if let latest = found.item.file, latest.head.version == head.version {
             head = head.with(latest.details)
-            // As WebDAV lists it (RFC 4918 §15.7). Sync clients give it to the file that they save.
+            // This must match WebDAV listings (RFC 4918 §15.7). Sync clients set it on the local
+            // file.
             modified = stated ?? found.item.modified
             response.changed = found.item.updated
         }
@@ -41,16 +45,16 @@ package enum FileResponse {
         try await response.serve(
             FoundObject(head.with(tag, modified: modified).named(found.item.name), object.manifest),
             in: drive,
-            of: drives.bytes, to: exchange)
+            of: drives.objects, to: exchange)
     }
 }
 
 extension Item {
-    /// The entity tag of a file or folder: its number and its last change, which never come back together.
-    /// A folder's ETag changes with everything below it.
-    package var tag: String { "\(self.number)-\(self.change)" }
+    /// The item's ETag: its number and last change, a pair that never repeats. A folder's ETag
+    /// changes whenever anything below it does.
+    package var etag: String { "\(self.number)-\(self.change)" }
 
-    /// When a file was last modified on its device, if that is known, or when it was stored.
+    /// The modification time reported by the client, or else the time when the item was stored.
     package var modified: Timestamp {
         guard let file = self.file else { return self.updated }
         guard let nanoseconds = file.details.modifiedNanoseconds else { return file.head.modified }
@@ -59,7 +63,7 @@ extension Item {
 }
 
 extension ObjectHead {
-    /// The head with another entity tag and date.
+    /// Returns a copy with another ETag and modification time.
     fileprivate func with(_ tag: ObjectETag, modified: Timestamp) -> ObjectHead {
         ObjectHead(
             version: self.version, manifest: self.manifest, isInline: self.isInline,

@@ -1,14 +1,18 @@
 import Catalog
-import Formats
 import DriveAccess
+import Formats
 import HTTPSyntax
 import IORuntime
 import ObjectAccess
 import Primitives
 
-/// Answers with a whole folder as an archive.
+/// Serves a whole folder as an archive.
 package enum FolderResponse {
-    /// The length is known, and a client can go on with a download that was cut, as long as the folder has not changed.
+    /// Sends a zip archive. Its length is known, and an interrupted download can be resumed as long
+    /// as the folder hasn't changed.
+    ///
+    /// - Throws: 409 if the folder exceeds the limits of `ZipDownload`, or 416 for an unsatisfiable
+    ///   range.
     package static func serveZip(
         of folder: LocatedItem, in drive: BucketName, for subject: Subject, _ drives: DriveAccess,
         to exchange: APIExchange
@@ -23,9 +27,9 @@ package enum FolderResponse {
         } catch { throw Refusal(of: error) }
         guard let archive = prepared else {
             throw Refusal(
-                .ofProtocol, status: .conflict,
-                "The folder has more than \(ZipDownload.maxFiles) files, or very long paths. "
-                    + "Ask for it as a tar archive"
+                .protocolSpecific, status: .conflict,
+                "This folder has more than \(ZipDownload.maxFiles) files, or very long paths. "
+                    + "Download it as a tar archive instead"
             )
         }
         let size = archive.sizeBytes
@@ -53,14 +57,14 @@ package enum FolderResponse {
         }
     }
 
-    /// Nil: the whole.
+    /// Returns the requested range, or `nil` for the whole archive.
     private static func range(
         of size: UInt64, _ tag: String, _ head: RequestHead
     ) throws(Refusal) -> Range<UInt64>? {
         guard head.headers.text("if-range").map({ $0 == tag }) ?? true,
             let text = head.headers.first("range"), let wanted = RangeRequest(text)
         else { return nil }
-        switch wanted.answer(size: size) {
+        switch wanted.resolve(size: size) {
         case .partial(let range): return range
         case .whole, .several: return nil
         case .unsatisfiable:
@@ -70,10 +74,13 @@ package enum FolderResponse {
         }
     }
 
-    /// A folder of any size, without a length, and without the possibility to go on later.
+    /// Sends a tar archive. The folder may have any size, but the download has no length and can't
+    /// be resumed.
+    ///
+    /// - Parameter includesHashes: Whether to record each file's content hash in the archive.
     package static func serveTar(
         of folder: LocatedItem, in drive: BucketName, for subject: Subject, _ drives: DriveAccess,
-        to exchange: APIExchange, statesHashes: Bool = false
+        to exchange: APIExchange, includesHashes: Bool = false
     ) async throws(Refusal) {
         drives.reads.note(folder.item, in: drive, by: subject, on: exchange.loop)
         drives.requireReadPermission(to: DriveItem(folder.item.number, in: drive), for: subject)
@@ -82,7 +89,7 @@ package enum FolderResponse {
         guard exchange.head.method != .head else { return await exchange.respond(.ok, headers) }
         let archive = TarDownload(
             of: folder, named: name, in: drive, for: subject, drives, on: exchange.loop,
-            statesHashes: statesHashes)
+            includesHashes: includesHashes)
         try await exchange.stream(.ok, headers, lengthBytes: nil) { () throws(Refusal) in
             do throws(DriveError) { return try await archive.next() } catch {
                 throw Refusal(of: error)
@@ -103,18 +110,5 @@ package enum FolderResponse {
         headers.addChecked("Content-Disposition", "attachment; filename*=UTF-8''\(escaped)")
         headers.addChecked("Cache-Control", "private, no-cache")
         return headers
-    }
-}
-
-extension Refusal {
-    /// For doors without words of their own for drives.
-    package init(of error: DriveError) {
-        switch error {
-        case .access(let error): self.init(of: error)
-        case .refused(.quotaExceeded), .refused(.trashFull):
-            self.init(.ofProtocol, status: .insufficientStorage, "The drive has no room for this")
-        case .refused(.forbidden): self.init(.forbidden)
-        case .refused(let refusal): self.init(.noSuchKey, "The drive refused this: \(refusal)")
-        }
     }
 }

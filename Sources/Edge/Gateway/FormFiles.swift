@@ -2,22 +2,23 @@ import Formats
 import HTTPSyntax
 import ObjectAccess
 
-/// The files of a form that a browser sends, one after the other. Each is a body that must be read before the next one.
+/// Reads the files of a `multipart/form-data` body in order. It acts as the body of the current
+/// file.
 package final class FormFiles: BodySource {
     private static let pieceBytes = 64 << 10
 
     private let source: ExchangeBody
-    private var decoder: FormDecoder
-    /// Decoded and not returned yet.
+    private var decoder: MultipartDecoder
+    /// Bytes that were decoded but not returned yet.
     private var rest: ArraySlice<UInt8> = []
     private var isInFile = false
-    /// The fields that came so far, by their names in lower case.
+    /// The form fields read so far, keyed by lowercased name.
     package private(set) var fields: [String: String] = [:]
 
-    /// Nil unless the body is a form with files.
+    /// Returns `nil` unless the body is `multipart/form-data`.
     package init?(_ exchange: APIExchange) {
         guard let type = exchange.head.headers.first("content-type"),
-            let decoder = FormDecoder(contentType: type)
+            let decoder = MultipartDecoder(.formData, contentType: type)
         else { return nil }
         self.source = ExchangeBody(exchange)
         self.decoder = decoder
@@ -25,7 +26,10 @@ package final class FormFiles: BodySource {
 
     package var refusal: Refusal? { self.source.refusal }
 
-    /// The name of the next file; nil if there is none. What was left of the file before is skipped.
+    /// Skips the rest of the current file, and returns the name of the next one, or `nil` at the
+    /// end.
+    ///
+    /// - Throws: `BodyError` if the form is malformed or truncated.
     package func nextFile() async throws(BodyError) -> String? {
         while true {
             switch try await self.nextEvent() {
@@ -35,7 +39,7 @@ package final class FormFiles: BodySource {
             case .field(let name, let value):
                 self.fields[name] = String(decoding: value, as: UTF8.self)
             case .fileBytes, .fileEnded: self.rest = []
-            case .ended, .needsMore: return nil
+            case .part, .ended, .needsMore: return nil
             }
         }
     }
@@ -45,24 +49,24 @@ package final class FormFiles: BodySource {
             switch try await self.nextEvent() {
             case .fileBytes(let bytes): self.rest = bytes[...]
             case .fileEnded: self.isInFile = false
-            case .field, .fileBegan, .ended, .needsMore:
-                throw .malformed("the form has no such file")
+            case .field, .fileBegan, .part, .ended, .needsMore:
+                throw .malformed("unexpected part inside a file of the form")
             }
         }
         defer { self.rest = self.rest.dropFirst(limit) }
         return Array(self.rest.prefix(limit))
     }
 
-    private func nextEvent() async throws(BodyError) -> FormDecoder.Event {
+    private func nextEvent() async throws(BodyError) -> MultipartDecoder.Event {
         while true {
-            let event: FormDecoder.Event
-            do throws(FormError) { event = try self.decoder.next() } catch {
+            let event: MultipartDecoder.Event
+            do throws(MultipartError) { event = try self.decoder.next() } catch {
                 if error == .noFile { return .ended }
                 throw .malformed("the form is malformed")
             }
             guard event == .needsMore else { return event }
             let bytes = try await self.source.next(upTo: Self.pieceBytes)
-            // Without the last delimiter a file may be incomplete.
+            // Without the closing delimiter, the last file may be incomplete.
             guard !bytes.isEmpty else { throw .truncated }
             self.decoder.take(bytes)
         }

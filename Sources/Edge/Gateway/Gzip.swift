@@ -1,25 +1,25 @@
 import CZlib
 import HTTPSyntax
 
-/// The content coding `gzip` (RFC 1952), since browsers know no newer one that all of them have.
+/// The `gzip` content coding (RFC 1952), the newest one that all browsers support.
 package enum Gzip {
-    package enum Effort: Sendable {
-        /// For what is sent once.
-        case little
-        /// For what is compressed once and sent often.
-        case most
+    package enum Level: Sendable {
+        /// Suits content that is sent once.
+        case fastest
+        /// Suits content that is compressed once and sent often.
+        case best
     }
 
-    /// Adds a header and a checksum in the form of gzip to the largest window.
+    /// The largest window (15), plus 16 to select the gzip header and trailer.
     private static let windowBits: Int32 = 15 + 16
     private static let memoryLevel: Int32 = 9
 
-    /// Nil if the bytes don't get smaller.
-    package static func compress(_ bytes: [UInt8], with effort: Effort) -> [UInt8]? {
+    /// Returns the compressed bytes, or `nil` if compression doesn't make them smaller.
+    package static func compress(_ bytes: [UInt8], level: Level) -> [UInt8]? {
         var stream = z_stream()
         guard
             deflateInit2_(
-                &stream, effort == .most ? Z_BEST_COMPRESSION : Z_BEST_SPEED, Z_DEFLATED,
+                &stream, level == .best ? Z_BEST_COMPRESSION : Z_BEST_SPEED, Z_DEFLATED,
                 self.windowBits, self.memoryLevel,
                 Z_DEFAULT_STRATEGY, zlibVersion(), Int32(MemoryLayout<z_stream>.size)) == Z_OK
         else { return nil }
@@ -37,8 +37,8 @@ package enum Gzip {
         return compressed.isEmpty ? nil : compressed
     }
 
-    /// Whether the client names gzip, and doesn't refuse it (RFC 9110 §12.5.3).
-    package static func isTaken(by head: RequestHead) -> Bool {
+    /// Returns whether `Accept-Encoding` lists gzip without `q=0` (RFC 9110 §12.5.3).
+    package static func isAccepted(by head: RequestHead) -> Bool {
         let codings = head.headers.text("accept-encoding")?.lowercased().split(separator: ",") ?? []
         return codings.contains { coding in
             let words = coding.split(separator: ";").map { $0.filter { $0 != " " } }

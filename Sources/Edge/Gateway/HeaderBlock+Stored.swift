@@ -1,12 +1,13 @@
 import HTTPSyntax
 
 extension HeaderBlock {
-    /// Adds a field that we made, or whose value was checked when it was stored. Text beyond ASCII
-    /// is encoded in ASCII. Leaves out a value that no head may have, because it could add other
-    /// fields.
+    /// Adds a header whose value we generated, or validated when it was stored.
+    ///
+    /// Non-ASCII text is encoded as ASCII. An invalid value is dropped, because it could inject
+    /// other headers.
     package mutating func addChecked(_ name: String, _ value: String) {
         do throws(HeaderError) { try self.add(name, HeaderText.ascii(value)) } catch {
-            // Left out, as promised above.
+            // The header is dropped.
         }
     }
 }

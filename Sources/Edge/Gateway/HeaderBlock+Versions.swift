@@ -2,7 +2,7 @@ import Catalog
 import HTTPSyntax
 
 extension HeaderBlock {
-    /// Adds the version that was read or made, if it has a number.
+    /// Adds `x-amz-version-id` for the version that was read or created, if it is numbered.
     package mutating func add(version: VersionID) {
         guard version.isNumbered else { return }
         self.add(VersionName(of: version))
@@ -12,7 +12,7 @@ extension HeaderBlock {
         self.addChecked("x-amz-version-id", version.text)
     }
 
-    /// Adds the delete marker that hides an object, or that was made or deleted.
+    /// Adds the headers for a delete marker that hides an object, or that was created or deleted.
     package mutating func add(deleteMarker: VersionID) {
         self.addChecked("x-amz-delete-marker", "true")
         self.add(VersionName(of: deleteMarker))

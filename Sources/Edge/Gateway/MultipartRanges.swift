@@ -1,26 +1,26 @@
 import HTTPSyntax
 import Primitives
 
-/// Several ranges of one representation as a `multipart/byteranges` body (RFC 9110 §14.6): the text
-/// between the ranges, and the length of the whole body.
+/// The framing of a `multipart/byteranges` body (RFC 9110 §14.6): the text around the ranges, and
+/// the total length.
 package struct MultipartRanges: Equatable, Sendable {
     package struct Part: Equatable, Sendable {
-        /// The delimiter, the part's fields and an empty line, which precede the bytes.
+        /// The delimiter, part headers and blank line that precede the range.
         package let prefix: [UInt8]
         package let range: Range<UInt64>
     }
 
     package let parts: [Part]
-    /// The text after the last part.
+    /// The closing delimiter.
     package let suffix: [UInt8]
-    /// Of the whole body.
+    /// The `Content-Type` of the whole body.
     package let contentType: String
 
     /// - Parameters:
-    ///   - ranges: none is empty.
-    ///   - contentType: of the representation.
-    ///   - boundary: token characters. The bytes may contain it, since `Content-Range` says where a
-    ///     part ends.
+    ///   - ranges: Non-empty byte ranges.
+    ///   - contentType: The type of the representation.
+    ///   - boundary: Token characters. It may occur in the content, since `Content-Range` gives
+    ///     each part's length.
     package init(
         _ ranges: [Range<UInt64>], of size: UInt64, contentType: String, boundary: String
     ) {
@@ -42,7 +42,7 @@ package struct MultipartRanges: Equatable, Sendable {
     }
 }
 
-/// The body of a 200 or 206.
+/// The ranges in the body of a 200 or 206 response.
 package enum OutgoingRanges: Equatable, Sendable {
     case one(Range<UInt64>)
     case several(MultipartRanges)

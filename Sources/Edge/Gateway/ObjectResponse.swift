@@ -3,25 +3,25 @@ import HTTPSyntax
 import ObjectAccess
 import Primitives
 
-/// Answers GET and HEAD of an object, at any door.
+/// Serves GET and HEAD of an object for all APIs, including conditional and range requests.
 package struct ObjectResponse {
-    /// Values that replace stored ones, by their names in lower case: the `response-…` parameters
-    /// of S3, and the freshness that a link sets.
+    /// Headers that replace the stored ones, with lowercased names: S3's `response-…` parameters,
+    /// or a signed URL's `Cache-Control`.
     package var overrides: [(name: String, value: String)] = []
-    /// Whether the response names the version.
+    /// Whether to send `x-amz-version-id`.
     package var includesVersion = false
-    /// Whether the response has the stored checksums (`x-amz-checksum-mode: ENABLED`).
+    /// Whether to send the stored checksums (`x-amz-checksum-mode: ENABLED`).
     package var includesChecksums = false
-    /// The only version that the client may read; nil: any.
+    /// The only version that the client may read, or `nil` for any.
     package var onlyVersion: [UInt8]?
-    /// The version that the client names; nil: the current one.
+    /// The requested version, or `nil` for the current one.
     package var version: VersionName?
-    /// How old the current version may be.
+    /// How stale the cached current version may be.
     package var age = ReadAge.current
 
-    /// What a `Range` field means.
+    /// How to interpret a `Range` header.
     package var ranges = RangeSupport.single
-    /// The part that the client wants, of those that the object was written in; nil: all.
+    /// The requested part of a multipart object, or `nil` for the whole object.
     package var part: PartNumber?
 
     /// What the content may do in a browser, unless the host names its bucket.
@@ -31,19 +31,22 @@ package struct ObjectResponse {
 
     package init() {}
 
-    /// Answers the request, or throws why not.
+    /// Looks up an object and sends it.
+    ///
+    /// - Throws: `Refusal` if the object is missing or unreadable, a precondition fails, or the
+    ///   range is unsatisfiable.
     package func serve(
         _ object: HashedObject, of access: ObjectAccess, to exchange: APIExchange
     ) async throws(Refusal) {
-        // Only a reader knows where parts begin.
+        // Part boundaries are only available from a reader.
         if exchange.head.method == .head, self.part == nil {
             let head: ObjectHead
             do throws(AccessError) {
                 head = try await access.head(
                     object, version: self.version, age: self.age, deadline: exchange.deadline)
             } catch { throw Refusal(of: error) }
-            if let begun = try await self.begin(head, exchange) {
-                exchange.respondToHead(begun.status, begun.headers, length: begun.lengthBytes)
+            if let pending = try await self.begin(head, exchange) {
+                exchange.respondToHead(pending.status, pending.headers, length: pending.lengthBytes)
             }
             return
         }
@@ -53,38 +56,43 @@ package struct ObjectResponse {
                 object, version: self.version, age: self.age, on: exchange.loop,
                 deadline: exchange.deadline)
         } catch { throw Refusal(of: error) }
-        let part = try await self.wantedPart(of: reader, exchange)
-        guard let begun = try await self.begin(reader.head, exchange, part) else { return }
+        let part = try await self.requestedPart(of: reader, exchange)
+        guard let pending = try await self.begin(reader.head, exchange, part) else { return }
         if exchange.head.method == .head {
-            exchange.respondToHead(begun.status, begun.headers, length: begun.lengthBytes)
+            exchange.respondToHead(pending.status, pending.headers, length: pending.lengthBytes)
         } else {
-            try await exchange.stream(begun.status, begun.headers, begun.body, of: reader)
+            try await exchange.stream(pending.status, pending.headers, pending.body, of: reader)
         }
     }
 
-    /// Answers with a version whose head and manifest the door has already.
+    /// Sends a version whose head and manifest the caller has already looked up.
+    ///
+    /// - Throws: `Refusal` if it is unreadable, a precondition fails, or the range is
+    ///   unsatisfiable.
     package func serve(
         _ version: FoundObject, in bucket: BucketName, of access: ObjectAccess,
         to exchange: APIExchange
     ) async throws(Refusal) {
-        guard let begun = try await self.begin(version.head, exchange) else { return }
+        guard let pending = try await self.begin(version.head, exchange) else { return }
         if exchange.head.method == .head {
-            return exchange.respondToHead(begun.status, begun.headers, length: begun.lengthBytes)
+            return exchange.respondToHead(
+                pending.status, pending.headers, length: pending.lengthBytes)
         }
         let reader: ObjectReader
         do throws(AccessError) {
             reader = try await access.read(
                 version, in: bucket, on: exchange.loop, deadline: exchange.deadline)
         } catch { throw Refusal(of: error) }
-        try await exchange.stream(begun.status, begun.headers, begun.body, of: reader)
+        try await exchange.stream(pending.status, pending.headers, pending.body, of: reader)
     }
 
-    /// A part's place in the whole object.
-    package struct WantedPart: Equatable, Sendable {
+    /// The position of a part within its object.
+    package struct RequestedPart: Equatable, Sendable {
         package let range: Range<UInt64>
-        /// How many there are; nil where the object was written whole, which is one part as well.
+        /// The number of parts, or `nil` if the object was uploaded in one request and so is its
+        /// own only part.
         package let partCount: Int?
-        /// Of the part alone; filled in where they are asked for.
+        /// The part's own checksums, if they were requested.
         package var checksums: [ObjectChecksum] = []
 
         package init(range: Range<UInt64>, partCount: Int?) {
@@ -93,9 +101,9 @@ package struct ObjectResponse {
         }
     }
 
-    private func wantedPart(
+    private func requestedPart(
         of reader: ObjectReader, _ exchange: APIExchange
-    ) async throws(Refusal) -> WantedPart? {
+    ) async throws(Refusal) -> RequestedPart? {
         guard let number = self.part else { return nil }
         guard !exchange.head.headers.contains("range") else {
             throw Refusal(
@@ -115,35 +123,38 @@ package struct ObjectResponse {
         return part
     }
 
-    /// Whether the client sent the object in parts, by its entity tag. An edge cuts a long body
-    /// too, which makes no parts that a client knows.
-    package static func isInParts(_ head: ObjectHead) -> Bool {
+    /// Returns whether the client used a multipart upload, judging by the ETag. Edges also split
+    /// long bodies into parts, but clients never see those.
+    package static func isMultipart(_ head: ObjectHead) -> Bool {
         head.etag.text.utf8.contains(UInt8(ascii: "-"))
     }
 
+    /// Returns the position of a part.
+    ///
+    /// - Throws: `.noSuchPart` if the object has no such part.
     package static func part(
         _ number: PartNumber, of head: ObjectHead, _ table: PartTable?
-    ) throws(Refusal) -> WantedPart {
-        guard self.isInParts(head), let table else {
-            guard number == .least else { throw Refusal(.noSuchPart) }
-            return WantedPart(range: 0..<head.size, partCount: nil)
+    ) throws(Refusal) -> RequestedPart {
+        guard self.isMultipart(head), let table else {
+            guard number == .min else { throw Refusal(.noSuchPart) }
+            return RequestedPart(range: 0..<head.size, partCount: nil)
         }
         guard let place = table.part(number) else { throw Refusal(.noSuchPart) }
-        return WantedPart(range: place.range, partCount: table.partCount)
+        return RequestedPart(range: place.range, partCount: table.partCount)
     }
 
-    /// A response that only lacks its body.
-    private struct Begun {
+    /// A response that is complete except for its body.
+    private struct PendingResponse {
         let status: Status
         let headers: HeaderBlock
         let body: OutgoingRanges
         var lengthBytes: UInt64 { self.body.lengthBytes }
     }
 
-    /// Nil if the request was answered already.
+    /// Evaluates conditions and ranges. Returns `nil` if it has already responded with 304.
     private func begin(
-        _ head: ObjectHead, _ exchange: APIExchange, _ part: WantedPart? = nil
-    ) async throws(Refusal) -> Begun? {
+        _ head: ObjectHead, _ exchange: APIExchange, _ part: RequestedPart? = nil
+    ) async throws(Refusal) -> PendingResponse? {
         if let only = self.onlyVersion, only != Array(head.version.description.utf8) {
             throw Refusal(.noSuchVersion)
         }
@@ -195,7 +206,8 @@ package struct ObjectResponse {
         addSandbox(for: bodyType)
         self.describe(
             head, isWhole: plan == .whole && part == nil, in: &headers, contentType: bodyType)
-        return Begun(status: plan == .whole ? .ok : .partialContent, headers: headers, body: body)
+        return PendingResponse(
+            status: plan == .whole ? .ok : .partialContent, headers: headers, body: body)
     }
 
     private func addValidators(of head: ObjectHead, to headers: inout HeaderBlock) {
@@ -209,8 +221,8 @@ package struct ObjectResponse {
     }
 
     private func addStored(_ stored: [ObjectHeader], to headers: inout HeaderBlock) {
-        for field in stored where !self.overrides.contains(where: { $0.name == field.name }) {
-            headers.addChecked(field.name, field.value)
+        for header in stored where !self.overrides.contains(where: { $0.name == header.name }) {
+            headers.addChecked(header.name, header.value)
         }
         for (name, value) in self.overrides where name != "content-type" {
             headers.addChecked(name, value)
@@ -224,7 +236,7 @@ package struct ObjectResponse {
         return override ?? head.attributes.contentType ?? Self.defaultContentType
     }
 
-    /// The fields of a 200 or 206.
+    /// Adds the headers of a 200 or 206 response.
     private func describe(
         _ head: ObjectHead, isWhole: Bool, in headers: inout HeaderBlock, contentType: String
     ) {
@@ -233,21 +245,21 @@ package struct ObjectResponse {
         headers.addChecked("Accept-Ranges", "bytes")
         headers.addChecked("Content-Type", contentType)
         self.addStored(head.attributes.headers, to: &headers)
-        for field in head.attributes.metadata {
-            headers.addChecked("x-amz-meta-\(field.name)", field.value)
+        for header in head.attributes.metadata {
+            headers.addChecked("x-amz-meta-\(header.name)", header.value)
         }
         if let sha256 = head.sha256 {
             headers.addChecked("x-holdfast-sha256", Hex.encode(sha256))
         }
-        // Clients would compare the whole object's checksum with the bytes of the part.
+        // Clients would check the whole object's checksum against the partial content.
         if self.includesChecksums, isWhole { head.checksums.add(to: &headers) }
     }
 }
 
 extension [ObjectChecksum] {
-    /// As `x-amz-checksum-…` fields.
+    /// Adds the `x-amz-checksum-…` headers.
     ///
-    /// - Parameter withType: whether to add how the checksums were made; a part has only one way.
+    /// - Parameter withType: Whether to add `x-amz-checksum-type`, which a part doesn't have.
     package func add(to headers: inout HeaderBlock, withType: Bool = true) {
         for checksum in self {
             let parts = checksum.partCount == 0 ? "" : "-\(checksum.partCount)"
@@ -261,7 +273,7 @@ extension [ObjectChecksum] {
 }
 
 extension ChecksumAlgorithm {
-    /// In lower case, as in a field's name.
+    /// The lowercase name used in headers.
     package var name: String {
         switch self {
         case .crc32: "crc32"

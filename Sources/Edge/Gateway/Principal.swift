@@ -3,13 +3,13 @@ import HTTPTransport
 import IORuntime
 import ObjectAccess
 
-/// Who sends a request.
+/// The authenticated sender of a request.
 package struct Principal: Equatable, Sendable {
-    /// The owner to whom the key belongs that signed the request.
+    /// The owner of the credential.
     package let owner: OwnerID
-    /// Those of the owner, if that is a user.
+    /// The owner's teams, if the owner is a user.
     package let teams: [Membership]
-    /// What the audit log calls the key or the session.
+    /// The name of the access key or session in the audit log.
     package let label: String
     /// The access key that signed the request, without its secret, or `nil` for other credentials.
     package private(set) var accessKey: AccessKey?
@@ -25,9 +25,10 @@ package struct Principal: Equatable, Sendable {
         self.accessKey = accessKey
     }
 
-    /// The owner, as drives check their rights. Nil for a name that no user can have.
+    /// Returns the subject for permission checks in drives, or `nil` if the owner isn't a valid
+    /// username.
     ///
-    /// - Parameter address: the client's, for the audit log.
+    /// - Parameter address: The client's address, for the audit log.
     package func subject(at address: String) -> Subject? {
         guard let user = UserName(self.owner.text) else { return nil }
         var subject = Subject(user)
@@ -38,7 +39,7 @@ package struct Principal: Equatable, Sendable {
 }
 
 extension ObjectAccess {
-    /// The access for the principal who sent a request.
+    /// Creates an access that acts for a principal, and is bound to the request's lease.
     package convenience init(
         _ access: ObjectAccess, for principal: Principal, _ exchange: APIExchange
     ) {

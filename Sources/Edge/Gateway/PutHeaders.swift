@@ -4,8 +4,10 @@ import ObjectAccess
 import Primitives
 
 extension PutOptions {
-    /// Reads the fields of a PUT at any door: what to store with the bytes, on which condition, and
-    /// what is stated of the body.
+    /// Parses the headers of a PUT: the attributes to store, the precondition, and the declared
+    /// size and MD5.
+    ///
+    /// - Throws: 400 if a header is malformed or too long, or 501 for an unsupported precondition.
     package init(_ head: RequestHead) throws(Refusal) {
         self.init()
         self.attributes = try ObjectAttributes(head.headers)
@@ -21,12 +23,15 @@ extension PutOptions {
 }
 
 extension ObjectAttributes {
-    /// Fields that are stored with an object and returned with it, by their names.
+    /// The headers that are stored with an object and returned with it.
     private static let stored: [StaticString] = [
         "cache-control", "content-disposition", "content-encoding", "content-language", "expires",
     ]
     private static let metadataPrefix = Array("x-amz-meta-".utf8)
 
+    /// Parses the content type, the stored headers and the `x-amz-meta-` headers.
+    ///
+    /// - Throws: 400 if a value isn't UTF-8, or a size limit is exceeded.
     package init(_ headers: Headers) throws(Refusal) {
         self.init()
         if let value = headers.combined("content-type"), !value.isEmpty {
@@ -48,7 +53,7 @@ extension ObjectAttributes {
             guard name.starts(with: Self.metadataPrefix) else { continue }
             let word = String(decoding: name.dropFirst(Self.metadataPrefix.count), as: UTF8.self)
             let value = try Self.text(headers.value(at: index), of: "x-amz-meta-\(word)")
-            // A field on several lines is one field; that is how it was signed.
+            // Repeated headers are joined, as they were for the signature.
             if let place = self.metadata.firstIndex(where: { $0.name == word }) {
                 let first = self.metadata[place].value
                 self.metadata[place] = ObjectHeader(name: word, value: "\(first),\(value)")
@@ -73,8 +78,8 @@ extension ObjectAttributes {
         return text
     }
 
-    /// Removes `aws-chunked`, which describes the request and not the object. Everything else stays
-    /// as it was signed.
+    /// Removes `aws-chunked`, which describes the request rather than the object. Everything else
+    /// is kept as it was signed.
     private static func withoutChunking(_ value: String) -> String {
         let codings = value.split(separator: ",", omittingEmptySubsequences: false)
         let kept = codings.filter { $0.trimming(" ").lowercased() != "aws-chunked" }
@@ -101,14 +106,16 @@ extension Substring {
 }
 
 extension ObjectPrecondition {
-    /// Reads the conditions of a write. The catalog checks one condition when it applies the write;
-    /// this refuses what the catalog could not check.
+    /// Parses the preconditions of a write. The catalog checks a single condition when it applies
+    /// the write.
+    ///
+    /// - Throws: 400 if a header is malformed, or 501 if the catalog can't check the condition.
     package init(_ headers: Headers) throws(Refusal) {
         guard let conditions = Conditions(headers) else {
             throw Refusal(.invalidArgument, "A conditional header is malformed")
         }
         let unsupported = Refusal(
-            .notImplemented, "Writes take one of If-Match and If-None-Match, with one tag or *")
+            .notImplemented, "Writes support either If-Match or If-None-Match, with one ETag or *")
         guard conditions.unmodifiedSince == nil else { throw unsupported }
         switch (conditions.match, conditions.noneMatch) {
         case (nil, nil): self = .none

@@ -2,31 +2,32 @@ import Catalog
 import HTTPSyntax
 import Primitives
 
-/// What a door makes of a `Range` field.
+/// How an API interprets the `Range` header.
 package enum RangeSupport: Sendable {
-    /// Like Amazon S3: one range, for HEAD too. Several are answered with the whole object.
+    /// Like Amazon S3: one range, also for HEAD. A request for several gets the whole object.
     case single
-    /// Like RFC 9110 §14.2: for GET alone. Several are answered with as many parts.
+    /// Like RFC 9110 §14.2: only for GET. Several ranges get a multipart response.
     case several
 }
 
-/// How to answer a GET or HEAD, by its conditions and its range (RFC 9110 §13.2.2, §14.2).
+/// The response to a GET or HEAD, as determined by its conditions and ranges (RFC 9110 §13.2.2,
+/// §14.2).
 package enum ReadPlan: Equatable, Sendable {
     case whole
     case partial(Range<UInt64>)
-    /// Two or more, as `multipart/byteranges`.
+    /// Two or more ranges, sent as `multipart/byteranges`.
     case several([Range<UInt64>])
     case notModified
     case preconditionFailed
-    /// 416: the range begins after the object's end.
+    /// 416: the range begins after the end of the object.
     case unsatisfiable
 
-    /// Throws for a condition that cannot be read, since the client may depend on it. Ignores a
-    /// field that is no range.
+    /// Evaluates a request's conditions and ranges. A malformed `Range` header is ignored.
     ///
     /// - Parameters:
-    ///   - part: the range of the part that the client names; nil: it names none.
+    ///   - part: The range of the requested part, or `nil` if none was requested.
     ///   - changed: See `ObjectResponse.changed`.
+    /// - Throws: 400 for a malformed condition, since the client may depend on it.
     package init(
         _ method: Method, _ headers: Headers, _ head: ObjectHead, ranges: RangeSupport = .single,
         part: Range<UInt64>? = nil, changed: Timestamp? = nil
@@ -34,7 +35,7 @@ package enum ReadPlan: Equatable, Sendable {
         guard let conditions = Conditions(headers) else {
             throw Refusal(.invalidArgument, "A conditional header is malformed")
         }
-        // Most requests end here.
+        // The fast path, for most requests.
         if conditions.isEmpty, part == nil, !headers.contains("range") {
             self = .whole
             return
@@ -46,7 +47,7 @@ package enum ReadPlan: Equatable, Sendable {
         case .failed: self = .preconditionFailed
         case .proceed:
             if let part {
-                // `Content-Range` cannot name an empty part.
+                // `Content-Range` can't express an empty part.
                 self = part.isEmpty ? .whole : .partial(part)
                 return
             }
@@ -57,7 +58,7 @@ package enum ReadPlan: Equatable, Sendable {
                 self = .whole
                 return
             }
-            switch range.answer(size: head.size) {
+            switch range.resolve(size: head.size) {
             case .whole: self = .whole
             case .partial(let bytes): self = .partial(bytes)
             case .several(let ranges): self = .several(ranges)

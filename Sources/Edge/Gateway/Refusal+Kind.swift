@@ -1,23 +1,23 @@
 import HTTPSyntax
 
 extension Refusal {
-    /// What went wrong, as every door knows it.
+    /// The errors that all APIs have in common.
     package enum Kind: CaseIterable, Sendable {
         case malformedTarget
         case invalidRequest
         case invalidArgument
         case invalidBucketName
         case invalidDigest
-        /// The body does not have the checksum that was stated.
+        /// The body doesn't match the declared checksum.
         case wrongDigest
-        /// The body does not have the checksum that was signed.
+        /// The body doesn't match the signed SHA-256.
         case wrongSignedDigest
         case incompleteBody
         case bodyTooLarge
         case bodyTooSlow
         case metadataTooLarge
         case forbidden
-        /// No CORS rule allows the page's request.
+        /// No CORS rule allows the request.
         case forbiddenOrigin
         case wrongSignature
         case noSuchBucket
@@ -37,14 +37,14 @@ extension Refusal {
         case overloaded
         case diskFull
         case quotaExceeded
-        /// Something that only one protocol has; its door knows more.
-        case ofProtocol
+        /// Any other error. The refusal has its own status and message.
+        case protocolSpecific
 
         package var status: Status {
             switch self {
             case .malformedTarget, .invalidRequest, .invalidArgument, .invalidBucketName,
                 .invalidDigest, .wrongDigest, .wrongSignedDigest, .incompleteBody, .bodyTooLarge,
-                .bodyTooSlow, .metadataTooLarge, .ofProtocol:
+                .bodyTooSlow, .metadataTooLarge, .protocolSpecific:
                 .badRequest
             case .forbidden, .forbiddenOrigin, .wrongSignature: .forbidden
             case .noSuchBucket, .noSuchKey, .noSuchVersion, .noSuchUpload: .notFound
@@ -60,11 +60,33 @@ extension Refusal {
             }
         }
 
-        /// For a refusal that has nothing more exact to say.
+        /// The default error code.
+        var code: String {
+            switch self {
+            case .malformedTarget, .invalidRequest, .invalidArgument, .invalidBucketName: "invalid"
+            case .invalidDigest, .wrongDigest, .wrongSignedDigest: "wrong-digest"
+            case .incompleteBody, .missingLength, .bodyTooSlow: "incomplete-body"
+            case .bodyTooLarge, .metadataTooLarge: "too-large"
+            case .forbidden, .forbiddenOrigin, .wrongSignature: "forbidden"
+            case .noSuchBucket, .noSuchKey, .noSuchVersion, .noSuchUpload, .noSuchPart: "not-found"
+            case .methodNotAllowed: "method-not-allowed"
+            case .bucketTaken, .bucketNotEmpty: "conflict"
+            case .preconditionFailed: "changed"
+            case .unsatisfiableRange: "unsatisfiable-range"
+            case .internalError: "internal"
+            case .notImplemented: "not-implemented"
+            case .unavailable, .overloaded: "unavailable"
+            case .quotaExceeded: "quota-exceeded"
+            case .diskFull: "disk-full"
+            case .protocolSpecific: "refused"
+            }
+        }
+
+        /// The default message. Where S3 has the same error, the wording follows Amazon's.
         package var message: String {
             switch self {
             case .malformedTarget: "Couldn't parse the specified URI"
-            case .invalidRequest, .ofProtocol: "Invalid Request"
+            case .invalidRequest, .protocolSpecific: "Invalid Request"
             case .invalidArgument: "Invalid Argument"
             case .invalidBucketName: "The specified bucket is not valid"
             case .invalidDigest:
@@ -75,10 +97,11 @@ extension Refusal {
             case .wrongSignedDigest:
                 "The provided 'x-amz-content-sha256' header does not match what was computed"
             case .incompleteBody:
-                "You did not provide the number of bytes specified by the Content-Length HTTP header"
+                "You did not provide the number of bytes specified by the Content-Length HTTP "
+                    + "header"
             case .bodyTooLarge: "Your proposed upload exceeds the maximum allowed size"
             case .bodyTooSlow:
-                "Your socket connection to the server was not used within the time"
+                "Your socket connection to the server was not used within the timeout period"
             case .metadataTooLarge:
                 "Your metadata headers exceed the maximum allowed metadata size"
             case .forbidden: "Access Denied"
@@ -103,16 +126,14 @@ extension Refusal {
             case .notImplemented:
                 "A header or parameter you provided implies functionality that is not implemented"
             case .unavailable:
-                "Too few nodes can be reached at the moment, or this one is still starting; try "
-                    + "again"
-            case .overloaded: "This node holds as many bytes of uploads as it may; try again"
+                "Too few nodes are reachable, or this node is still starting; try again"
+            case .overloaded: "This node is handling too many uploads; try again"
             case .quotaExceeded:
                 "The owner's quota is exceeded. Delete files or unfinished uploads, or ask an "
                     + "administrator for more space"
             case .diskFull:
-                "The disks of the cluster are full, so nothing was stored. Reads and deletes go "
-                    + "on; delete objects, or versions where a bucket keeps them, or add disk "
-                    + "space, then try again"
+                "The cluster's disks are full, so nothing was stored. Reads and deletes still "
+                    + "work. Delete objects or old versions, or add disk space, then try again"
             }
         }
     }

@@ -4,10 +4,11 @@ import HTTPSyntax
 import Primitives
 import Signing
 
-/// Why a request is not answered as its client wanted, in no protocol's words. Each door writes its
-/// own document of it.
+/// An error response, independent of any protocol. Each API renders it in its own format.
+///
+/// `Refusal+Errors.swift` converts the errors of lower layers.
 package struct Refusal: Error, Equatable, Sendable {
-    /// A fact beside the message, for clients that look for it.
+    /// A named value that accompanies the message, as in S3's error documents.
     package struct Detail: Equatable, Sendable {
         package let name: String
         package let value: String
@@ -19,30 +20,31 @@ package struct Refusal: Error, Equatable, Sendable {
     }
 
     package let kind: Kind
-    package let status: Status
+    package var status: Status
     package let message: String
     package var details: [Detail] = []
-    /// What is wrong with the request's signature; nil for other kinds than `wrongSignature`.
+    /// The parameter, header or JSON member that is invalid.
+    package var field: String?
+    private var specificCode: String?
+    /// What is wrong with the request's SigV4 signature, if that is the reason.
     package private(set) var signature: SigV4Refusal?
-    /// For the log; the client does not receive it.
+    /// The internal reason, which is logged but never sent to the client.
     package var cause: String?
 
-    // Fields of the response.
+    // Response headers.
 
-    /// For 416 alone: the size of the object.
+    /// The object's size, for the `Content-Range` of a 416.
     package var unsatisfiedSize: UInt64?
-    /// The delete marker that hides the object, or that was asked for by its version.
+    /// The delete marker that hides the object, or that was requested by version ID.
     package var deleteMarker: VersionID?
-    /// The time of the delete marker that was asked for by its version.
+    /// The time of a delete marker that was requested by version ID.
     package var lastModified: Timestamp?
-    /// For 405 alone (RFC 9110 §15.5.6): the methods of the resource, separated by commas.
+    /// The comma-separated `Allow` header of a 405 (RFC 9110 §15.5.6).
     package var allowedMethods: String?
-    /// When the client may try again (RFC 9110 §10.2.3).
+    /// The `Retry-After` header (RFC 9110 §10.2.3).
     package var retryAfterSeconds: UInt64?
 
-    /// - Parameters:
-    ///   - status: other than the kind's, for `ofProtocol`.
-    ///   - message: nil where there is nothing more exact to say than the kind does.
+    /// Creates a refusal. `status` and `message` default to those of the kind.
     package init(
         _ kind: Kind, status: Status? = nil, _ message: String? = nil, cause: String? = nil
     ) {
@@ -52,18 +54,33 @@ package struct Refusal: Error, Equatable, Sendable {
         self.cause = cause
     }
 
-    /// 405, with the methods that the resource has.
+    /// Creates a refusal with an error code of its own.
+    package init(_ status: Status, code: String, _ message: String, field: String? = nil) {
+        self.init(.protocolSpecific, status: status, message)
+        self.specificCode = code
+        self.field = field
+    }
+
+    /// The stable, machine-readable error code, such as `quota-exceeded`. S3 has its own codes.
+    package var code: String { self.specificCode ?? self.kind.code }
+
+    /// Returns a 405 that lists the allowed methods.
     package static func methodNotAllowed(but allowed: String) -> Refusal {
         var refusal = Refusal(.methodNotAllowed)
         refusal.allowedMethods = allowed
         return refusal
     }
 
-    /// 429, after wrong passwords, or while too many are being checked.
+    /// Returns the 429 that follows wrong passwords, or a full hashing queue.
     package static func tooManyPasswords(waitSeconds seconds: UInt64) -> Refusal {
+        self.tooMany("password attempts", waitSeconds: seconds)
+    }
+
+    /// Returns a 429 with `Retry-After`.
+    package static func tooMany(_ what: String, waitSeconds seconds: UInt64) -> Refusal {
         var refusal = Refusal(
-            .ofProtocol, status: .tooManyRequests,
-            "Too many passwords came. Try again in \(seconds) seconds")
+            .tooManyRequests, code: "too-many-attempts",
+            "Too many \(what). Try again in \(seconds) seconds")
         refusal.retryAfterSeconds = seconds
         return refusal
     }
@@ -78,7 +95,7 @@ package struct Refusal: Error, Equatable, Sendable {
 }
 
 extension SigV4Refusal {
-    /// Facts that help a user to find the mistake in a client.
+    /// Details that help to debug a client's signing.
     fileprivate var details: [Refusal.Detail] {
         switch self {
         case .unknownAccessKey(let id): [.init("AWSAccessKeyId", id)]

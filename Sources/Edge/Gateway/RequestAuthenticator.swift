@@ -7,42 +7,44 @@ import ObjectAccess
 import Primitives
 import Signing
 
-/// Who signed a request, and what its signature says of the body.
+/// The signer of a request, and what the signature says about the body.
 package struct Requester: Sendable {
     package let principal: Principal
     package let payload: SigV4Payload
-    /// Checks the chunks of a signed `aws-chunked` body; nil if the request's signature allows
-    /// none.
+    /// Verifies the chunks of a signed `aws-chunked` body. It is `nil` if the signature doesn't
+    /// allow one.
     package let chain: SigV4ChunkChain?
-    /// Whether the URL has a signature of version 4, which covers the URL's parameters.
+    /// Whether the URL has a SigV4 signature, which covers its query parameters.
     package let isPresigned: Bool
 }
 
-/// Finds out who signed a request. For Signature Version 4 it fetches the key of a day and a region
-/// from metadata and uses it for a second. A signature of version 2 is checked by a meta node,
-/// whose verdict is used for as long. The secrets themselves never reach an edge.
+/// Verifies S3 signatures. Secret keys never reach an edge.
+///
+/// For Signature Version 4, it fetches the signing key for a date and region from a meta node, and
+/// caches it for a second. Version 2 signatures are verified by a meta node, and the result is
+/// cached for as long.
 package final class RequestAuthenticator: Sendable {
     private let environment: any Environment
     private let cluster: ClusterClient
     private let rules = SigV4Rules()
     private let known = TTLCache<KeyName, KnownKey, ClusterError>(
-        lifetime: RequestAuthenticator.keyLifetime, maxFacts: RequestAuthenticator.maxKeys,
-        maxAbsences: RequestAuthenticator.maxAbsences)
+        lifetime: RequestAuthenticator.keyLifetime, maxEntries: RequestAuthenticator.maxKeys,
+        maxNegativeEntries: RequestAuthenticator.maxNegativeEntries)
 
     private let proofs = TTLCache<ProofName, SigV2Verdict, ClusterError>(
-        lifetime: RequestAuthenticator.keyLifetime, maxFacts: RequestAuthenticator.maxProofs,
-        maxAbsences: 0)
+        lifetime: RequestAuthenticator.keyLifetime, maxEntries: RequestAuthenticator.maxProofs,
+        maxNegativeEntries: 0)
 
-    /// How long a disabled key may still work, and a new key may be refused if a client tried it
-    /// before it was made.
+    /// The cache lifetime. A disabled key may work for this long, and so long may a new key be
+    /// refused if a client tried it before it existed.
     private static let keyLifetime: Duration = .seconds(1)
-    /// Keys remembered together.
+    /// The maximum number of cached keys.
     private static let maxKeys = 10_000
-    /// Unknown keys remembered together, so that metadata is not asked for each repetition.
-    private static let maxAbsences = 1_000
-    /// Verdicts on signatures of version 2 remembered together, refusals among them.
+    /// The maximum number of cached unknown keys, which spare metadata the repeated lookups.
+    private static let maxNegativeEntries = 1_000
+    /// The maximum number of cached SigV2 results, including failures.
     private static let maxProofs = 1_000
-    /// The longest name of a region that meta nodes accept.
+    /// The longest region name that meta nodes accept.
     private static let regionLimitBytes = 64
 
     private struct KeyName: Hashable {
@@ -52,7 +54,7 @@ package final class RequestAuthenticator: Sendable {
 
     private struct ProofName: Hashable {
         let accessKey: String
-        /// Of the text, which may be long, followed by the signature.
+        /// The hash of the string to sign, which may be long, followed by the signature.
         let sha256: [UInt8]
     }
 
@@ -74,10 +76,13 @@ package final class RequestAuthenticator: Sendable {
 
     private var clock: ClockView { self.cluster.clock }
 
-    /// The time by which signatures and policies are checked.
+    /// The time against which signatures and policies are checked.
     package var wallClock: Timestamp { self.environment.wallClock }
 
-    /// Throws if the request has no signature, or an invalid one.
+    /// Verifies a request's signature. The request is stopped if its key is revoked later.
+    ///
+    /// - Throws: A 4xx if the signature is missing or invalid, or 503 if the clock or metadata is
+    ///   unavailable.
     package func authenticate(_ exchange: APIExchange) async throws(Refusal) -> Requester {
         var request = SignableRequest(exchange.head)
         request.bucketPrefix = Array(exchange.bucketPrefix)
@@ -89,7 +94,7 @@ package final class RequestAuthenticator: Sendable {
         } catch { throw Refusal(of: error) }
         if let old { return try await self.authenticate(old, exchange) }
         guard let claim = new else { throw Refusal(.forbidden) }
-        try self.clock.mustBeFitForEdges()
+        try self.clock.requireSynchronized()
         let (principal, key) = try await self.key(of: claim.accessKey, claim.scope, for: exchange)
         let verdict = claim.verdict(
             on: request, key: key, now: self.environment.wallClock, rules: self.rules,
@@ -107,8 +112,8 @@ package final class RequestAuthenticator: Sendable {
     private func authenticate(
         _ claim: SigV2Claim, _ exchange: APIExchange
     ) async throws(Refusal) -> Requester {
-        try self.clock.mustBeFitForEdges()
-        if let refusal = claim.refusalOfTime(now: self.environment.wallClock) {
+        try self.clock.requireSynchronized()
+        if let refusal = claim.timeRefusal(now: self.environment.wallClock) {
             throw Refusal(of: refusal)
         }
         let signer = try await self.signer(
@@ -123,16 +128,16 @@ package final class RequestAuthenticator: Sendable {
 
     // MARK: Forms
 
-    /// Who signed the policy of a browser's form. This does not check whether the policy allows the
-    /// form.
+    /// Returns the signer of a POST policy. It doesn't check that the form satisfies the policy.
     ///
     /// - Parameters:
-    ///   - policy: in Base64, as it was sent.
-    ///   - field: the value of a form's field, by its name in lower case.
+    ///   - policy: The Base64 policy as it was sent.
+    ///   - field: Returns the value of a form field by its lowercased name.
+    /// - Throws: A 4xx if the signature is invalid, or 503 if the clock or metadata is unavailable.
     package func signer(
         ofPolicy policy: String, _ field: (String) -> String?, for exchange: APIExchange
     ) async throws(Refusal) -> Principal {
-        try self.clock.mustBeFitForEdges()
+        try self.clock.requireSynchronized()
         if let accessKey = field("awsaccesskeyid") {
             guard let signature = field("signature").flatMap({ Base64.decode($0) }),
                 signature.count == SigV2Claim.signatureBytes
@@ -147,13 +152,14 @@ package final class RequestAuthenticator: Sendable {
             throw Refusal(of: error)
         }
         let (principal, key) = try await self.key(of: claim.accessKey, claim.scope, for: exchange)
-        guard claim.holds(for: policy, key: key, using: OpenSSLPrimitives()) else {
+        guard claim.isValid(for: policy, key: key, using: OpenSSLPrimitives()) else {
             throw Refusal(.wrongSignature)
         }
         return principal
     }
 
-    /// Nil if the key did not make the signature. The request stops if the key is revoked later.
+    /// Returns the signer, or `nil` if the signature doesn't match. The request is stopped if the
+    /// key is revoked later.
     private func signer(
         of accessKey: String, proving text: String, _ signature: [UInt8], for exchange: APIExchange
     ) async throws(Refusal) -> Principal? {
@@ -170,21 +176,21 @@ package final class RequestAuthenticator: Sendable {
         let unknown = SigV4Refusal.unknownAccessKey(accessKey)
         guard let id = AccessKeyID(accessKey) else { throw Refusal(of: unknown) }
         let text = Array(text.utf8)
-        guard text.count <= SigV2ProofRequest.textLimitBytes else {
-            throw Refusal(.invalidArgument, "What was signed is too long")
+        guard text.count <= SigV2CheckRequest.textLimitBytes else {
+            throw Refusal(.invalidArgument, "The string to sign is too long")
         }
         let name = ProofName(accessKey: accessKey, sha256: SHA256.hash(text + signature))
         let verdict: SigV2Verdict?
         do throws(ClusterError) {
-            verdict = try await self.proofs.fact(name, in: self.environment, deadline: deadline) {
+            verdict = try await self.proofs.value(name, in: self.environment, deadline: deadline) {
                 () async throws(ClusterError) -> SigV2Verdict? in
-                let proof = try await self.cluster.sigV2Proof(
+                let proof = try await self.cluster.checkSigV2(
                     of: id, over: text, signature: signature, deadline: deadline)
                 switch proof {
-                case .holds(let key):
+                case .valid(let key):
                     let principal = try await self.principal(of: key, deadline: deadline)
                     return principal.map { .holds($0) } ?? .unknownKey
-                case .differs: return .differs
+                case .invalid: return .differs
                 case .unknownKey: return .unknownKey
                 }
             }
@@ -198,7 +204,8 @@ package final class RequestAuthenticator: Sendable {
 
     // MARK: Keys
 
-    /// Who acts with a key; `nil` if its owner is disabled or has got a new password since.
+    /// Returns the key's principal, or `nil` if its owner is disabled or has changed their password
+    /// since.
     private func principal(
         of key: AccessKey, deadline: Instant
     ) async throws(ClusterError) -> Principal? {
@@ -210,7 +217,7 @@ package final class RequestAuthenticator: Sendable {
         return Principal(key, teams: user?.teams ?? [])
     }
 
-    /// Looks up a key for a request, which stops if the key is revoked later.
+    /// Looks up a signing key. The request is stopped if the key is revoked later.
     private func key(
         of name: String, _ scope: SigV4Scope, for exchange: APIExchange
     ) async throws(Refusal) -> (Principal, SigV4SigningKey) {
@@ -230,7 +237,7 @@ package final class RequestAuthenticator: Sendable {
         else { throw Refusal(of: unknown) }
         let found: KnownKey?
         do throws(ClusterError) {
-            found = try await self.known.fact(
+            found = try await self.known.value(
                 KeyName(accessKey: name, scope: scope), in: self.environment, deadline: deadline
             ) { () async throws(ClusterError) -> KnownKey? in
                 guard
@@ -247,19 +254,21 @@ package final class RequestAuthenticator: Sendable {
 }
 
 extension ClockView {
-    /// Throws unless this edge's clock is known to be right. It checks the times of signatures and
-    /// links, and the client can use another edge.
-    package func mustBeFitForEdges() throws(Refusal) {
-        guard !self.isFitForEdges else { return }
+    /// Checks that this edge's clock can be trusted with the expiry of signatures and links.
+    ///
+    /// - Throws: 503 if it can't, so that the client tries another edge.
+    package func requireSynchronized() throws(Refusal) {
+        guard !self.isSynchronized else { return }
         let offset = self.verdict.offset
         throw Refusal(
             .unavailable,
-            cause: offset.map { "the clock is off by \($0)" } ?? "the time is not known yet")
+            cause: offset.map { "the clock is off by \($0)" }
+                ?? "the clock has not been checked yet")
     }
 }
 
 extension SignableRequest {
-    /// The request as it was sent.
+    /// Creates the signable form of a request as it was sent.
     package init(_ head: RequestHead) {
         let headers = (0..<head.headers.count).map { index in
             Header(

@@ -21,7 +21,7 @@ extension RequestHead {
         return String(decoding: redacted, as: UTF8.self)
     }
 
-    /// Whether a byte occurs in Base64url or hexadecimal text, even if that is percent-encoded.
+    /// Returns whether a byte can occur in Base64url or hexadecimal text, even percent-encoded.
     private static func isTokenCharacter(_ byte: UInt8) -> Bool {
         switch Unicode.Scalar(byte) {
         case "0"..."9", "A"..."Z", "a"..."z", "-", "_", "%": true

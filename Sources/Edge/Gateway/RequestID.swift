@@ -1,6 +1,6 @@
 import Primitives
 
-/// A unique name of a request: the incarnation of the process that answered it, and a count.
+/// A cluster-wide unique request ID: the incarnation of the serving process, and a counter.
 package struct RequestID: Hashable, Sendable, CustomStringConvertible {
     package let incarnation: UInt64
     package let count: UInt64
@@ -12,7 +12,7 @@ package struct RequestID: Hashable, Sendable, CustomStringConvertible {
         self.node = node
     }
 
-    /// `x-amz-request-id`: in upper-case hexadecimal, as S3's are.
+    /// The value of `x-amz-request-id`, in uppercase hexadecimal like Amazon's.
     package var text: String {
         String(unsafeUninitializedCapacity: 33) { text in
             let end = Self.write(self.incarnation, to: text, at: 0, minDigits: 1)
@@ -34,7 +34,7 @@ package struct RequestID: Hashable, Sendable, CustomStringConvertible {
         return start + digits
     }
 
-    /// `x-amz-id-2`: the node that answered.
+    /// The value of `x-amz-id-2`, which identifies the serving node.
     package var host: String { "holdfast-\(self.node)" }
     package var description: String { self.text }
 }

@@ -4,7 +4,7 @@ import Primitives
 /// The `response-…` parameters by which a signed URL replaces stored headers
 /// (Amazon S3 API Reference, GetObject).
 package enum ResponseOverrides {
-    private static let headers: [(parameter: String, field: String)] = [
+    private static let headers: [(parameter: String, header: String)] = [
         ("response-cache-control", "cache-control"),
         ("response-content-disposition", "content-disposition"),
         ("response-content-encoding", "content-encoding"),
@@ -13,7 +13,9 @@ package enum ResponseOverrides {
         ("response-expires", "expires"),
     ]
 
-    /// The headers that a query sets, by their names in lower case.
+    /// Returns the headers that a query overrides, with lowercased names.
+    ///
+    /// - Throws: 400 if a value isn't valid in a header.
     package static func read(
         _ query: ArraySlice<UInt8>?
     ) throws(Refusal) -> [(name: String, value: String)] {
@@ -22,16 +24,16 @@ package enum ResponseOverrides {
         for piece in QueryParameter.split(query) {
             guard let name = PercentCoding.decode(piece.name),
                 let known = self.headers.first(where: { $0.parameter.utf8.elementsEqual(name) }),
-                !overrides.contains(where: { $0.name == known.field })
+                !overrides.contains(where: { $0.name == known.header })
             else { continue }
-            // A line end in a value would add other fields.
+            // A line break in a value would inject headers.
             guard let bytes = PercentCoding.decode(piece.value ?? []),
                 let value = String(validating: bytes, as: UTF8.self),
                 bytes.allSatisfy({ $0 >= 0x20 && $0 != 0x7f || $0 == 0x09 })
             else {
-                throw Refusal(.invalidArgument, "\(known.parameter) is no value of a header")
+                throw Refusal(.invalidArgument, "\(known.parameter) is not a valid header value")
             }
-            overrides.append((known.field, value))
+            overrides.append((known.header, value))
         }
         return overrides
     }

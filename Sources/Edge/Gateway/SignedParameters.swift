@@ -1,30 +1,33 @@
 import HTTPSyntax
 import Primitives
 
-/// The parameters of a presigned URL that replace headers. A client that signs a URL puts the
-/// `x-amz-` headers of the request into its query, where a signature of version 4 covers them. In
-/// other requests nothing covers them, so they are ignored there.
+/// The query parameters of a presigned URL that stand in for headers.
+///
+/// A client that presigns a URL moves the request's `x-amz-` headers into the query, where SigV4
+/// covers them. In other requests nothing covers them, so they are ignored.
 package enum SignedParameters {
-    /// The parameters of the signature itself, and the name of the client's program.
-    private static let ofSignature: Set<String> = [
+    /// The parameters of the signature itself, and the user agent.
+    private static let signatureParameters: Set<String> = [
         "x-amz-algorithm", "x-amz-content-sha256", "x-amz-credential", "x-amz-date",
         "x-amz-expires", "x-amz-security-token", "x-amz-signature", "x-amz-signedheaders",
         "x-amz-user-agent",
     ]
 
-    package static func isOfSignature(_ name: String) -> Bool {
-        self.ofSignature.contains(name.lowercased())
+    package static func isSignatureParameter(_ name: String) -> Bool {
+        self.signatureParameters.contains(name.lowercased())
     }
 
-    /// Whether a parameter replaces a header.
+    /// Returns whether a parameter stands in for a header.
     package static func isHeader(_ name: String) -> Bool {
         let name = name.lowercased()
-        return name.hasPrefix("x-amz-") && !self.ofSignature.contains(name)
+        return name.hasPrefix("x-amz-") && !self.signatureParameters.contains(name)
     }
 }
 
 extension RequestHead {
-    /// The head of a presigned request, with these parameters as headers.
+    /// Returns the head of a presigned request with its `x-amz-` parameters added as headers.
+    ///
+    /// - Throws: 400 if a value is invalid or contradicts a header, or the head becomes too long.
     package func addingSignedParameters() throws(Refusal) -> RequestHead {
         var headers: [(name: [UInt8], value: [UInt8])] = []
         for parameter in QueryParameter.split(self.query ?? []) {
@@ -35,7 +38,7 @@ extension RequestHead {
             else { continue }
             guard let value = PercentCoding.decode(parameter.value ?? []),
                 value.allSatisfy({ $0 >= 0x20 && $0 != 0x7f || $0 == 0x09 })
-            else { throw Refusal(.invalidArgument, "\(name) is no value of a header") }
+            else { throw Refusal(.invalidArgument, "\(name) is not a valid header value") }
             if let header = self.headers.first(named: name) {
                 guard header.elementsEqual(value) else {
                     throw Refusal(

@@ -2,49 +2,47 @@ import Catalog
 import ClusterClient
 import Primitives
 
-/// Why an operation on a bucket or an object failed. Each door translates the faults into its
-/// protocol, and a new fault does not compile until every door does.
+/// An error from an operation on a bucket or an object. `Refusal` translates it for the APIs.
 package enum AccessError: Error, Equatable, Sendable {
     case noSuchBucket(BucketName)
     case noSuchKey
     case noSuchVersion
-    /// The named version is a delete marker.
+    /// The requested version is a delete marker.
     case isDeleteMarker(VersionID, at: Timestamp)
-    /// The upload never existed, was aborted, or was completed so long ago that the group has
-    /// forgotten it.
+    /// The upload never existed, was aborted, or was completed so long ago that its record expired.
     case noSuchUpload
     case bucketNotEmpty
-    /// Another owner has the name.
+    /// The bucket name belongs to another owner.
     case bucketTaken
     case preconditionFailed
-    /// The caller may not do this in a drive.
+    /// The caller lacks permission in a drive, or its access was revoked.
     case forbidden
-    /// A drive can't have a file of this path, for this reason.
+    /// The key is not a valid path in a drive, for the given reason.
     case unusablePath(String)
     /// An upload into a drive has a `Content-Encoding`. Drives store files as they are.
     case encodedContent
-    /// The body does not match what the client stated of it.
+    /// The body does not match a digest that the client stated.
     case bodyMismatch(StatedDigest)
     /// The body is shorter or longer than the client stated.
     case bodyIncomplete
     case bodyTooLarge(limitBytes: UInt64)
-    /// The body could not be read. The sender is gone or too slow.
+    /// The body could not be read, for example because the client disconnected or is too slow.
     case source(BodyError)
-    /// Too few stores answer, or a group has no leader. Nothing was committed, and the client can
-    /// try again.
+    /// Too few stores are reachable, or a group has no leader. Nothing was committed, and the
+    /// client can retry.
     case unavailable(String)
-    /// Too many stores have no disk space, or the bucket's group has none. Nothing was committed.
+    /// Too many stores, or the bucket's group, are out of disk space. Nothing was committed.
     /// Deletes and reads still work.
     case diskFull(String)
-    /// The owner's quota has no space for this. Nothing was committed.
+    /// The write would exceed the owner's quota. Nothing was committed.
     case quotaExceeded
-    /// No copy of a chunk can be read now. The bytes may still exist.
+    /// No copy of a chunk is readable at the moment. The data may still exist.
     case unreadable(String)
-    /// Other bodies use all of the memory that this node has for them, and released none in time.
+    /// The node's upload memory is exhausted, and none was released before the deadline.
     case overloaded
-    /// The command may have been applied or not.
+    /// The command may or may not have been applied.
     case outcomeUnknown(String)
-    /// The state contradicts an invariant.
+    /// An internal error: the state violates an invariant.
     case broken(String)
 
     init(_ error: ClusterError) {
@@ -57,40 +55,41 @@ package enum AccessError: Error, Equatable, Sendable {
     }
 }
 
-/// The digests that a client may state in advance.
-package enum StatedDigest: Equatable, Sendable {
-    case sha256
-    case md5
-    case crc32
-    case crc32c
-    /// The hash of one of the stated chunks.
-    case chunk
+/// A digest that a client can state in advance. The raw value is its name in messages.
+package enum StatedDigest: String, Equatable, Sendable {
+    case sha256 = "SHA-256"
+    case md5 = "MD5"
+    case crc32 = "CRC-32"
+    case crc32c = "CRC-32C"
+    /// The SHA-256 of one of the stated chunks.
+    case chunk = "chunk hashes"
 }
 
-/// Why a body could not be read.
+/// An error from reading a request body.
 package enum BodyError: Error, Equatable, Sendable {
-    /// The connection ended in the middle of the body.
+    /// The connection closed in the middle of the body.
     case truncated
     case malformed(String)
     case tooSlow
     case connection(String)
-    /// The sender's access was revoked while the body arrived.
+    /// The client's access was revoked during the upload.
     case revoked
-    /// The sender's access couldn't be checked again, for this reason.
+    /// The client's access could not be revalidated, for the given reason.
     case unavailable(String)
 }
 
-/// The bytes of a new object: a request's body, a file, or an array.
+/// The content of a new object, such as a request body, a file or an array.
 package protocol BodySource: AnyObject {
-    /// Returns the next bytes, at most `limit`; none at the end.
+    /// Returns at most `limit` more bytes, or an empty array at the end.
     func next(upTo limit: Int) async throws(BodyError) -> [UInt8]
 
-    /// Reads the next bytes, at least one, into a part of `bytes`. Returns their number; 0 at the
-    /// end.
+    /// Reads at least one byte into the range `part` of `bytes`.
+    ///
+    /// - Returns: The number of bytes read, or 0 at the end.
     func read(into bytes: inout [UInt8], at part: Range<Int>) async throws(BodyError) -> Int
 
-    /// More checksums to store with the object. Valid at the end of the body, when the source has
-    /// verified them.
+    /// Additional checksums to store with the object. They are valid once the source has reached
+    /// its end and verified them.
     var verifiedChecksums: [ObjectChecksum] { get }
 }
 
@@ -106,7 +105,7 @@ extension BodySource {
     package var verifiedChecksums: [ObjectChecksum] { [] }
 }
 
-/// An array as a body.
+/// A body source backed by an array.
 package final class BytesSource: BodySource {
     private var rest: ArraySlice<UInt8>
     package init(_ bytes: [UInt8]) { self.rest = bytes[...] }

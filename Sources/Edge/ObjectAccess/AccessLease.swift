@@ -34,7 +34,7 @@ package final class AccessLease: Sendable {
     /// The time between checks. Cached credentials are refreshed when they are half a second old,
     /// so a revocation takes effect within one second.
     package static let period: Duration = .milliseconds(500)
-    /// How long a request continues on its last confirmation while metadata doesn't answer.
+    /// How long a request continues on its last confirmation while metadata is unavailable.
     private static let defaultGracePeriod: Duration = .seconds(5)
     /// How long a request then stalls, waiting for an answer, before it fails.
     private static let stallTimeout: Duration = .seconds(30)
@@ -50,8 +50,8 @@ package final class AccessLease: Sendable {
 
     /// Registers a check that has just passed. It replaces an earlier one of the same kind.
     ///
-    /// - Parameter hasGracePeriod: Whether the check itself falls back on old answers while
-    ///   metadata doesn't answer. The lease then adds no grace period of its own.
+    /// - Parameter hasGracePeriod: Whether the check itself falls back on stale values while
+    ///   metadata is unavailable. The lease then adds no grace period of its own.
     package func require(
         _ requirement: Requirement, hasGracePeriod: Bool = false, _ check: @escaping Check
     ) {
@@ -67,15 +67,15 @@ package final class AccessLease: Sendable {
 
     /// Runs the checks again if they are due.
     ///
-    /// - Throws: `.forbidden` from the first failed check on, even if access is granted again;
-    ///   `.unavailable` if metadata hasn't answered within the grace period and the stall timeout.
+    /// - Throws: `.forbidden` once any check has failed, even if access is granted again;
+    ///   `.unavailable` if metadata hasn't responded within the grace period and the stall timeout.
     package func validate() async throws(AccessError) {
         let now = self.loop.now
         let due = self.state.withLock { $0.isRevoked || now >= $0.nextCheck ? $0 : nil }
         guard let due else { return }
         guard !due.isRevoked else { throw .forbidden }
-        let mayContinue = now + MetadataSilence.timeout < due.confirmed + due.gracePeriod
-        let deadline = now + (mayContinue ? MetadataSilence.timeout : Self.stallTimeout)
+        let mayContinue = now + MetadataOutage.timeout < due.confirmed + due.gracePeriod
+        let deadline = now + (mayContinue ? MetadataOutage.timeout : Self.stallTimeout)
         var isGranted = true
         var failure: (any Error)?
         for case let check? in [due.credential, due.readPermission, due.writePermission]
@@ -86,7 +86,9 @@ package final class AccessLease: Sendable {
             self.state.withLock { $0.isRevoked = true }
             throw .forbidden
         }
-        if let failure, !mayContinue { throw .unavailable("access can't be checked: \(failure)") }
+        if let failure, !mayContinue {
+            throw .unavailable("could not revalidate access: \(failure)")
+        }
         let (end, isConfirmed) = (self.loop.now, failure == nil)
         self.state.withLock { state in
             if isConfirmed { state.confirmed = max(state.confirmed, now) }

@@ -1,10 +1,21 @@
+// ObjectAccess implements the object operations that all of an edge's APIs share: put, read, copy,
+// list, delete and multipart uploads. It splits bodies into compressed and encrypted chunks, writes
+// them to stores, commits their metadata, and caches what it reads. It knows nothing about HTTP.
+//
+// Start with `ObjectAccess.put` and `BodyWriter` for writes, `ObjectAccess.read` and `ObjectReader`
+// for reads, and `CurrentObjects` for how cached metadata stays linearizable.
+
 import Catalog
 import ClusterClient
 import IORuntime
 import Primitives
 import Telemetry
 
-/// What a door can do with objects. One for each process; calls run on their caller's loop.
+/// The object operations of an edge. A process has one instance, from which requests derive their
+/// own. Calls run on the caller's loop.
+///
+/// Besides the errors that it lists, every operation can throw those of `Metadata.submit` and
+/// `Metadata.query`.
 package final class ObjectAccess: Sendable {
     package let environment: any Environment
     package let metadata: Metadata
@@ -16,9 +27,9 @@ package final class ObjectAccess: Sendable {
     let chunkReader: ChunkReader
     let cache: BlockCache
     package let readBudget: ReadBudget
-    /// Whether calls about a drive are made for its owner, and not for `caller`.
+    /// Whether operations on a drive act as its owner instead of `caller`.
     private let isForOwners: Bool
-    /// Nil: somebody who can't have rights in drives.
+    /// The caller, or `nil` for one who cannot have permissions in drives.
     private let caller: LiveSubject?
 
     package init(
@@ -44,15 +55,15 @@ package final class ObjectAccess: Sendable {
         self.caller = nil
     }
 
-    /// The same access for one request. It commits nothing once the request's lease is revoked.
+    /// Derives an instance for one request. It commits nothing once the lease is revoked.
     package convenience init(_ access: ObjectAccess, lease: AccessLease) {
         self.init(access, lease, isForOwners: access.isForOwners, caller: access.caller)
     }
 
-    /// The same for one caller. In a drive its calls do only what the caller may do, and the audit log names
-    /// the caller.
+    /// Derives an instance for one request and its caller. In drives it is limited to the caller's
+    /// permissions, and the audit log names the caller.
     ///
-    /// - Parameter caller: nil: somebody who can't have rights in drives.
+    /// - Parameter caller: The caller, or `nil` for one who cannot have permissions in drives.
     package convenience init(_ access: ObjectAccess, lease: AccessLease, for caller: Subject?) {
         self.init(access, lease, isForOwners: false, caller: caller.map { LiveSubject($0, access) })
     }
@@ -74,12 +85,12 @@ package final class ObjectAccess: Sendable {
         self.caller = caller
     }
 
-    /// The deadline of a call that begins now.
+    /// The deadline for a call that starts now.
     var callDeadline: Instant {
         self.environment.now + self.metadata.cluster.settings.callTimeout
     }
 
-    /// The files of a drive as objects; nil for a bucket whose objects have keys.
+    /// Returns a drive's files as objects, or `nil` if the bucket is not a drive.
     func paths(in bucket: Bucket, deadline: Instant) async throws(AccessError) -> DrivePaths? {
         guard bucket.isDrive, let owner = UserName(bucket.owner.text) else { return nil }
         guard !self.isForOwners else {
@@ -93,12 +104,14 @@ package final class ObjectAccess: Sendable {
     func paths(
         in bucket: BucketName, deadline: Instant
     ) async throws(AccessError) -> DrivePaths? {
-        let known = try await self.buckets.knownBucket(bucket, deadline: deadline)
+        let known = try await self.buckets.cachedBucket(bucket, deadline: deadline)
         return try await self.paths(in: known, deadline: deadline)
     }
 
-    /// Deletes the current version, or hides it if the bucket keeps versions. Succeeds if there is
-    /// none, unless the precondition needs one.
+    /// Deletes the current version, or adds a delete marker if the bucket is versioned. Succeeds if
+    /// the key doesn't exist, unless the precondition requires it.
+    ///
+    /// - Throws: `.noSuchBucket`; `.preconditionFailed` or `.noSuchKey` if the precondition fails.
     @discardableResult
     package func delete(
         _ key: ObjectKey, in bucket: BucketName, precondition: ObjectPrecondition = .none,
@@ -118,7 +131,9 @@ package final class ObjectAccess: Sendable {
         }
     }
 
-    /// One page of a listing. A page shows every write that was acknowledged before the call.
+    /// Returns one page of objects, which reflects every write acknowledged before the call.
+    ///
+    /// - Throws: `.noSuchBucket` if the bucket doesn't exist.
     package func list(
         _ list: ListObjects, deadline: Instant
     ) async throws(AccessError) -> ObjectPage {
@@ -132,46 +147,47 @@ package final class ObjectAccess: Sendable {
     }
 }
 
-/// How an edge splits objects, and how much memory it uses for them. Sizes are in bytes.
+/// Chunking, timeouts and memory limits for an edge's objects.
 package struct ObjectAccessSettings: Sendable, Equatable {
-    /// Metadata holds bodies up to this size. Stores hold larger ones.
+    /// The maximum size of a body that is stored inline in metadata instead of on stores.
     package var inlineBytes = 8 << 10
-    /// Whether frames are compressed, if a sample shows that it saves enough.
+    /// Whether to compress frames when that saves enough space.
     package var isCompressing = true
-    /// The size of a chunk.
+    /// The maximum size of a chunk.
     package var chunkBytes = 8 << 20
-    /// How many chunks of one upload may be on their way to stores while the next is read.
+    /// The number of chunks per upload that may be in flight while the next one is read.
     package var chunksInFlight = 2
-    /// The memory for the bodies of all uploads.
+    /// The memory shared by the bodies of all uploads.
     package var intakeBudgetBytes = 64 << 20
-    /// How long an upload that has begun waits for more of this memory.
+    /// How long an upload in progress waits for more of that memory.
     package var intakeTimeout: Duration = .seconds(30)
     /// The size of the block cache. It shrinks by the bytes that readers hold.
     package var cacheBytes = 128 << 20
-    /// The size of the cache for heads, bytes of small objects, and names of missing objects.
+    /// The size of the cache for heads, inline objects and missing keys.
     package var headCacheBytes = 32 << 20
-    /// If an edge has not heard from a group for this long, it does not answer links from memory.
+    /// The maximum staleness of `ReadAge.bounded` reads, which serve links. An edge that has not
+    /// heard from a group for this long stops using its cache for them.
     package var boundedAge: Duration = .seconds(5)
-    /// The memory for bytes that readers hold. Two thirds of it are only for readers that get one
-    /// frame at a time, so that a thousand slow readers can continue at the same time.
+    /// The memory for bytes that readers hold. Two thirds are reserved for reads of single frames,
+    /// so that a thousand slow readers can make progress concurrently.
     package var readBudgetBytes = 96 << 20
-    /// The largest body of one request. Amazon S3 allows 5 GiB. Here a body of any length needs a
-    /// constant amount of memory, because its rows are committed while it arrives.
-    package var largestBodyBytes: UInt64 = 1 << 40
-    /// How long stored chunks wait for their row to fill before a shorter row is committed.
+    /// The maximum size of one request body. Amazon S3 allows 5 GiB. Here a body of any size needs
+    /// constant memory, because its rows are committed as it arrives.
+    package var maxBodyBytes: UInt64 = 1 << 40
+    /// How long stored chunks wait for their row to fill before a partial row is committed.
     package var rowTimeout: Duration = .seconds(600)
-    /// How long a stored chunk may stay unnamed before its upload fails. Stores delete unnamed
-    /// chunks, but only after a longer time (`JanitorSettings.orphanGrace`).
+    /// How long a stored chunk may stay uncommitted before its upload fails. It must be shorter
+    /// than `JanitorSettings.orphanGrace`, after which stores delete such chunks.
     package var uploadLifetime: Duration = .seconds(5 * 3_600)
-    /// How long an edge uses what it knows of a bucket. Permissions may be out of date for as long.
+    /// How long buckets are cached, and so how stale their permissions can be.
     package var bucketLifetime: Duration = .seconds(1)
-    /// The most buckets to remember.
+    /// The maximum number of cached buckets.
     package var maxBuckets = 10_000
 
     package init() {}
 }
 
-/// What this edge has done with objects.
+/// The metrics of an edge's object operations.
 package struct ObjectAccessCounters: Sendable {
     package let writes: WriteCounters
     package let reads: ReadCounters

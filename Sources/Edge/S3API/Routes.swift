@@ -1,7 +1,7 @@
 import HTTPSyntax
 
-/// All operations, a line each: method, the parameter that names the operation, Amazon's name for
-/// it, and the function that answers it. `ops/reference/s3-compatibility.md` has a row for each.
+/// The route table. Each entry has the method, the subresource parameter, Amazon's operation name,
+/// and the function that serves it. `ops/reference/s3-compatibility.md` has a row for each.
 extension S3Route {
     package static let all: [S3Route] =
         [
@@ -24,12 +24,12 @@ extension S3Route {
             .bucket(.get, "tagging", "GetBucketTagging", BucketTaggingOperations.get),
             .bucket(.put, "tagging", "PutBucketTagging", BucketTaggingOperations.put),
             .bucket(.delete, "tagging", "DeleteBucketTagging", BucketTaggingOperations.delete),
-            .bucket(.get, "acl", "GetBucketAcl", AccessListOperations.get),
-            .bucket(.put, "acl", "PutBucketAcl", AccessListOperations.put),
+            .bucket(.get, "acl", "GetBucketAcl", ACLOperations.get),
+            .bucket(.put, "acl", "PutBucketAcl", ACLOperations.put),
 
             .bucket(.get, "", "ListObjects", ListingOperations.listObjects),
             .bucket(.get, "versions", "ListObjectVersions", ListingOperations.listVersions),
-            .bucket(.get, "uploads", "ListMultipartUploads", UploadOperations.list),
+            .bucket(.get, "uploads", "ListMultipartUploads", MultipartOperations.list),
             .bucket(.post, "delete", "DeleteObjects", DeleteObjectsOperation.delete),
             .bucket(.post, "", "PostObject", PostObjectOperation.refuse),
 
@@ -42,16 +42,17 @@ extension S3Route {
             .object(
                 .delete, "", "DeleteObject", allowing: ["versionId"], ObjectOperations.delete),
             .object(.get, "attributes", "GetObjectAttributes", AttributesOperation.get),
-            .object(.get, "acl", "GetObjectAcl", AccessListOperations.getOfObject),
+            .object(.get, "acl", "GetObjectAcl", ACLOperations.getOfObject),
             .object(
                 .put, "acl", "PutObjectAcl", allowing: ["versionId"],
-                AccessListOperations.putOfObject),
+                ACLOperations.putOfObject),
 
-            .object(.post, "uploads", "CreateMultipartUpload", UploadOperations.create),
+            .object(.post, "uploads", "CreateMultipartUpload", MultipartOperations.create),
             .object(
-                .put, "uploadId", "UploadPart", allowing: ["partNumber"], UploadOperations.putPart),
-            .object(.get, "uploadId", "ListParts", UploadOperations.listParts),
-            .object(.post, "uploadId", "CompleteMultipartUpload", UploadOperations.complete),
-            .object(.delete, "uploadId", "AbortMultipartUpload", UploadOperations.abort),
+                .put, "uploadId", "UploadPart", allowing: ["partNumber"],
+                MultipartOperations.putPart),
+            .object(.get, "uploadId", "ListParts", MultipartOperations.listParts),
+            .object(.post, "uploadId", "CompleteMultipartUpload", MultipartOperations.complete),
+            .object(.delete, "uploadId", "AbortMultipartUpload", MultipartOperations.abort),
         ] + FixedSetting.all.flatMap(\.routes)
 }

@@ -1,17 +1,28 @@
+// S3API serves buckets over the Amazon S3 REST API.
+//
+// Start with `S3API`, which authenticates a request, and `Routes.swift`, which maps it to an
+// operation. Operations take an `S3Request`, call `ObjectAccess`, and throw `S3Refusal`.
+// `ops/reference/s3-compatibility.md` lists what is supported.
+
 import Gateway
 import HTTPSyntax
 import ObjectAccess
 import Primitives
 
-/// Answers S3's protocol (Amazon S3 API Reference). `Routes.swift` lists its operations.
-package struct S3API: Sendable {
+/// The S3 API of an edge (Amazon S3 API Reference).
+package struct S3API: EdgeAPI {
+    package static var bucketNameOffset: Int? { 1 }
+    package static func handles(_ head: RequestHead) -> Bool { true }
+
     private let access: ObjectAccess
     private let authority: Authority
     private let authenticator: RequestAuthenticator
     private let users: UserAuthenticator
     private let region: String
 
-    /// - Parameter region: the cluster's region, as clients see it.
+    /// Creates the API.
+    ///
+    /// - Parameter region: The region name to report to clients.
     package init(
         access: ObjectAccess, authenticator: RequestAuthenticator, users: UserAuthenticator,
         region: String
@@ -23,8 +34,8 @@ package struct S3API: Sendable {
         self.region = region
     }
 
-    /// Answers one request. It decides everything that it can from the head before it reads the
-    /// body, so that a client that waits for `100 Continue` gets the final answer.
+    /// Serves one request. All checks that need only the headers precede reading the body, so a
+    /// client that waits for `100 Continue` gets the error instead.
     package func respond(to exchange: APIExchange) async {
         do throws(S3Refusal) {
             if PostObjectOperation.isForm(exchange.head),
@@ -33,11 +44,11 @@ package struct S3API: Sendable {
                 return try await PostObjectOperation.post(
                     exchange, self.access, self.authority, self.authenticator)
             }
-            if S3Call.isOfBucket(exchange.path), exchange.head.method == .head {
-                // Most clients look for the region before they sign anything.
+            if S3Call.isBucketPath(exchange.path), exchange.head.method == .head {
+                // Most clients look up the region before they sign anything.
                 exchange.extendHeaders { $0.addChecked("x-amz-bucket-region", self.region) }
             }
-            // First, so that a client without a valid signature learns nothing else.
+            // Authenticate first, to reveal nothing to a client without a valid signature.
             let requester = try await self.authenticate(exchange)
             let query = try S3Query(exchange.head.query, isPresigned: requester.isPresigned)
             let call = try S3Call(exchange.head.method, path: exchange.path, query: query)
@@ -45,7 +56,7 @@ package struct S3API: Sendable {
                 exchange: exchange, query: query, requester: requester,
                 access: ObjectAccess(self.access, for: requester.principal, exchange),
                 authority: self.authority, region: self.region)
-            try await call.answer(request)
+            try await call.perform(request)
         } catch {
             await self.refuse(error, exchange)
         }
@@ -58,7 +69,7 @@ package struct S3API: Sendable {
         } catch { throw S3Refusal(error) }
     }
 
-    /// Answers with a refusal, as S3 writes it.
+    /// Sends an error response in S3's XML format.
     package func refuse(_ refusal: Refusal, _ exchange: APIExchange) async {
         await self.refuse(S3Refusal(refusal), exchange)
     }

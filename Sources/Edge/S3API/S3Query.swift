@@ -3,7 +3,7 @@ import Gateway
 import HTTPSyntax
 import Primitives
 
-/// The parameters of a query, decoded once.
+/// The decoded parameters of a request's query.
 package struct S3Query: Equatable, Sendable {
     package struct Parameter: Equatable, Sendable {
         package let name: String
@@ -12,9 +12,10 @@ package struct S3Query: Equatable, Sendable {
 
     package let parameters: [Parameter]
 
-    /// Throws if something is not well encoded. A parameter without `=` has the empty value.
+    /// Decodes a query. A parameter without `=` has an empty value.
     ///
-    /// - Parameter isPresigned: whether `x-amz-` parameters replace headers, and are left out here.
+    /// - Parameter isPresigned: If `true`, omits the `x-amz-` parameters that stand in for headers.
+    /// - Throws: `InvalidURI` if the encoding is invalid.
     package init(
         _ rawQuery: ArraySlice<UInt8>?, isPresigned: Bool = false
     ) throws(S3Refusal) {
@@ -38,12 +39,12 @@ package struct S3Query: Equatable, Sendable {
         self.parameters.contains { $0.name == name }
     }
 
-    /// The value of a parameter; the first one if it is repeated.
+    /// Returns the first value of a parameter.
     package func value(_ name: String) -> [UInt8]? {
         self.parameters.first { $0.name == name }?.value
     }
 
-    /// The same as text. Throws if it is not UTF-8.
+    /// Returns the first value of a parameter as text. Throws if it is not UTF-8.
     package func text(_ name: String) throws(S3Refusal) -> String? {
         guard let value = self.value(name) else { return nil }
         guard let text = String(validating: value, as: UTF8.self) else {
@@ -54,7 +55,7 @@ package struct S3Query: Equatable, Sendable {
 
     // MARK: Uploads
 
-    /// Throws `NoSuchUpload` for a text that no upload can have as its id.
+    /// Returns `uploadId`. Throws `NoSuchUpload` if it is missing or malformed.
     package func uploadID() throws(S3Refusal) -> UploadID {
         guard let id = UploadID(text: try self.text("uploadId") ?? "") else {
             throw S3Refusal(.noSuchUpload)
@@ -72,8 +73,8 @@ package struct S3Query: Equatable, Sendable {
 
     // MARK: Unknown parameters
 
-    /// Parameters that turn a request into another operation (Amazon S3 API Reference). To ignore
-    /// one would answer another question than the client's.
+    /// The parameters that select a different operation (Amazon S3 API Reference), and so must
+    /// never be ignored.
     private static let subresources: Set<String> = [
         "accelerate", "acl", "analytics", "attributes", "cors", "delete", "encryption",
         "intelligent-tiering", "inventory", "legal-hold", "lifecycle", "location", "logging",
@@ -84,7 +85,7 @@ package struct S3Query: Equatable, Sendable {
         "website",
     ]
 
-    /// For reads: ignores parameters that are not known to change the operation, as S3 does.
+    /// Rejects subresources other than `known`. Reads ignore all other parameters, as in Amazon S3.
     func refuseSubresources(but known: Set<String>) throws(S3Refusal) {
         for parameter in self.parameters
         where Self.subresources.contains(parameter.name) && !known.contains(parameter.name) {
@@ -92,24 +93,24 @@ package struct S3Query: Equatable, Sendable {
         }
     }
 
-    /// For writes: refuses every unknown parameter. Otherwise a newer client could overwrite an
+    /// Rejects all unknown parameters of a write. Otherwise a newer client could overwrite an
     /// object when it meant to set one of its properties.
     func refuseAll(but known: Set<String>) throws(S3Refusal) {
         for parameter in self.parameters where !known.contains(parameter.name) {
-            if Self.isAccompanying(parameter.name) { continue }
+            if Self.isIgnorable(parameter.name) { continue }
             throw Self.notImplemented(parameter)
         }
     }
 
-    /// Signatures of either version, and parameters that clients add for themselves and for access logs:
-    /// S3 ignores names that begin with `x-` (Amazon S3 User Guide, "Server access log format").
-    private static func isAccompanying(_ name: String) -> Bool {
-        SignedParameters.isOfSignature(name)
+    /// Returns whether a parameter belongs to a signature or is client-defined. S3 ignores names
+    /// that begin with `x-` (Amazon S3 User Guide, "Server access log format").
+    private static func isIgnorable(_ name: String) -> Bool {
+        SignedParameters.isSignatureParameter(name)
             || name.hasPrefix("x-") && !name.hasPrefix("x-amz-")
             || ["AWSAccessKeyId", "Expires", "Signature"].contains(name)
     }
 
-    /// The version that the client names; nil: the current one.
+    /// Returns `versionId`, or `nil` for the current version. Throws if it is malformed.
     package func version() throws(S3Refusal) -> VersionName? {
         guard let text = try self.text("versionId") else { return nil }
         guard let version = VersionName(text) else {

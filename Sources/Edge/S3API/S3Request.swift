@@ -5,7 +5,7 @@ import HTTPSyntax
 import ObjectAccess
 import Primitives
 
-/// A request whose signature is valid, with what an operation needs to answer it.
+/// An authenticated S3 request, with the state needed to serve it.
 package struct S3Request {
     let exchange: APIExchange
     let query: S3Query
@@ -19,17 +19,17 @@ package struct S3Request {
     var headers: Headers { self.exchange.head.headers }
     var deadline: Instant { self.exchange.deadline }
 
-    /// Throws unless the requester may do this.
+    /// Throws unless the requester may perform an action on a resource.
     ///
     /// - Parameters:
     ///   - action: Amazon's name for the operation.
-    ///   - expectation: the header in which a client may name the bucket's owner.
-    func authorise(
+    ///   - expectation: The header in which a client may name the expected bucket owner.
+    func authorize(
         _ action: String, _ resource: Authority.Resource,
         expectation: StaticString = "x-amz-expected-bucket-owner"
     ) async throws(S3Refusal) {
         do throws(Refusal) {
-            try await self.authority.authorise(
+            try await self.authority.authorize(
                 self.requester.principal, to: action, resource, for: self.exchange)
         } catch { throw S3Refusal(error) }
         guard let expected = self.headers.stated(expectation), expected != self.owner.text else {
@@ -38,18 +38,19 @@ package struct S3Request {
         throw S3Refusal(.accessDenied, "The bucket does not belong to \(expected)")
     }
 
-    // MARK: The body
+    // MARK: Body
 
-    /// More than any document of a setting has.
+    /// The default body limit, which is enough for any configuration document.
     static let documentLimitBytes = 64 << 10
 
-    func body(_ form: BodyForm) -> ObjectBody {
-        ObjectBody(ExchangeBody(self.exchange), form, chain: self.requester.chain)
+    func body(_ form: BodyFormat) -> S3RequestBody {
+        S3RequestBody(ExchangeBody(self.exchange), form, chain: self.requester.chain)
     }
 
-    /// A small body as a whole, checked against its signature.
+    /// Reads a small body completely, and verifies its signature and checksums.
     ///
-    /// - Parameter statesChecksum: whether the checksum fields of the head are about this body.
+    /// - Parameter statesChecksum: Whether the checksum headers describe this body.
+    /// - Throws: `MaxMessageLengthExceeded` beyond `limitBytes`, or the error of a failed check.
     func collectBody(
         limitBytes: Int = S3Request.documentLimitBytes, statesChecksum: Bool = true
     ) async throws(S3Refusal) -> [UInt8] {
@@ -72,14 +73,16 @@ package struct S3Request {
         return collected
     }
 
-    // MARK: The answer
+    // MARK: Response
 
-    /// Answers without a body.
+    /// Sends a response without a body.
     func respond(_ status: Status = .ok) async {
         await self.exchange.respond(status, self.exchange.makeHeaders())
     }
 
-    /// - Parameter headers: of `makeHeaders`, and more.
+    /// Sends a 200 response with an XML body.
+    ///
+    /// - Parameter headers: The result of `makeHeaders()`, with any additions.
     func respond(_ xml: XMLWriter, _ headers: HeaderBlock? = nil) async {
         var headers = headers ?? self.exchange.makeHeaders()
         headers.addChecked("Content-Type", "application/xml")

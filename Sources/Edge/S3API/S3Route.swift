@@ -4,37 +4,37 @@ import HTTPSyntax
 import ObjectAccess
 import Primitives
 
-/// One operation of S3: how a request names it, and the function that answers it.
+/// An S3 operation: how a request selects it, and the function that serves it.
 package struct S3Route: Sendable {
-    /// What an operation is about.
+    /// The kind of resource that an operation addresses.
     enum Resource: Hashable, Sendable {
         case service
         case bucket
         case object
     }
 
-    typealias ServiceAnswer = @Sendable (S3Request) async throws(S3Refusal) -> Void
-    typealias BucketAnswer = @Sendable (BucketName, S3Request) async throws(S3Refusal) -> Void
-    typealias ObjectAnswer = @Sendable (ObjectName, S3Request) async throws(S3Refusal) -> Void
+    typealias ServiceOperation = @Sendable (S3Request) async throws(S3Refusal) -> Void
+    typealias BucketOperation = @Sendable (BucketName, S3Request) async throws(S3Refusal) -> Void
+    typealias ObjectOperation = @Sendable (ObjectName, S3Request) async throws(S3Refusal) -> Void
 
-    enum Answer: Sendable {
-        case service(ServiceAnswer)
-        /// - `isOwned`: whether the bucket must exist, and the requester must have the right to it.
-        case bucket(BucketAnswer, isOwned: Bool)
-        case object(ObjectAnswer)
+    enum Operation: Sendable {
+        case service(ServiceOperation)
+        /// If `isOwned`, the bucket must exist and the requester must have access to it.
+        case bucket(BucketOperation, isOwned: Bool)
+        case object(ObjectOperation)
     }
 
     /// Amazon's name for the operation.
     package let name: String
     let method: HTTPSyntax.Method
-    /// The parameter that distinguishes the operation from others of its method; empty: none.
+    /// The query parameter that selects the operation, or empty for the method's default.
     let subresource: String
-    /// Other parameters that the request may have. Reads may have any that names no operation.
+    /// The other parameters that a request may have. Reads also allow any that isn't a subresource.
     let parameters: Set<String>
-    let answer: Answer
+    let operation: Operation
 
     var resource: Resource {
-        switch self.answer {
+        switch self.operation {
         case .service: .service
         case .bucket: .bucket
         case .object: .object
@@ -42,31 +42,32 @@ package struct S3Route: Sendable {
     }
 
     static func service(
-        _ method: HTTPSyntax.Method, _ name: String, _ answer: @escaping ServiceAnswer
+        _ method: HTTPSyntax.Method, _ name: String, _ operation: @escaping ServiceOperation
     ) -> S3Route {
         S3Route(
-            name: name, method: method, subresource: "", parameters: [], answer: .service(answer))
+            name: name, method: method, subresource: "", parameters: [],
+            operation: .service(operation))
     }
 
     static func bucket(
         _ method: HTTPSyntax.Method, _ subresource: String, _ name: String, isOwned: Bool = true,
-        _ answer: @escaping BucketAnswer
+        _ operation: @escaping BucketOperation
     ) -> S3Route {
         S3Route(
             name: name, method: method, subresource: subresource, parameters: [],
-            answer: .bucket(answer, isOwned: isOwned))
+            operation: .bucket(operation, isOwned: isOwned))
     }
 
     static func object(
         _ method: HTTPSyntax.Method, _ subresource: String, _ name: String,
-        allowing parameters: Set<String> = [], _ answer: @escaping ObjectAnswer
+        allowing parameters: Set<String> = [], _ operation: @escaping ObjectOperation
     ) -> S3Route {
         S3Route(
             name: name, method: method, subresource: subresource, parameters: parameters,
-            answer: .object(answer))
+            operation: .object(operation))
     }
 
-    // MARK: Finding one
+    // MARK: Lookup
 
     private struct Key: Hashable {
         let resource: Resource
@@ -79,8 +80,8 @@ package struct S3Route: Sendable {
             (Key(resource: $0.resource, method: $0.method, subresource: $0.subresource), $0)
         })
 
-    /// The operation that a request names. Throws if there is none, or if a parameter names
-    /// another.
+    /// Returns the route for a request. Throws if there is none, or if a parameter selects another
+    /// operation.
     static func find(
         _ method: HTTPSyntax.Method, _ resource: Resource, _ query: S3Query
     ) throws(S3Refusal) -> S3Route {
@@ -110,15 +111,16 @@ package struct S3Route: Sendable {
     }
 }
 
-/// An operation of S3 with the bucket and key that it is about.
+/// A routed request: the operation, with its bucket and key.
 package struct S3Call: Sendable {
     package let route: S3Route
     package let bucket: BucketName?
     package let key: ObjectKey?
 
-    /// Reads method, path and query.
+    /// Routes a request.
     ///
-    /// - Parameter path: `/BUCKET/KEY`, not decoded.
+    /// - Parameter path: The percent-encoded path, `/BUCKET/KEY`.
+    /// - Throws: If the bucket name or key is invalid, or the operation isn't implemented.
     package init(
         _ method: HTTPSyntax.Method, path: ArraySlice<UInt8>, query: S3Query
     ) throws(S3Refusal) {
@@ -148,14 +150,14 @@ package struct S3Call: Sendable {
         self.key = key
     }
 
-    /// Whether a path names a bucket and no key.
-    static func isOfBucket(_ path: ArraySlice<UInt8>) -> Bool {
+    /// Returns whether a path names a bucket without a key.
+    static func isBucketPath(_ path: ArraySlice<UInt8>) -> Bool {
         let name = path.dropFirst()
         let end = name.firstIndex(of: UInt8(ascii: "/")) ?? name.endIndex
         return !name.isEmpty && end >= name.endIndex - 1
     }
 
-    /// The first segment, and everything after its slash. Both are decoded and not normalised.
+    /// Splits a path into its bucket and key. Both are decoded but not normalized.
     private static func split(
         _ path: ArraySlice<UInt8>
     ) throws(S3Refusal) -> (bucket: [UInt8]?, key: [UInt8]) {
@@ -169,19 +171,20 @@ package struct S3Call: Sendable {
         return (bucket, key)
     }
 
-    /// Answers the request, if the requester may do this.
-    func answer(_ request: S3Request) async throws(S3Refusal) {
-        switch (self.route.answer, self.bucket, self.key) {
-        case (.service(let answer), _, _): try await answer(request)
-        case (.bucket(let answer, let isOwned), let bucket?, _):
-            if isOwned { try await request.authorise(self.route.name, .bucket(bucket)) }
-            try await answer(bucket, request)
-        case (.object(let answer), let bucket?, let key?):
+    /// Authorizes and performs the operation.
+    func perform(_ request: S3Request) async throws(S3Refusal) {
+        switch (self.route.operation, self.bucket, self.key) {
+        case (.service(let operation), _, _): try await operation(request)
+        case (.bucket(let operation, let isOwned), let bucket?, _):
+            if isOwned { try await request.authorize(self.route.name, .bucket(bucket)) }
+            try await operation(bucket, request)
+        case (.object(let operation), let bucket?, let key?):
             let object = ObjectName(bucket: bucket, key: key)
-            try await request.authorise(self.route.name, .object(object))
-            try await answer(object, request)
+            try await request.authorize(self.route.name, .object(object))
+            try await operation(object, request)
         case (.bucket, nil, _), (.object, _, _):
-            throw S3Refusal(.internalError, cause: "\(self.route.name) without its resource")
+            throw S3Refusal(
+                .internalError, cause: "\(self.route.name) was routed without a bucket or key")
         }
     }
 }

@@ -2,14 +2,14 @@ import Formats
 import Gateway
 import Signing
 
-/// The XML document that says why a link, or a request about links, was refused. Its elements and
-/// codes are those of S3, because S3 clients follow links too.
+/// The XML body of this API's error responses. It uses S3's elements and codes, because S3 clients
+/// also follow links.
 package enum LinkErrorDocument {
     package static func code(of refusal: Refusal) -> String {
         if let signature = refusal.signature { return signature.code }
         return switch refusal.kind {
         case .malformedTarget: "InvalidURI"
-        case .invalidRequest, .ofProtocol: "InvalidRequest"
+        case .invalidRequest, .protocolSpecific: "InvalidRequest"
         case .invalidArgument: "InvalidArgument"
         case .invalidBucketName: "InvalidBucketName"
         case .invalidDigest: "InvalidDigest"
@@ -42,7 +42,9 @@ package enum LinkErrorDocument {
         }
     }
 
-    /// - Parameter resource: the path as it was sent.
+    /// Returns the body for an error.
+    ///
+    /// - Parameter resource: The request's path as it was sent.
     package static func write(
         _ refusal: Refusal, resource: ArraySlice<UInt8>, id: RequestID
     ) -> [UInt8] {

@@ -8,28 +8,28 @@ import Primitives
 import Signing
 import Synchronization
 
-/// Returns the public halves of link keys.
+/// A source of the public keys that verify links.
 package protocol LinkKeySource: Sendable {
     func linkKeys(deadline: Instant) async throws(ClusterError) -> [LinkKey]
 }
 
 extension ClusterClient: LinkKeySource {}
 
-/// The public keys by which an edge verifies links. If metadata does not answer, a removed key
-/// works for 5 s; then no link does.
+/// Caches the public keys that verify links. If metadata is unavailable, the cached keys are used
+/// for up to 5 s, and then all links fail.
 final class LinkKeyRing: Sendable {
     typealias Keys = [LinkKeyID: Ed25519PublicKey]
 
-    private static let renewalAge: Duration = .seconds(1)
+    private static let refreshAge: Duration = .seconds(1)
     private static let lifetime: Duration = .seconds(5)
 
     private enum Name { case all }
 
     private let environment: any Environment
     private let source: any LinkKeySource
-    private let facts = TTLCache<Name, Keys, ClusterError>(
-        lifetime: LinkKeyRing.lifetime, renewalAge: LinkKeyRing.renewalAge, maxFacts: 1,
-        maxAbsences: 0)
+    private let cache = TTLCache<Name, Keys, ClusterError>(
+        lifetime: LinkKeyRing.lifetime, refreshAge: LinkKeyRing.refreshAge, maxEntries: 1,
+        maxNegativeEntries: 0)
 
     init(environment: any Environment, source: any LinkKeySource) {
         self.environment = environment
@@ -38,7 +38,7 @@ final class LinkKeyRing: Sendable {
 
     func keys(deadline: Instant) async throws(Refusal) -> Keys {
         do throws(ClusterError) {
-            let keys = try await self.facts.factOrLast(
+            let keys = try await self.cache.valueOrStale(
                 .all, in: self.environment, deadline: deadline
             ) {
                 (deadline) async throws(ClusterError) -> Keys? in
@@ -60,11 +60,11 @@ final class LinkKeyRing: Sendable {
     }
 }
 
-/// Links whose signatures are valid, which never changes. Expiry and everything else are checked
-/// for each request.
-final class ProvenLinks: Sendable {
-    /// Remembered together; when there are more, all are forgotten. About 1 KB each.
-    private static let most = 8_192
+/// Caches successful signature checks. Expiry and all other conditions are checked for each
+/// request.
+final class VerifiedLinks: Sendable {
+    /// The cache is cleared when it reaches this many entries, of about 1 KB each.
+    private static let maxCount = 8_192
 
     private struct Name: Hashable {
         let policy: LinkPolicy
@@ -82,7 +82,7 @@ final class ProvenLinks: Sendable {
     func insert(_ link: Link, by key: Ed25519PublicKey) {
         let name = Name(policy: link.policy, signature: link.signature, publicKey: key.bytes)
         self.names.withLock { names in
-            if names.count >= Self.most { names.removeAll() }
+            if names.count >= Self.maxCount { names.removeAll() }
             names.insert(name)
         }
     }

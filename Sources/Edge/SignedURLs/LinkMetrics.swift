@@ -1,31 +1,31 @@
 import Signing
 import Telemetry
 
-/// Counts requests with links.
+/// Counts allowed and refused requests with signed URLs.
 struct LinkMetrics: Sendable {
-    private let followed: Counter
-    private let refused: Counter
-    private let withdrawn: Counter
+    private let allowedCount: Counter
+    private let refusedCount: Counter
+    private let revokedCount: Counter
 
     init(_ registry: MetricsRegistry) {
-        self.followed = registry.counter(
-            "holdfast_links_followed_total", help: "Requests that their link allowed.")
-        self.refused = registry.counter(
+        self.allowedCount = registry.counter(
+            "holdfast_links_allowed_total", help: "Requests allowed by a signed URL.")
+        self.refusedCount = registry.counter(
             "holdfast_links_refused_total",
-            help: "Requests that came with a link which did not allow them.")
-        self.withdrawn = registry.counter(
-            "holdfast_links_withdrawn_refused_total",
-            help: "Requests refused because their link was withdrawn before its end.")
+            help: "Requests refused because their signed URL did not allow them.")
+        self.revokedCount = registry.counter(
+            "holdfast_links_refused_revoked_total",
+            help: "Requests refused because their signed URL was revoked.")
     }
 
-    func allowed() { self.followed.add() }
+    func allowed() { self.allowedCount.add() }
 
     func refused(_ refusal: LinkRefusal) {
-        self.refused.add()
+        self.refusedCount.add()
         switch refusal {
-        case .staleEpoch, .revoked: self.withdrawn.add()
+        case .staleEpoch, .revoked: self.revokedCount.add()
         case .malformed, .unknownKey, .badSignature, .notYetValid, .expired, .wrongMethod,
-            .wrongPath, .wrongNetwork, .unknownSigner, .unsoundPolicy, .beyondGrant:
+            .wrongPath, .wrongNetwork, .unknownSigner, .invalidPolicy, .outsideGrant:
             break
         }
     }

@@ -4,19 +4,21 @@ import ObjectAccess
 import Primitives
 import Signing
 
-/// What decides whether links into a bucket are still valid.
+/// The state of a bucket that determines whether its links are still valid.
 package final class LinkScope: Sendable {
     package let bucket: Bucket
-    /// As of the time of the list, which may be later than that of the bucket.
+    /// The link state as of the revocation list, which may be newer than `bucket`.
     package let links: BucketLinks
-    /// The numbers of the links that were revoked one by one.
+    /// The IDs of individually revoked links.
     package let revoked: Set<UInt64>
-    /// The epochs that valid links into the bucket have.
+    /// The epochs that a valid link must have.
     package let epochs: LinkEpochs
-    /// Whether no link works, because the owner is disabled or the bucket is a drive.
+    /// Whether all links are refused, because the owner is disabled or the bucket is a drive.
     package let isSuspended: Bool
 
-    /// - Parameter user: The bucket's owner, or `nil` if the owner is no user.
+    /// Creates a scope.
+    ///
+    /// - Parameter user: The bucket's owner, or `nil` if the owner isn't a user.
     init(_ bucket: Bucket, user: User?, links: BucketLinks, revoked: Set<UInt64>) {
         self.bucket = bucket
         self.links = links
@@ -26,34 +28,34 @@ package final class LinkScope: Sendable {
     }
 }
 
-/// Returns what scopes are made of.
+/// A source of the metadata in a `LinkScope`.
 package protocol LinkScopeSource: Sendable {
-    /// The bucket as it is now.
+    /// Returns the bucket, bypassing caches.
     func currentBucket(_ name: BucketName, deadline: Instant) async throws(AccessError) -> Bucket
-    /// The current list; nil if there is no such bucket.
+    /// Returns the current revocation list, or `nil` if the bucket doesn't exist.
     func revokedLinks(
         of bucket: BucketName, deadline: Instant
     ) async throws(AccessError) -> RevokedLinks?
-    /// The user who is this owner, or `nil` if the owner is no user.
+    /// Returns the user with this owner ID, or `nil` if the owner isn't a user.
     func user(_ owner: OwnerID, deadline: Instant) async throws(AccessError) -> User?
 }
 
 extension Buckets: LinkScopeSource {}
 
-/// The scopes of links, at most a second old. If metadata does not answer, its last answer is used
-/// for up to 5 s; then no link works, since it may have been revoked.
+/// Caches link scopes for one second. If metadata is unavailable, a stale scope is used for up to 5
+/// s; then all links fail, since they may have been revoked.
 ///
-/// The bucket's row has the revision of its list of revoked links, so the list is fetched only when
-/// it has changed.
+/// A bucket's row has the revision of its revocation list, so the list is fetched only when it
+/// changes.
 package final class LinkScopes: Sendable {
-    package static let lastAnswerLifetime: Duration = .seconds(5)
-    /// How long a revoked link may still work.
+    package static let maxStaleAge: Duration = .seconds(5)
+    /// The maximum time for which a revoked link keeps working while metadata is available.
     private static let lifetime: Duration = .seconds(1)
-    /// Buckets remembered together; beyond this number, all are forgotten.
+    /// The maximum number of cached scopes.
     private static let maxBuckets = 10_000
-    /// Lists remembered together, 64 KiB each at most.
+    /// The maximum number of cached revocation lists, of up to 64 KiB each.
     private static let maxLists = 256
-    /// How long a list may take up memory. It never changes under its revision.
+    /// Only frees memory, since a list never changes within a revision.
     private static let listLifetime: Duration = .seconds(600)
 
     private struct ListName: Hashable {
@@ -69,10 +71,10 @@ package final class LinkScopes: Sendable {
     private let environment: any Environment
     private let source: any LinkScopeSource
     private let lists = TTLCache<ListName, List, AccessError>(
-        lifetime: LinkScopes.listLifetime, maxFacts: LinkScopes.maxLists, maxAbsences: 0)
+        lifetime: LinkScopes.listLifetime, maxEntries: LinkScopes.maxLists, maxNegativeEntries: 0)
     private let scopes = TTLCache<BucketName, LinkScope, AccessError>(
-        lifetime: LinkScopes.lifetime, lastAnswerLifetime: LinkScopes.lastAnswerLifetime,
-        maxFacts: LinkScopes.maxBuckets, maxAbsences: 0)
+        lifetime: LinkScopes.lifetime, maxStaleAge: LinkScopes.maxStaleAge,
+        maxEntries: LinkScopes.maxBuckets, maxNegativeEntries: 0)
 
     package init(environment: any Environment, source: any LinkScopeSource) {
         self.environment = environment
@@ -82,9 +84,9 @@ package final class LinkScopes: Sendable {
     package func scope(
         of name: BucketName, deadline: Instant
     ) async throws(AccessError) -> LinkScope {
-        let timeout = min(deadline, self.environment.now + MetadataSilence.timeout)
-        let scope = try await self.scopes.factOrLast(
-            name, in: self.environment, deadline: timeout, isSilence: Self.isSilence
+        let timeout = min(deadline, self.environment.now + MetadataOutage.timeout)
+        let scope = try await self.scopes.valueOrStale(
+            name, in: self.environment, deadline: timeout, isUnavailable: Self.isUnavailable
         ) { (deadline) async throws(AccessError) -> LinkScope? in
             try await self.fetch(name, deadline: deadline)
         }
@@ -92,14 +94,14 @@ package final class LinkScopes: Sendable {
         return scope
     }
 
-    private static func isSilence(_ error: AccessError) -> Bool {
+    private static func isUnavailable(_ error: AccessError) -> Bool {
         if case .unavailable = error { true } else { false }
     }
 
-    /// Drops the last answer after a change that this edge made.
+    /// Invalidates a scope after this edge has changed it.
     func forget(_ name: BucketName) { self.scopes.forget(name) }
 
-    /// Nil if the bucket went while its list was fetched.
+    /// Fetches a scope. Returns `nil` if the bucket was deleted in the meantime.
     private func fetch(
         _ name: BucketName, deadline: Instant
     ) async throws(AccessError) -> LinkScope? {
@@ -109,7 +111,7 @@ package final class LinkScopes: Sendable {
             return LinkScope(bucket, user: user, links: bucket.links, revoked: [])
         }
         let key = ListName(bucket: name, revision: bucket.links.revision)
-        let list = try await self.lists.fact(key, in: self.environment, deadline: deadline) {
+        let list = try await self.lists.value(key, in: self.environment, deadline: deadline) {
             () async throws(AccessError) -> List? in
             let found = try await self.source.revokedLinks(of: name, deadline: deadline)
             return found.map { List(links: $0.links, revoked: Set($0.revoked.map(\.number))) }

@@ -10,14 +10,13 @@ import Primitives
 import Signing
 import Synchronization
 
-/// Links that an owner signs for CloudFront, with a key of their own: `/BUCKET/KEY` with
-/// `Key-Pair-Id` in the query, or with CloudFront's cookies.
+/// CloudFront signed URLs and cookies, which a bucket's owner signs with their own key:
+/// `/BUCKET/KEY` with `Key-Pair-Id` in the query or in a cookie.
 extension SignedURLAPI {
-    /// Whether a request is for this door although its path is one of S3.
+    /// Returns whether a request for an S3 path has a CloudFront signature.
     ///
-    /// A browser sends cookies with every request, so they count only if the request has no other
-    /// signature.
-    package static func isSignedForCloudFront(_ head: RequestHead) -> Bool {
+    /// Browsers send cookies with every request, so they count only if there is no other signature.
+    static func isSignedForCloudFront(_ head: RequestHead) -> Bool {
         if let query = head.query, Self.names(Self.keyParameter, in: query) { return true }
         guard head.method == .get || head.method == .head,
             head.headers.all("cookie").contains(where: { $0.contains(subsequence: Self.keyCookie) })
@@ -28,7 +27,7 @@ extension SignedURLAPI {
     private static let keyParameter = Array("Key-Pair-Id=".utf8)
     private static let keyCookie = Array("CloudFront-Key-Pair-Id=".utf8)
 
-    /// With a signature of version 4 or 2.
+    /// Returns whether a request has an S3 signature of version 4 or 2.
     private static func isSignedForS3(_ head: RequestHead) -> Bool {
         if head.headers.contains("authorization") { return true }
         guard let query = head.query else { return false }
@@ -43,11 +42,11 @@ extension SignedURLAPI {
             || query.contains(subsequence: [UInt8(ascii: "&")] + parameter)
     }
 
-    package func respond(toSignedForCloudFront exchange: APIExchange) async {
+    func respond(toSignedForCloudFront exchange: APIExchange) async {
         do throws(Refusal) {
             guard !Self.isSignedForS3(exchange.head) else {
                 throw Refusal(
-                    .invalidRequest, "Signed for S3 and for CloudFront: only one is allowed")
+                    .invalidRequest, "Use either an S3 or a CloudFront signature, not both")
             }
             try await self.followSigned(exchange)
         } catch {
@@ -62,7 +61,7 @@ extension SignedURLAPI {
             method: head.method.description, host: Array(head.host ?? []), rawPath: head.path,
             client: IPAddress(exchange.request.remoteAddress.host), now: now)
         let (claim, signer) = try await self.authenticClaim(request, exchange)
-        try self.cluster.clock.mustBeFitForEdges()
+        try self.cluster.clock.requireSynchronized()
         let policy: CloudFrontPolicy
         do throws(LinkRefusal) { policy = try claim.policy() } catch { throw self.refused(error) }
         if let refusal = claim.refusal(of: request, by: policy) { throw self.refused(refusal) }
@@ -70,7 +69,7 @@ extension SignedURLAPI {
         let rawName = exchange.path.dropFirst()
         let (bucket, key) = try Self.target(rawName)
         guard signer.grant.covers(PercentCoding.decode(rawName) ?? []) else {
-            throw self.refused(.beyondGrant)
+            throw self.refused(.outsideGrant)
         }
         let object = ObjectName(bucket: bucket, key: key)
         try await self.checkAccess(of: claim, signer, to: object, request, exchange.deadline)
@@ -84,7 +83,7 @@ extension SignedURLAPI {
         var response = ObjectResponse()
         response.overrides =
             try Self.overrides(head.query, claim.coverage(of: request, by: policy)) + [
-                ("cache-control", Self.freshness(until: policy.expirySeconds, now))
+                ("cache-control", Self.cacheControl(until: policy.expirySeconds, now))
             ]
         response.age = .bounded
         response.ranges = .several
@@ -104,15 +103,15 @@ extension SignedURLAPI {
         let mayRead = Authority.allows(
             Principal(signer.grant.owner), to: "GetObject", .object(object),
             ownedBy: scope.bucket.owner)
-        guard mayRead else { throw self.refused(.beyondGrant) }
+        guard mayRead else { throw self.refused(.outsideGrant) }
         let isRevoked =
             !scope.revoked.isEmpty
-            && scope.revoked.contains(claim.number(for: request, sha256: SHA256.hash))
+            && scope.revoked.contains(claim.revocationID(for: request, sha256: SHA256.hash))
         if isRevoked || scope.isSuspended { throw self.refused(.revoked) }
     }
 
-    /// The headers that the URL sets in place of stored ones, as far as the signer allows it. A
-    /// client that completes a pattern may name the download, but not turn it into a page.
+    /// Returns the response header overrides that the signature permits. If a wildcard matched the
+    /// query, the client may set the file name, but can't have the object served as a web page.
     private static func overrides(
         _ query: ArraySlice<UInt8>?, _ coverage: CloudFrontClaim.QueryCoverage
     ) throws(Refusal) -> [(name: String, value: String)] {
@@ -124,7 +123,7 @@ extension SignedURLAPI {
         }
     }
 
-    /// The request's signature, if a key that the cluster knows made it.
+    /// Verifies the request's signature, and returns it with its signer.
     private func authenticClaim(
         _ request: CloudFrontRequest, _ exchange: APIExchange
     ) async throws(Refusal) -> (CloudFrontClaim, Signer) {
@@ -142,26 +141,26 @@ extension SignedURLAPI {
         guard let signer = signers[claim.keyID] else {
             throw self.refused(.unknownSigner(claim.keyID))
         }
-        guard self.provenClaims.holds(claim, signer, for: request) else {
+        guard self.verifiedClaims.isValid(claim, signer, for: request) else {
             throw self.refused(.badSignature)
         }
         return (claim, signer)
     }
 }
 
-/// Signatures for CloudFront that were checked and are valid, by a digest of everything that
-/// decides it.
-final class ProvenClaims: Sendable {
-    /// Remembered together; when there are more, all are forgotten. About 64 bytes each.
-    private static let most = 16_384
+/// Caches successful CloudFront signature checks, keyed by a digest of all their inputs.
+final class VerifiedClaims: Sendable {
+    /// The cache is cleared when it reaches this many entries, of about 64 bytes each.
+    private static let maxCount = 16_384
 
     private let names = Mutex<Set<[UInt8]>>([])
 
-    func holds(_ claim: CloudFrontClaim, _ signer: Signer, for request: CloudFrontRequest) -> Bool {
+    func isValid(_ claim: CloudFrontClaim, _ signer: Signer, for request: CloudFrontRequest) -> Bool
+    {
         let texts = claim.signedTexts(for: request)
-        // If the key's grant demands SHA-256, the URL must not choose the weaker hash.
+        // If the key's grant requires SHA-256, the URL must not select the weaker hash.
         let hash: SignerPublicKey.Hash =
-            signer.grant.onlySHA256 || claim.namesSHA256 ? .sha256 : .sha1
+            signer.grant.onlySHA256 || claim.usesSHA256 ? .sha256 : .sha1
         var writer = ByteWriter(capacity: 2_048)
         writer.writeBytes(signer.publicKey.bytes)
         writer.write(hash == .sha256)
@@ -169,12 +168,12 @@ final class ProvenClaims: Sendable {
         writer.writeBytes(texts[0])
         let name = SHA256.hash(writer.bytes)
         if self.names.withLock({ $0.contains(name) }) { return true }
-        let holds = texts.contains {
+        let isValid = texts.contains {
             signer.publicKey.isValid(signature: claim.signature, of: $0, hash)
         }
-        guard holds else { return false }
+        guard isValid else { return false }
         self.names.withLock { names in
-            if names.count >= Self.most { names.removeAll() }
+            if names.count >= Self.maxCount { names.removeAll() }
             names.insert(name)
         }
         return true

@@ -6,9 +6,9 @@ import ObjectAccess
 import Primitives
 import Signing
 
-/// The owner of a bucket revokes links into it by signed requests.
+/// Revocation of links, through requests that the bucket's owner signs.
 extension SignedURLAPI {
-    /// `POST /f/BUCKET/KEY?revoke=link&hf-policy=…&hf-signature=…`: revokes this link.
+    /// Serves `POST /f/BUCKET/KEY?revoke=link&hf-policy=…&hf-signature=…`, which revokes that link.
     func revokeLink(_ exchange: APIExchange) async throws(Refusal) {
         let requester = try await self.authenticator.authenticate(exchange)
         let link = try await self.authenticLink(exchange)
@@ -19,9 +19,9 @@ extension SignedURLAPI {
             in: bucket, exchange)
     }
 
-    /// `POST /f/BUCKET/KEY?revoke=signed&number=HEX&until=SECONDS`: revokes URLs that were signed
-    /// for CloudFront, by the number of their terms. There may be no such URL: the list belongs to
-    /// the owner.
+    /// Serves `POST /f/BUCKET/KEY?revoke=signed&number=HEX&until=SECONDS`, which revokes CloudFront
+    /// URLs by the number derived from their policy. The URL needn't exist, since the list affects
+    /// only the owner's bucket.
     func revokeSigned(
         _ rawPath: ArraySlice<UInt8>, _ revoked: RevokedLink, _ exchange: APIExchange
     ) async throws(Refusal) {
@@ -43,20 +43,20 @@ extension SignedURLAPI {
         guard outcome == .revoked else {
             throw Refusal(
                 .invalidRequest,
-                "Bucket \(bucket) remembers as many revoked links as it may; withdraw all of "
+                "Bucket \(bucket) has reached its limit of revoked links; revoke all of "
                     + "its links")
         }
         await Self.respond(["revoked": .text("\(LinkID(revoked.number))")], to: exchange)
     }
 
-    /// `POST /f/BUCKET?revoke=all`: revokes every link into the bucket that was made so far.
+    /// Serves `POST /f/BUCKET?revoke=all`, which revokes all of the bucket's existing links.
     func revokeAllLinks(
         _ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange
     ) async throws(Refusal) {
         let requester = try await self.authenticator.authenticate(exchange)
         guard let path = PercentCoding.decode(rawPath) else { throw Refusal(.malformedTarget) }
         guard !path.dropLast().contains(UInt8(ascii: "/")) else {
-            throw Refusal(.invalidArgument, "All links are those of a bucket, not of a key")
+            throw Refusal(.invalidArgument, "revoke=all applies to a bucket, not to a key")
         }
         let bucket = try await self.ownBucket(of: .prefix(path), requester, exchange)
         do throws(AccessError) {
@@ -66,7 +66,7 @@ extension SignedURLAPI {
         await Self.respond(["revoked": "all", "bucket": .text(bucket.text)], to: exchange)
     }
 
-    /// The bucket of a path, if the requester may revoke links into it.
+    /// Returns the bucket of a path. Throws unless the requester may revoke its links.
     private func ownBucket(
         of path: LinkPath, _ requester: Requester, _ exchange: APIExchange
     ) async throws(Refusal) -> BucketName {
@@ -74,12 +74,12 @@ extension SignedURLAPI {
         guard let bucket = BucketName(String(decoding: name, as: UTF8.self)) else {
             throw Refusal(.invalidBucketName)
         }
-        try await self.authority.authorise(
+        try await self.authority.authorize(
             requester.principal, to: "RevokeLink", .bucket(bucket), for: exchange)
         return bucket
     }
 
-    /// Answers with one line of JSON.
+    /// Sends a 200 response with one line of JSON.
     static func respond(_ document: JSONValue, to exchange: APIExchange) async {
         var headers = exchange.makeHeaders()
         headers.addChecked("Content-Type", "application/json")
@@ -88,9 +88,9 @@ extension SignedURLAPI {
     }
 }
 
-/// The operation that a `POST /f/…` names.
-package enum LinkCall: Equatable, Sendable {
-    case make
+/// The operation that the query of a `POST /f/…` selects.
+package enum LinkOperation: Equatable, Sendable {
+    case create
     case check
     case revokeLink
     case revokeSigned(RevokedLink)
@@ -106,7 +106,7 @@ package enum LinkCall: Equatable, Sendable {
             }
         }
         switch (values("revoke"), values("check")) {
-        case ([], []): self = .make
+        case ([], []): self = .create
         case ([], ["link"]): self = .check
         case (["link"], []): self = .revokeLink
         case (["all"], []): self = .revokeAll
@@ -115,10 +115,12 @@ package enum LinkCall: Equatable, Sendable {
                 let end = values("until").only.flatMap({ Int64($0) })
             else {
                 throw Refusal(
-                    .invalidArgument, "revoke=signed takes number, in hexadecimal, and until")
+                    .invalidArgument, "revoke=signed requires number (hexadecimal) and until")
             }
             self = .revokeSigned(RevokedLink(expirySeconds: end, number: number))
-        default: throw Refusal(.invalidArgument, "revoke is link, signed or all; check is link")
+        default:
+            throw Refusal(
+                .invalidArgument, "revoke must be link, signed or all; check must be link")
         }
     }
 }

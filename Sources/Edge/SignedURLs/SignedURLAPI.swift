@@ -1,3 +1,9 @@
+// SignedURLs gives clients without an account access to objects in buckets: through Holdfast's own
+// Ed25519 signed URLs (links) at `/f/`, and through CloudFront signed URLs and cookies.
+//
+// Start with `SignedURLAPI` and `CloudFrontAPI`. `LinkCache` avoids verifying a signature twice,
+// and `LinkScopes` supplies the revocation state. Share links for drives are served by `WebUI`.
+
 import Catalog
 import ClusterClient
 import Cryptography
@@ -11,11 +17,17 @@ import Primitives
 import Signing
 import Telemetry
 
-/// Serves signed links. A client that has a link may do what it says, and needs no account. An edge
-/// checks links by public keys alone; to make a link it asks a meta node.
-package final class SignedURLAPI: Sendable {
-    /// The paths of this door begin so.
+/// Serves, creates and revokes signed URLs below `/f/`.
+///
+/// A link authorizes its holder without an account. An edge verifies links with public keys alone;
+/// only meta nodes can sign them.
+package final class SignedURLAPI: EdgeAPI {
     package static let pathPrefix = Array("/f/".utf8)
+    package static var bucketNameOffset: Int? { Self.pathPrefix.count }
+
+    package static func handles(_ head: RequestHead) -> Bool {
+        head.path.starts(with: Self.pathPrefix)
+    }
 
     let environment: any Environment
     let access: ObjectAccess
@@ -23,12 +35,12 @@ package final class SignedURLAPI: Sendable {
     let cluster: ClusterClient
     let authenticator: RequestAuthenticator
     let keys: LinkKeyRing
-    let known = KnownLinks()
-    let proven = ProvenLinks()
+    let known = LinkCache()
+    let verified = VerifiedLinks()
     let scopes: LinkScopes
-    let youngKeys: YoungLinkKeys
+    let recentKeys: RecentLinkKeys
     let signers: SignerKeys
-    let provenClaims = ProvenClaims()
+    let verifiedClaims = VerifiedClaims()
     let metrics: LinkMetrics
 
     package init(
@@ -42,7 +54,7 @@ package final class SignedURLAPI: Sendable {
         self.authenticator = authenticator
         self.keys = LinkKeyRing(environment: environment, source: cluster)
         self.scopes = LinkScopes(environment: environment, source: access.buckets)
-        self.youngKeys = YoungLinkKeys(environment: environment, source: cluster)
+        self.recentKeys = RecentLinkKeys(environment: environment, source: cluster)
         self.signers = SignerKeys(environment: environment, source: cluster)
         self.metrics = LinkMetrics(registry)
     }
@@ -51,8 +63,8 @@ package final class SignedURLAPI: Sendable {
         do throws(Refusal) {
             let rawPath = exchange.head.path.dropFirst(Self.pathPrefix.count)
             if exchange.head.method == .post {
-                switch try LinkCall(rawQuery: exchange.head.query) {
-                case .make: try await self.makeLink(rawPath, exchange)
+                switch try LinkOperation(rawQuery: exchange.head.query) {
+                case .create: try await self.createLink(rawPath, exchange)
                 case .check: try await self.checkLink(rawPath, exchange)
                 case .revokeLink: try await self.revokeLink(exchange)
                 case .revokeSigned(let revoked):
@@ -67,27 +79,27 @@ package final class SignedURLAPI: Sendable {
         }
     }
 
-    /// Answers with a refusal, as this door writes it.
+    /// Sends an error response in S3's XML format.
     package func refuse(_ refusal: Refusal, _ exchange: APIExchange) async {
         await exchange.refuse(refusal, contentType: "application/xml") {
             LinkErrorDocument.write(refusal, resource: exchange.path, id: exchange.id)
         }
     }
 
-    /// Does what the request's link allows.
+    /// Verifies the request's link and performs the request.
     private func follow(
         _ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange
     ) async throws(Refusal) {
-        let known = try await self.knownLink(rawPath, exchange)
+        let known = try await self.cachedLink(rawPath, exchange)
         let (link, bucket, key) = (known.link, known.object.name.bucket, known.object.name.key)
-        try self.cluster.clock.mustBeFitForEdges()
+        try self.cluster.clock.requireSynchronized()
         let now = self.environment.wallClock
         let refusal = link.refusal(
             of: exchange.head.method.description,
             from: IPAddress(exchange.request.remoteAddress.host), at: now)
         if let refusal { throw self.refused(refusal) }
-        // Last, because it may have to ask metadata for the bucket.
-        if let refusal = try await self.withdrawal(
+        // Check revocation last, because it may need a metadata query.
+        if let refusal = try await self.revocation(
             of: link, into: bucket, deadline: exchange.deadline)
         {
             throw self.refused(refusal)
@@ -97,14 +109,14 @@ package final class SignedURLAPI: Sendable {
                 return false
             }
             let bucket = known.object.name.bucket
-            return try await self.withdrawal(of: known.link, into: bucket, deadline: deadline)
+            return try await self.revocation(of: known.link, into: bucket, deadline: deadline)
                 == nil
         }
         self.metrics.allowed()
         switch exchange.head.method {
         case .get, .head:
             var response = ObjectResponse()
-            response.overrides = [("cache-control", Self.freshness(of: link.policy, now))]
+            response.overrides = [("cache-control", Self.cacheControl(of: link.policy, now))]
             response.onlyVersion = link.policy.version
             response.age = .bounded
             response.ranges = .several
@@ -116,24 +128,26 @@ package final class SignedURLAPI: Sendable {
         }
     }
 
-    /// Why a link is no longer valid: it, or all links into its bucket, was revoked, or the bucket's
+    /// Returns the reason if the link or all of its bucket's links were revoked, or the bucket's
     /// owner is disabled.
-    func withdrawal(
+    func revocation(
         of link: Link, into bucket: BucketName, deadline: Instant
     ) async throws(Refusal) -> LinkRefusal? {
         let scope: LinkScope
         do throws(AccessError) {
             scope = try await self.scopes.scope(of: bucket, deadline: deadline)
         } catch { throw Refusal(of: error) }
-        return link.withdrawal(
+        return link.revocation(
             epochs: scope.epochs,
             isRevoked: scope.isSuspended || scope.revoked.contains(link.policy.id.rawValue))
     }
 
-    /// Binds a link to one bucket and to its owner's password. Links open no later bucket of the
-    /// same name, which may have another owner, and are revoked with the owner's access keys.
+    /// Returns the epochs that bind a link to one bucket and to its owner's password.
     ///
-    /// - Parameter keyEpoch: The owner's `User.keyEpoch`; 0 if the owner is no user.
+    /// A link doesn't open a later bucket of the same name, which may have another owner, and is
+    /// revoked together with the owner's access keys.
+    ///
+    /// - Parameter keyEpoch: The owner's `User.keyEpoch`, or 0 if the owner isn't a user.
     package static func epochs(of links: BucketLinks, keyEpoch: UInt32) -> LinkEpochs {
         LinkEpochs(bucket: Epoch(links.epoch.rawValue), creator: Epoch(UInt64(keyEpoch)))
     }
@@ -143,24 +157,25 @@ package final class SignedURLAPI: Sendable {
         return Refusal(of: refusal)
     }
 
-    /// The link in the request's target, if a key of this cluster made it for this name.
-    private func knownLink(
+    /// Returns the request's link, from the cache if possible. Throws unless it is authentic and
+    /// covers this path.
+    private func cachedLink(
         _ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange
-    ) async throws(Refusal) -> KnownLink {
+    ) async throws(Refusal) -> CachedLink {
         let keys = try await self.keys.keys(deadline: exchange.deadline)
         if let known = self.known.find(exchange.head.target, in: keys) { return known }
         let link = try await self.authenticLink(exchange)
-        guard link.opens(rawPath: rawPath) else { throw self.refused(.wrongPath) }
+        guard link.covers(rawPath: rawPath) else { throw self.refused(.wrongPath) }
         let (bucket, key) = try Self.target(rawPath)
-        let known = KnownLink(link: link, object: HashedObject(key, in: bucket))
-        // A key that the ring does not have yet could not confirm the link on the next request.
+        let known = CachedLink(link: link, object: HashedObject(key, in: bucket))
+        // The cache needs the key to be in the ring, to confirm the entry on the next request.
         if let key = keys[link.policy.keyID] {
-            self.known.insert(known, provenBy: key, for: exchange.head.target)
+            self.known.insert(known, verifiedBy: key, for: exchange.head.target)
         }
         return known
     }
 
-    /// The link in the query, if a key of this cluster made it.
+    /// Returns the link in the query. Throws 403 unless one of the cluster's keys signed it.
     func authenticLink(_ exchange: APIExchange) async throws(Refusal) -> Link {
         let read: Link?
         do throws(LinkRefusal) {
@@ -170,34 +185,34 @@ package final class SignedURLAPI: Sendable {
         guard let key = try await self.key(link.policy.keyID, deadline: exchange.deadline) else {
             throw self.refused(.unknownKey(link.policy.keyID))
         }
-        if self.proven.contains(link, by: key) { return link }
+        if self.verified.contains(link, by: key) { return link }
         guard link.isAuthentic({ key.isValid(signature: $0, of: $1) }) else {
             throw self.refused(.badSignature)
         }
-        self.proven.insert(link, by: key)
+        self.verified.insert(link, by: key)
         return link
     }
 
-    /// The public key that verifies links of this key ID; `nil` if there is none.
+    /// Returns the public key with this ID, or `nil` if there is none.
     private func key(_ id: LinkKeyID, deadline: Instant) async throws(Refusal) -> Ed25519PublicKey?
     {
         if let key = try await self.keys.keys(deadline: deadline)[id] { return key }
-        return await self.youngKeys.key(id, deadline: deadline)
+        return await self.recentKeys.key(id, deadline: deadline)
     }
 
-    /// How long a client may keep a copy: no longer than a revoked link may still work, and never
-    /// past the link's end.
-    package static let longestFreshnessSeconds: Int64 = 60
-    private static let longestFreshness = "private, max-age=\(longestFreshnessSeconds)"
+    /// The maximum time for which a client may cache a response, and so outlast a revocation.
+    /// Caching never extends past the link's expiry.
+    package static let maxAgeSeconds: Int64 = 60
+    private static let longestCacheControl = "private, max-age=\(maxAgeSeconds)"
 
-    package static func freshness(of policy: LinkPolicy, _ now: Timestamp) -> String {
-        Self.freshness(until: policy.expirySeconds, now)
+    package static func cacheControl(of policy: LinkPolicy, _ now: Timestamp) -> String {
+        Self.cacheControl(until: policy.expirySeconds, now)
     }
 
-    static func freshness(until expirySeconds: Int64, _ now: Timestamp) -> String {
+    static func cacheControl(until expirySeconds: Int64, _ now: Timestamp) -> String {
         let rest = max(0, expirySeconds - now.seconds)
-        return rest >= Self.longestFreshnessSeconds
-            ? Self.longestFreshness : "private, max-age=\(rest)"
+        return rest >= Self.maxAgeSeconds
+            ? Self.longestCacheControl : "private, max-age=\(rest)"
     }
 
     package static func target(
@@ -255,22 +270,22 @@ package final class SignedURLAPI: Sendable {
 }
 
 extension Refusal {
-    /// 403 for every refused link. The message says why.
+    /// Creates the 403 error for a refused link, with the reason as its message.
     package init(of refusal: LinkRefusal) {
         let reason =
             switch refusal {
-            case .malformed: "This is no link"
-            case .unknownKey(let id): "The link's key \(id) is not known"
-            case .badSignature: "The link's signature does not hold"
+            case .malformed: "The link is malformed"
+            case .unknownKey(let id): "The link's signing key \(id) is unknown"
+            case .badSignature: "The link's signature is invalid"
             case .notYetValid: "The link is not valid yet"
             case .expired: "The link has expired"
             case .wrongMethod: "The link does not allow this method"
-            case .wrongPath: "The link is for another name"
-            case .wrongNetwork: "The link is not valid from here"
-            case .staleEpoch, .revoked: "The link was withdrawn"
-            case .unknownSigner(let id): "The key pair \(id) is not known"
-            case .unsoundPolicy(let flaw): flaw.reason
-            case .beyondGrant: "The link's key does not open this"
+            case .wrongPath: "The link is for a different object"
+            case .wrongNetwork: "The link is not valid from this IP address"
+            case .staleEpoch, .revoked: "The link was revoked"
+            case .unknownSigner(let id): "The key pair \(id) is unknown"
+            case .invalidPolicy(let flaw): flaw.reason
+            case .outsideGrant: "The link's signing key has no access to this object"
             }
         self.init(.forbidden, reason)
         if case .expired(let seconds) = refusal {
@@ -282,14 +297,14 @@ extension Refusal {
     }
 }
 
-extension CloudFrontPolicyFlaw {
+extension CloudFrontPolicyError {
     fileprivate var reason: String {
         switch self {
-        case .notAPolicy: "The policy is not one of CloudFront's"
-        case .severalStatements: "The policy must have exactly one Statement"
+        case .notAPolicy: "The policy is not a valid CloudFront policy"
+        case .wrongStatementCount: "The policy must have exactly one Statement"
         case .noResource: "The policy must name its Resource"
-        case .unknownCondition(let name): "The policy has \(name), which is not known here"
-        case .unreadableCondition(let name): "The policy's \(name) is missing or cannot be read"
+        case .unknownCondition(let name): "The policy's \(name) is not supported"
+        case .invalidCondition(let name): "The policy's \(name) is missing or invalid"
         }
     }
 }

@@ -5,12 +5,12 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// An owner's own key, and what it may open.
+/// An owner's CloudFront signing key, and the objects that it may grant access to.
 struct Signer: Sendable {
     let publicKey: SignerPublicKey
     let grant: LinkKeyGrant
 
-    /// Nil for the cluster's own keys, and for a key that this release cannot use.
+    /// Returns `nil` for the cluster's own keys, and for a key that this release can't use.
     init?(_ key: LinkKey) {
         guard let grant = key.grant else { return nil }
         do throws(SignerKeyError) {
@@ -22,22 +22,22 @@ struct Signer: Sendable {
     }
 }
 
-/// The keys by which an edge verifies links for CloudFront. A removed key works for a second, or
-/// for 5 s if metadata does not answer.
+/// Caches the keys that verify CloudFront signatures. A removed key keeps working for about a
+/// second, or for up to 5 s if metadata is unavailable.
 final class SignerKeys: Sendable {
     typealias Signers = [String: Signer]
 
-    /// The keys are renewed from half of it on.
+    /// The keys are refreshed after half of this time.
     private static let lifetime: Duration = .seconds(2)
-    private static let lastAnswerLifetime: Duration = .seconds(5)
+    private static let maxStaleAge: Duration = .seconds(5)
 
     private enum Name { case all }
 
     private let environment: any Environment
     private let source: any LinkKeySource
-    private let facts = TTLCache<Name, Signers, ClusterError>(
-        lifetime: SignerKeys.lifetime, lastAnswerLifetime: SignerKeys.lastAnswerLifetime,
-        maxFacts: 1, maxAbsences: 0)
+    private let cache = TTLCache<Name, Signers, ClusterError>(
+        lifetime: SignerKeys.lifetime, maxStaleAge: SignerKeys.maxStaleAge,
+        maxEntries: 1, maxNegativeEntries: 0)
 
     init(environment: any Environment, source: any LinkKeySource) {
         self.environment = environment
@@ -45,8 +45,8 @@ final class SignerKeys: Sendable {
     }
 
     func signers(deadline: Instant) async throws(ClusterError) -> Signers {
-        let timeout = min(deadline, self.environment.now + MetadataSilence.timeout)
-        let signers = try await self.facts.factOrLast(
+        let timeout = min(deadline, self.environment.now + MetadataOutage.timeout)
+        let signers = try await self.cache.valueOrStale(
             .all, in: self.environment, deadline: timeout
         ) {
             (deadline) async throws(ClusterError) -> Signers? in

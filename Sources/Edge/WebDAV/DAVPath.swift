@@ -2,66 +2,61 @@ import Catalog
 import DriveAccess
 import Primitives
 
-/// What the path of a URL names.
+/// A parsed WebDAV URL path.
+///
+/// The *tree* is a user's drive as sync clients see it below `/remote.php`, with shared items and
+/// team drives mounted in its root.
 package struct DAVPath: Equatable {
     package enum Place: Equatable {
-        /// The folder of all drives that a user may open.
+        /// The collection `/dav`, which lists all drives that the user can open.
         case drives
         case item(BucketName, ItemPath)
-        /// A folder of chunks that sync clients send, and a chunk in it. Without a name: the folder of these folders.
-        case upload(String?, chunk: String?)
-        /// What was deleted: `trash`, and then names.
-        case trash([String])
-        /// Former bytes of files: `versions`, the number of a file, and that of a version.
-        case versions([String])
     }
 
     package let place: Place
-    /// The URL's path up to the drive or the mount, percent-encoded, without a slash at its end.
+    /// The percent-encoded URL path up to the drive or mount, without a trailing slash.
     package let base: String
-    /// Whether it is in the drive of the user as sync clients see it, with what others share.
+    /// Whether the path is in the user's tree.
     package private(set) var isInTree = false
-    /// What the path leads into, if that is no item of the own drive.
+    /// The mount that contains the path, if any.
     package private(set) var mount: MountedItem?
-    /// The first name below the root of the user's own drive, as the URL has it.
+    /// The first name below the tree's root, as spelled in the URL.
     private(set) var treeName: ItemName?
 
     static let drivesPrefix = "/dav"
-    /// The drive of the user, as sync clients and rclone ask for it.
+    /// The alias of the tree's root that older sync clients and rclone use.
     private static let ownPrefix = ["remote.php", "webdav"]
-    private static let clientPrefix = ["remote.php", "dav"]
-    /// Each has a folder for each user.
-    private static let clientFolders = ["files", "uploads", "trashbin", "versions"]
+    private static let filesPrefix = ["remote.php", "dav", "files"]
 
-    /// - Parameters:
-    ///   - path: as it was sent.
-    ///   - user: who asks.
-    package init(_ path: ArraySlice<UInt8>, for user: UserName) throws(DAVProblem) {
+    /// Splits a URL path into segments and decodes them.
+    ///
+    /// - Throws: Status 400 unless the path is percent-encoded UTF-8.
+    package static func segments(of path: ArraySlice<UInt8>) throws(DAVProblem) -> [String] {
         var words: [String] = []
-        // rclone writes `/dav/./ada:1k9x`, since a relative URL can't begin with `ada:` (RFC 3986 §4.2).
+        // rclone writes `/dav/./ada:1k9x`, because a relative URL can't begin with `ada:` (RFC 3986
+        // §4.2).
         for segment in path.split(separator: UInt8(ascii: "/"))
         where !segment.elementsEqual([UInt8(ascii: ".")]) {
             guard let bytes = PercentCoding.decode(segment),
                 let word = String(validating: bytes, as: UTF8.self)
-            else { throw .malformed("The path of the URL is not percent-encoded UTF-8") }
+            else { throw .malformed("The URL path is not percent-encoded UTF-8") }
             words.append(word)
         }
+        return words
+    }
+
+    /// Parses the decoded path of a request by `user`.
+    ///
+    /// - Throws: Status 404 if the path isn't a WebDAV path that `user` may use, 400 for an invalid
+    ///   file name, and 403 if it is too deep.
+    package init(segments words: [String], for user: UserName) throws(DAVProblem) {
         if words.starts(with: Self.ownPrefix) {
             try self.init(user.drive, Self.ownPrefix, words.dropFirst(2))
             (self.isInTree, self.treeName) = (true, self.names.first)
-        } else if words.starts(with: Self.clientPrefix) {
-            guard words.count > 2, Self.clientFolders.contains(words[2]) else {
-                throw .noSuchCall
-            }
+        } else if words.starts(with: Self.filesPrefix) {
             guard words.count > 3, words[3] == user.text else { throw .notFound }
-            let (base, rest) = (words.prefix(4), words.dropFirst(4))
-            if words[2] == "files" {
-                try self.init(user.drive, Array(base), rest)
-                (self.isInTree, self.treeName) = (true, self.names.first)
-                return
-            }
-            guard let place = Self.place(of: Array(rest), in: words[2]) else { throw .notFound }
-            self.init(place, base: Self.escaped(base))
+            try self.init(user.drive, Array(words.prefix(4)), words.dropFirst(4))
+            (self.isInTree, self.treeName) = (true, self.names.first)
         } else if words.first == "dav" {
             guard words.count > 1 else {
                 self.init(.drives, base: Self.drivesPrefix)
@@ -71,17 +66,7 @@ package struct DAVPath: Equatable {
             try self.init(
                 start.drive, Array(words.prefix(2)), words.dropFirst(2), from: start.number)
         } else {
-            throw .noSuchCall
-        }
-    }
-
-    private static func place(of names: [String], in folder: String) -> Place? {
-        switch folder {
-        case "uploads" where names.count <= 2:
-            .upload(names.first, chunk: names.count > 1 ? names[1] : nil)
-        case "trashbin" where names.first == "trash": .trash(names)
-        case "versions" where names.first == "versions" && names.count <= 3: .versions(names)
-        default: nil
+            throw .unknownEndpoint
         }
     }
 
@@ -98,7 +83,7 @@ package struct DAVPath: Equatable {
         for word in words {
             guard let name = ItemName(word) else {
                 throw .malformed(
-                    "\(word) is no name of a file: names have 1 to 255 bytes, and no control "
+                    "\(word) is not a valid file name: use 1 to 255 bytes and no control "
                         + "characters")
             }
             names.append(name)
@@ -107,23 +92,23 @@ package struct DAVPath: Equatable {
         self.init(.item(drive, ItemPath(from: start, names)), base: Self.escaped(prefix))
     }
 
-    /// The root of the tree that sync clients see.
-    static func treePrefix(of user: UserName) -> String {
-        self.escaped(self.clientPrefix + ["files", user.text])
+    /// Returns the percent-encoded path of the root of a user's tree.
+    package static func treePrefix(of user: UserName) -> String {
+        self.escaped(self.filesPrefix + [user.text])
     }
 
-    /// The names from the drive or the mount on.
+    /// The names below the drive or mount.
     var names: [ItemName] {
         if case .item(_, let path) = self.place { path.names } else { [] }
     }
 
-    /// Whether it is the folder that mounts are in.
-    var isTreeRoot: Bool { self.isInTree && self.mount == nil && self.names.isEmpty }
+    /// Whether the path is the tree's root, which contains the mounts.
+    package var isTreeRoot: Bool { self.isInTree && self.mount == nil && self.names.isEmpty }
 
-    /// Whether it is the mount itself, and nothing in it.
+    /// Whether the path is a mount point itself.
     var isMount: Bool { self.mount != nil && self.names.isEmpty }
 
-    /// The same path if its first name is that of a mount.
+    /// Returns the path resolved into the mount that its first name matches, or else unchanged.
     package func entering(_ mounts: [MountedItem]) -> DAVPath {
         guard self.isInTree, self.mount == nil, let first = self.names.first,
             let mount = mounts.first(where: { $0.name.key == first.key })
@@ -137,7 +122,7 @@ package struct DAVPath: Equatable {
         return path
     }
 
-    /// A drive by its name, or an item that is shared with the user by its id, `ada:1k9x`.
+    /// Parses a drive's name, or the ID of a shared item such as `ada:1k9x`.
     private static func start(_ word: String) -> DriveItem? {
         let parts = word.split(separator: ":", omittingEmptySubsequences: false)
         if parts.count == 1 { return BucketName(word).map { DriveItem(.root, in: $0) } }
@@ -147,18 +132,18 @@ package struct DAVPath: Equatable {
         return DriveItem(number, in: drive)
     }
 
-    static func escaped(_ words: some Sequence<String>) -> String {
+    package static func escaped(_ words: some Sequence<String>) -> String {
         words.map { "/" + Self.escaped($0) }.joined()
     }
 
-    static func escaped(_ word: some StringProtocol) -> String {
+    package static func escaped(_ word: some StringProtocol) -> String {
         String(decoding: PercentCoding.encode(word.utf8), as: UTF8.self)
     }
 
-    /// The path of a URL or of an absolute path, as fields have it.
+    /// Splits a header value that is a URL or an absolute path. Returns `nil` if it is neither.
     package static func path(ofURL text: String) -> (host: String?, path: ArraySlice<UInt8>)? {
         if text.hasBytePrefix("/") { return (nil, Array(text.utf8)[...]) }
-        // "https:", an empty part, the host, and the rest.
+        // The parts are the scheme, an empty string, the host, and the path.
         let parts = text.splitBytes(separator: "/", maxSplits: 3, omittingEmptySubsequences: false)
         guard parts.count >= 3, parts[0].hasByteSuffix(":"), parts[1].isEmpty else { return nil }
         let path = Array("/\(parts.count > 3 ? parts[3] : "")".utf8)

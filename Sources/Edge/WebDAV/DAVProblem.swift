@@ -1,114 +1,99 @@
 import Catalog
-import Formats
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
 import ObjectAccess
 
-/// Why a request failed, as WebDAV says it: a status, and a word for programs where RFC 4918 §16 has one.
+/// A WebDAV error response: a status, a message, and optionally a condition code.
 package struct DAVProblem: Error, Equatable {
     package let status: Status
-    /// What happened, to what, and what to do.
-    let message: String
-    /// The element of RFC 4918 §16 that names the broken condition.
+    /// The message for the user.
+    package let message: String
+    /// The name of the failed precondition's element (RFC 4918 §16).
     var condition: String?
-    private(set) var refusal: Refusal
+    package private(set) var refusal: Refusal
 
-    init(_ status: Status, _ message: String, condition: String? = nil) {
+    package init(_ status: Status, _ message: String, condition: String? = nil) {
         self.status = status
         self.message = message
         self.condition = condition
-        self.refusal = Refusal(.ofProtocol, status: status, message)
+        self.refusal = Refusal(.protocolSpecific, status: status, message)
     }
 
-    init(_ refusal: Refusal) {
+    package init(_ refusal: Refusal) {
         self.status = refusal.status
         self.message = refusal.message
         self.refusal = refusal
     }
 
-    init(_ error: DriveError) {
+    package init(_ error: DriveError) {
         switch error {
         case .refused(let refusal): self.init(refusal)
         case .access(let error): self.init(Refusal(of: error))
         }
     }
 
-    init(_ refusal: DriveRefusal) {
-        switch refusal {
-        case .noSuchDrive, .noSuchItem, .noSuchUpload:
-            self.init(.notFound, "There is no such file or folder, or you can't see it")
-        case .wrongKind: self.init(.conflict, "The path leads through a file")
-        case .nameTaken:
-            self.init(.methodNotAllowed, "The folder has a file or folder of this name already")
-        case .changed: self.init(.preconditionFailed, "The file was changed since you read it")
-        case .tooDeep:
-            self.init(
-                .forbidden, "Folders can be at most \(CatalogLimits.itemDepth) levels deep")
-        case .insideItself: self.init(.forbidden, "A folder can't be put into itself")
-        case .quotaExceeded:
-            self.init(
-                .insufficientStorage, "The drive has no room for this. Delete files first",
-                condition: "quota-not-exceeded")
-        case .trashFull:
-            self.init(
-                .insufficientStorage,
-                "The trash and old versions have filled their space. Empty the trash or delete "
-                    + "old versions", condition: "quota-not-exceeded")
-        case .isRoot: self.init(.forbidden, "A drive itself can't be moved or deleted")
-        case .forbidden, .isOwner, .notDeleted:
-            self.init(
-                .forbidden, "This needs a role that you don't have. Ask who shared it with you")
-        case .folderGone: self.init(.conflict, "The folder was deleted meanwhile")
-        case .limitReached: self.init(.conflict, "There are too many of these already")
+    /// Uses the shared conversion, except where WebDAV prescribes another status.
+    package init(_ reason: DriveRefusal) {
+        // Callers compare with `notFound`, so everything that is missing must be equal to it.
+        var refusal = Refusal(of: reason == .noSuchUpload ? .noSuchItem : reason)
+        if reason == .nameTaken { refusal.status = .methodNotAllowed }
+        if [.tooDeep, .insideItself, .isRoot, .isOwner, .notDeleted].contains(reason) {
+            refusal.status = .forbidden
         }
+        self.init(refusal)
+        if refusal.status == .insufficientStorage { self.condition = "quota-not-exceeded" }
     }
 
-    static let notSignedIn = DAVProblem(
+    package static let notSignedIn = DAVProblem(
         .unauthorized,
-        "Sign in with your username, and your password or the token of a session")
+        "Sign in with your username and your password or an app password")
     package static let notFound = DAVProblem(DriveRefusal.noSuchItem)
-    /// Such requests are logged (`UnknownCalls`).
-    package static let noSuchCall = DAVProblem(.notFound, "This server has no such call")
-    /// For a new item whose folder is missing (RFC 4918 §9.3.1, §9.7.1, §9.8.5).
-    static let noFolder = DAVProblem(
-        .conflict, "The folder that this should be in does not exist. Make it first")
-    static let failed = DAVProblem(.preconditionFailed, "A condition of the request does not hold")
-    /// For sync clients, which forget an item after a 404. It may have moved with a folder, and still be there.
+    /// `NextcloudAPI` logs the requests that fail with this error.
+    package static let unknownEndpoint = DAVProblem(.notFound, "Unknown endpoint")
+    /// The parent of a new item is missing (RFC 4918 §9.3.1, §9.7.1, §9.8.5).
+    package static let noFolder = DAVProblem(
+        .conflict, "The parent folder doesn't exist. Create it first")
+    package static let failed = DAVProblem(
+        .preconditionFailed, "A precondition of the request failed")
+    /// Replaces 404 for desktop clients, which would forget an item that may only have moved with
+    /// its folder.
     static let moved = DAVProblem(
-        .preconditionFailed, "Somebody has moved or deleted it. Sync again")
+        .preconditionFailed, "The item was moved or deleted. Sync again")
     static let locked = DAVProblem(
-        .locked, "Somebody has locked this. Try again when they have finished",
+        .locked, "The item is locked. Try again later",
         condition: "lock-token-submitted")
-    static func malformed(_ message: String) -> DAVProblem { DAVProblem(.badRequest, message) }
+    package static func malformed(_ message: String) -> DAVProblem {
+        DAVProblem(.badRequest, message)
+    }
 
     var document: [UInt8] {
-        // Sync clients show the text of `s:message`.
-        let text =
-            "<?xml version=\"1.0\" encoding=\"utf-8\"?>\n<d:error xmlns:d=\"DAV:\" "
-            + "xmlns:s=\"http://sabredav.org/ns\">"
-            + (self.condition.map { "<d:\($0)/>" } ?? "")
-            + "<s:message>\(self.message.escapedForXML)</s:message></d:error>\n"
-        return Array(text.utf8)
+        let prefixes: XMLWriter.Prefixes = ["d": "DAV:", "s": "http://sabredav.org/ns"]
+        return XMLWriter.document("d:error", prefixes: prefixes) { xml in
+            if let condition { xml.element(.dav(condition)) { _ in } }
+            // Sync clients show this text.
+            xml.element("s:message", self.message)
+        }
     }
 }
 
-/// Runs a call on drives, with its faults as problems.
-func mappingErrors<Value>(
+/// Runs `call` and converts its `DriveError` to a `DAVProblem`.
+package func mappingErrors<Value>(
     _ call: () async throws(DriveError) -> Value
 ) async throws(DAVProblem) -> Value {
     do throws(DriveError) { return try await call() } catch { throw DAVProblem(error) }
 }
 
-/// Runs a call of the gateway, with its refusals as problems.
-func mappingErrors<Value>(
+/// Runs `call` and converts its `Refusal` to a `DAVProblem`.
+package func mappingErrors<Value>(
     _ call: () async throws(Refusal) -> Value
 ) async throws(DAVProblem) -> Value {
     do throws(Refusal) { return try await call() } catch { throw DAVProblem(error) }
 }
 
-/// Runs a call on the bytes of files, with its faults as problems.
-func mappingErrors<Value>(
+/// Runs `call` and converts its `AccessError` to a `DAVProblem`.
+package func mappingErrors<Value>(
     _ call: () async throws(AccessError) -> Value
 ) async throws(DAVProblem) -> Value {
     do throws(AccessError) { return try await call() } catch {

@@ -1,6 +1,6 @@
 import Catalog
-import Formats
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
 import HTTPTransport
@@ -8,93 +8,93 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// A request of a user, with what an operation needs to answer it.
-struct DAVRequest {
-    let exchange: APIExchange
-    let drives: DriveAccess
-    let locks: Locks
-    let mounts: Mounts
-    let sentFiles: SentFiles
-    let seen: SeenItems
-    let links: LinkAddresses
-    let users: UserAuthenticator
-    let signedIn: SignedInUser
-    /// Who asks drives for something.
-    let subject: Subject
-    /// For questions to drives.
-    var deadline: Instant
+/// An authenticated WebDAV request, with the state needed to serve it.
+package struct DAVRequest {
+    package let exchange: APIExchange
+    package let drives: DriveAccess
+    package let locks: Locks
+    package let mounts: Mounts
+    let recentUploads: RecentUploads
+    package let signedIn: SignedInUser
+    /// The identity that drives check permissions against.
+    package let subject: Subject
+    /// The deadline for metadata queries and commands.
+    package var deadline: Instant
+    /// Creates the hooks for a sync client in a drive, or is `nil` for other clients.
+    package var makeDevice: ((DAVRequest, BucketName) -> any SyncDevice)?
 
-    /// For the last step of a transfer, which may have outlasted the deadline.
-    static let commitTimeout: Duration = .seconds(30)
+    /// The timeout for one step, such as the commit after a long upload.
+    private static let commitTimeout: Duration = .seconds(30)
 
     init(
         _ exchange: APIExchange, _ drives: DriveAccess, _ locks: Locks, _ mounts: Mounts,
-        _ sentFiles: SentFiles, _ seen: SeenItems, _ links: LinkAddresses,
-        _ users: UserAuthenticator, _ signedIn: SignedInUser
+        _ recentUploads: RecentUploads, _ signedIn: SignedInUser
     ) {
         self.exchange = exchange
         self.drives = DriveAccess(drives, lease: exchange.lease)
         self.locks = locks
         self.mounts = mounts
-        self.sentFiles = sentFiles
-        self.seen = seen
-        self.links = links
-        self.users = users
+        self.recentUploads = recentUploads
         self.signedIn = signedIn
         self.deadline = exchange.deadline
         self.subject = signedIn.subject(at: exchange.request.remoteAddress.host)
     }
 
-    var head: RequestHead { self.exchange.head }
-    var user: UserName { self.signedIn.user.name }
+    package var head: RequestHead { self.exchange.head }
+    package var user: UserName { self.signedIn.user.name }
 
-    /// Signs the program out.
-    func endSession() async throws(DAVProblem) {
-        _ = try await mappingErrors { () throws(Refusal) in
-            try await self.users.end(
-                self.signedIn.session.token, of: self.user, deadline: self.deadline)
-        }
+    /// The deadline for one step of a long operation, which may outlast the request's deadline.
+    package var stepDeadline: Instant { self.exchange.loop.now + Self.commitTimeout }
+
+    /// Returns the client's hooks for a drive, or `nil` unless it is a sync client.
+    package func device(in drive: BucketName) -> (any SyncDevice)? { self.makeDevice?(self, drive) }
+
+    /// Lets a sync client's hooks prepare for a file at `target`. Returns the target's new state.
+    package func prepareForFile(at target: DAVTarget) async throws(DAVProblem) -> DAVTarget {
+        guard target.item?.isFolder == true else { return target }
+        return try await self.device(in: target.drive)?.prepareForFile(at: target) ?? target
     }
 
-    // MARK: Finding
+    // MARK: Lookup
 
-    /// The place that the path of a URL names. It may be in another drive that is mounted in the user's own.
-    func locate(_ path: ArraySlice<UInt8>) async throws(DAVProblem) -> DAVPath {
-        let place = try await self.locate(inAnyLetters: path)
+    /// Resolves a percent-encoded URL path, following mounts into other drives.
+    ///
+    /// - Throws: Status 400 or 404 for an invalid path, or an error from `ClientQuirks.checkMount`.
+    package func locate(_ path: ArraySlice<UInt8>) async throws(DAVProblem) -> DAVPath {
+        try await self.locate(segments: DAVPath.segments(of: path))
+    }
+
+    /// Resolves a URL path that is already decoded.
+    package func locate(segments: [String]) async throws(DAVProblem) -> DAVPath {
+        let place = try await self.locate(ignoringMountCase: segments)
         if place.mount != nil {
             try ClientQuirks(self.head).checkMount(of: place, for: self.head.method)
         }
         return place
     }
 
-    /// The same, even if the path has the name of a mount in other letters.
-    func locate(inAnyLetters path: ArraySlice<UInt8>) async throws(DAVProblem) -> DAVPath {
-        let path = try DAVPath(path, for: self.user)
+    /// Resolves a decoded URL path, matching the name of a mount regardless of case.
+    func locate(ignoringMountCase segments: [String]) async throws(DAVProblem) -> DAVPath {
+        let path = try DAVPath(segments: segments, for: self.user)
         guard path.isInTree, !path.names.isEmpty else { return path }
         let mounts = try await mappingErrors { () throws(DriveError) in
             try await self.mounts.list(of: self.subject, deadline: self.deadline).items
         }
         let inside = path.entering(mounts)
         guard let item = inside.mount?.item else { return path }
-        // The name of a share that is gone is free for an own file.
+        // Once a shared item is gone, its name is free for one of the user's own.
         let isThere = try await self.find(ItemPath(from: item.number), in: item.drive) != nil
         return isThere ? inside : path
     }
 
-    /// The place of a path that isn't encoded, as sync clients write it: `/folder/file`.
-    func locate(inTree path: String) async throws(DAVProblem) -> DAVPath {
-        let words = path.splitBytes(separator: "/").map(String.init)
-        let url = DAVPath.treePrefix(of: self.user) + DAVPath.escaped(words)
-        return try await self.locate(Array(url.utf8)[...])
-    }
-
-    /// Of an item in a drive that the user sees.
-    func syncID(of item: Item, in drive: BucketName) -> SyncID {
+    /// Returns the ID by which this user's sync clients know an item.
+    package func syncID(of item: Item, in drive: BucketName) -> SyncID {
         SyncID(item.number, in: drive, isOwn: drive == self.user.drive)
     }
 
-    /// Nil if there is no such item, or it was deleted.
-    func find(
+    /// Looks up an item. Returns `nil` if it doesn't exist, is hidden from the user, or is in the
+    /// trash.
+    package func find(
         _ path: ItemPath, in drive: BucketName, withBytes: Bool = false
     ) async throws(DAVProblem) -> FoundItem? {
         do throws(DriveError) {
@@ -109,42 +109,46 @@ struct DAVRequest {
         }
     }
 
-    func change<Asked: Command>(
-        _ command: Asked
-    ) async throws(DAVProblem) -> LocatedItem where Asked.Outcome == DriveOutcome {
-        try await mappingErrors { () throws(DriveError) in
-            try await self.drives.change(command, deadline: self.deadline)
-        }
+    /// Returns a handle on a drive, for the request's user.
+    ///
+    /// - Parameter isStep: Whether each operation gets `stepDeadline` instead of `deadline`.
+    package func drive(_ name: BucketName, isStep: Bool = false) -> DriveHandle<DAVProblem> {
+        DriveHandle(
+            name, of: self.drives, for: self.subject,
+            deadline: isStep ? self.stepDeadline : self.deadline
+        ) { DAVProblem($0) }
     }
 
-    // MARK: What it says
+    // MARK: Headers and body
 
-    /// Whether a file may take the place of another one (RFC 4918 §10.6); nil if the client doesn't say it.
-    var overwrites: Bool? {
+    /// The value of `Overwrite` (RFC 4918 §10.6), or `nil` if the header is absent.
+    package var overwrites: Bool? {
         self.head.headers.text("overwrite").map { $0.uppercased() != "F" }
     }
 
     /// `Depth` (RFC 4918 §10.2).
-    enum Depth: String {
+    package enum Depth: String {
         case item = "0"
         case children = "1"
         case infinity
     }
 
-    func depth(else usual: Depth) throws(DAVProblem) -> Depth {
-        guard let text = self.head.headers.stated("depth") else { return usual }
+    package func depth(default fallback: Depth) throws(DAVProblem) -> Depth {
+        guard let text = self.head.headers.stated("depth") else { return fallback }
         guard let depth = Depth(rawValue: text.lowercased()) else {
             throw .malformed("Depth must be 0, 1 or infinity")
         }
         return depth
     }
 
-    /// Of a document.
+    /// The limits for a request's XML body.
     private static let elementLimit = 1_000
     private static let maxDocumentBytes: UInt64 = 256 << 10
 
-    /// The XML that it brings; nil if it has no body.
-    func document() async throws(DAVProblem) -> XMLElement? {
+    /// Reads the body as XML. Returns `nil` if it is empty.
+    ///
+    /// - Throws: Status 400 if it is malformed or too large.
+    package func document() async throws(DAVProblem) -> XMLElement? {
         let body = ExchangeBody(self.exchange, limitBytes: Self.maxDocumentBytes)
         var bytes: [UInt8] = []
         while true {
@@ -159,27 +163,29 @@ struct DAVRequest {
         do throws(XMLElement.Failure) {
             return try XMLElement.read(bytes, elementLimit: Self.elementLimit)
         } catch {
-            throw .malformed("The body is no well-formed XML document: \(error)")
+            throw .malformed("The request body is not well-formed XML: \(error)")
         }
     }
 
-    // MARK: The answer
+    // MARK: Response
 
-    func respond(
-        _ status: Status, extend: (inout HeaderBlock) -> Void = { _ in }, body: String = ""
+    package func respond(
+        _ status: Status, extend: (inout HeaderBlock) -> Void = { _ in }, body: [UInt8] = []
     ) async {
         var headers = self.exchange.makeHeaders()
         extend(&headers)
-        if !body.isEmpty { headers.addChecked("Content-Type", MultiStatus.contentType) }
-        await self.exchange.respond(status, headers, body: Array(body.utf8))
+        if !body.isEmpty { headers.addChecked("Content-Type", XMLWriter.contentType) }
+        await self.exchange.respond(status, headers, body: body)
     }
 }
 
-/// An item as WebDAV sees it.
 extension Item {
-    /// That of a folder changes with everything below it. That of a file changes with its version and date, and not when it
-    /// moves: sync clients keep the tag of a file that they rename, and would take a new one for an edit.
-    var davTag: String {
+    /// The item's ETag in WebDAV, without quotes.
+    ///
+    /// A folder's ETag changes with anything below it. A file's changes with its version and
+    /// modification time, but not when it moves: sync clients keep the ETag of a file that they
+    /// rename, and would mistake a new one for an edit.
+    package var davETag: String {
         guard let file = self.file else { return "\(self.number)-\(self.change)" }
         let date = file.details.modifiedNanoseconds.map { "-" + String($0 / 1_000_000, radix: 36) }
         return "\(self.number)-\(file.head.version)\(date ?? "")"
@@ -187,8 +193,8 @@ extension Item {
 }
 
 extension LocatedItem {
-    /// The numbers of the folders above the item, from the top down, and that of the item.
-    var ancestors: [ItemNumber] {
+    /// The numbers of the visible folders above the item from the top down, followed by its own.
+    package var ancestors: [ItemNumber] {
         guard self.item.number != self.top else { return [self.top] }
         return [self.top] + self.folders.map(\.number) + [self.item.number]
     }

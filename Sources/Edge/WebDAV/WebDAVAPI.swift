@@ -1,152 +1,87 @@
+// WebDAV serves drives over WebDAV (RFC 4918, classes 1 and 2) at `/dav`.
+//
+// Start with `WebDAVAPI`, which routes each HTTP method to `FileMethods`, `PropertyMethods`,
+// `CopyMoveMethods` or `LockMethods`. `DAVRequest` and `DAVPath` resolve URLs to items, and
+// `ClientQuirks` holds the workarounds for particular clients. `NextcloudAPI` reuses these methods
+// below `/remote.php` and extends them through `SyncDevice`.
+
 import Catalog
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
-import ObjectAccess
 import Primitives
-import Telemetry
 
-/// Answers WebDAV (RFC 4918, classes 1 and 2) and the calls of the sync clients that are built on it.
-package struct WebDAVAPI: Sendable {
-    /// The first names of paths that are for this door.
-    private static let prefixes = ["/dav", "/remote.php", "/ocs", "/index.php", "/status.php"]
-        .map { Array($0.utf8) }
-
-    /// Whether a request is for this door. A bucket may have one of these names, so requests that only S3 can mean are
-    /// not.
-    package static func answers(_ head: RequestHead) -> Bool {
-        let path = head.path
-        let isOurs = self.prefixes.contains {
-            path.starts(with: $0)
-                && (path.count == $0.count || path[path.startIndex + $0.count] == 0x2f)
-        }
-        guard isOurs || Self.isProbe(head), !head.headers.contains("access-control-request-method")
-        else { return false }
-        if let query = head.query {
-            let names = QueryParameter.split(query).map {
-                String(decoding: $0.name, as: UTF8.self).lowercased()
-            }
-            if names.contains(where: { $0 == "x-amz-signature" || $0 == "signature" }) {
-                return false
-            }
-        }
-        return head.headers.text("authorization")?.hasPrefix("AWS") != true
-    }
-
-    /// Windows asks for `OPTIONS /` without credentials before it mounts any path of a server.
-    private static func isProbe(_ head: RequestHead) -> Bool {
-        head.method == .options && head.path.elementsEqual("/".utf8)
-    }
-
-    let drives: DriveAccess
-    private let users: UserAuthenticator
+/// The WebDAV API of an edge.
+package struct WebDAVAPI: EdgeAPI {
+    package let drives: DriveAccess
+    package let users: UserAuthenticator
+    package let mounts: Mounts
     private let locks: Locks
-    private let mounts: Mounts
-    private let sentFiles: SentFiles
-    private let seen = SeenItems()
-    private let links: LinkAddresses
-    private let logins: LoginOperations
-    private let unknown: UnknownCalls
+    private let recentUploads: RecentUploads
 
-    /// The kinds of the messages in which edges tell each other of locks, sign-ins and links.
-    private static let lockNews: UInt16 = 0x0302
-    private static let loginNews: UInt16 = 0x0303
-    private static let linkNews: UInt16 = 0x0306
+    private static let prefix = Array(DAVPath.drivesPrefix.utf8)
+    /// The kind of the messages in which edges exchange locks.
+    private static let lockMessageKind: UInt16 = 0x0302
 
-    /// - Parameter tellEdges: sends a message of a kind to all other edges. It may get lost.
+    /// Creates the API.
+    ///
+    /// - Parameter broadcast: Sends a message of a given kind to all other edges, unreliably.
     package init(
-        drives: DriveAccess, users: UserAuthenticator, logger: Logger,
-        tellEdges: @escaping @Sendable (UInt16, [UInt8]) -> Void
+        drives: DriveAccess, users: UserAuthenticator,
+        broadcast: @escaping @Sendable (UInt16, [UInt8]) -> Void
     ) {
-        let environment = drives.environment
         self.drives = drives
         self.users = users
-        self.locks = Locks(environment) { tellEdges(Self.lockNews, $0) }
         self.mounts = Mounts(drives)
-        self.sentFiles = SentFiles(environment)
-        self.links = LinkAddresses(environment) { tellEdges(Self.linkNews, $0) }
-        self.unknown = UnknownCalls(logger)
-        self.logins = LoginOperations(
-            users: users,
-            flows: LoginFlows(environment) { tellEdges(Self.loginNews, $0) })
+        self.locks = Locks(drives.environment) { broadcast(Self.lockMessageKind, $0) }
+        self.recentUploads = RecentUploads(drives.environment)
     }
 
-    /// To be called when other edges can be reached.
+    package static func handles(_ head: RequestHead) -> Bool {
+        // Windows sends `OPTIONS /` without credentials before it mounts any path of a server.
+        let isProbe = head.method == .options && head.path.elementsEqual("/".utf8)
+        return (isProbe || head.hasPathPrefix(self.prefix)) && !head.isOnlyForS3
+    }
+
     package func begin(on loop: any EventLoop) { self.locks.begin(on: loop) }
 
-    /// Takes a message of another edge.
-    ///
-    /// - Parameter reply: sends a message of the same kind to that edge.
     package func receive(_ message: [UInt8], kind: UInt16, reply: ([UInt8]) -> Void) {
-        if kind == Self.lockNews { self.locks.receive(message, reply: reply) }
-        if kind == Self.loginNews { self.logins.flows.receive(message) }
-        if kind == Self.linkNews { self.links.receive(message) }
+        if kind == Self.lockMessageKind { self.locks.receive(message, reply: reply) }
     }
 
     package func respond(to exchange: APIExchange) async {
+        guard exchange.head.method != .options else { return await Self.options(exchange) }
         do throws(DAVProblem) {
-            if Self.isProbe(exchange.head) { return await Self.describe(exchange) }
-            if try await ClientCalls.answerStranger(exchange) { return }
-            if try await self.logins.answer(exchange) { return }
-            if PushConnection.isWanted(by: exchange.head) {
-                return try await PushConnection.serve(
-                    exchange, self.drives, self.mounts, self.users)
-            }
-            let signedIn = try await self.user(asking: exchange)
-            let request = DAVRequest(
-                exchange, self.drives, self.locks, self.mounts, self.sentFiles, self.seen,
-                self.links, self.users, signedIn)
-            if try await ClientCalls.answer(request, self.unknown) { return }
-            if try await PreviewCalls.answer(request) { return }
-            if exchange.head.path.elementsEqual("/remote.php/dav/bulk".utf8) {
-                return try await BulkUpload.serve(request)
-            }
-            if try await SearchOperations.answer(request) { return }
-            let path = try await request.locate(exchange.head.path)
-            do throws(DAVProblem) { try await self.respond(to: request, at: path) } catch {
-                try await request.noteRefusal(error, at: path)
-                throw error
-            }
+            let request = try await self.authenticate(exchange)
+            try await Self.perform(request, at: request.locate(exchange.head.path))
         } catch {
-            if error == .noSuchCall { self.unknown.note(exchange.head) }
-            await self.refuse(error, exchange)
+            await Self.refuse(error, exchange)
         }
     }
 
-    /// Cookies don't count: browsers send them for pages of other sites, too.
-    private func user(asking exchange: APIExchange) async throws(DAVProblem) -> SignedInUser {
+    /// Authenticates a request by its `Authorization` header. Cookies are ignored, because
+    /// browsers also send them with cross-site requests.
+    ///
+    /// - Throws: Status 401 if the credentials are missing or wrong.
+    package func authenticate(_ exchange: APIExchange) async throws(DAVProblem) -> DAVRequest {
         guard exchange.head.headers.contains("authorization") else { throw .notSignedIn }
         let user = try await mappingErrors { () throws(Refusal) in
             try await self.users.user(
-                askingByName: exchange, label: Self.sessionLabel(exchange.head))
+                withBasicAuth: exchange, label: Self.sessionLabel(exchange.head))
         }
         guard let user else { throw .notSignedIn }
-        return user
+        return DAVRequest(exchange, self.drives, self.locks, self.mounts, self.recentUploads, user)
     }
 
-    /// Of a session that a password opens.
-    static func sessionLabel(_ head: RequestHead) -> String {
-        "WebDAV: \(head.headers.text("user-agent") ?? "a program without a name")".prefix(bytes: 120)
+    /// Returns the label of the session that a password opens for this client.
+    package static func sessionLabel(_ head: RequestHead) -> String {
+        "WebDAV: \(head.headers.text("user-agent") ?? "unknown client")".prefix(bytes: 120)
     }
 
-    private func respond(to request: DAVRequest, at path: DAVPath) async throws(DAVProblem) {
-        switch path.place {
-        case .upload(let folder, let chunk):
-            return try await UploadFolders(request, path).respond(folder, chunk)
-        case .trash(let names): return try await TrashFolder(request, path).respond(names)
-        case .versions(let names): return try await VersionFolder(request, path).respond(names)
-        case .drives, .item: break
-        }
-        guard let route = Self.routes.first(where: { $0.method == request.head.method }) else {
-            self.unknown.note(request.head)
-            throw Self.notAllowed
-        }
-        try await route.operation(request, path)
-    }
-
-    // MARK: Operations
+    // MARK: Methods
 
     private struct Route: Sendable {
         let method: Method
@@ -163,54 +98,84 @@ package struct WebDAVAPI: Sendable {
     }
 
     private static let routes = [
-        Route("OPTIONS") { (request, _) in await Self.describe(request.exchange) },
-        Route("PROPFIND", PropertyOperations.find),
-        Route("PROPPATCH", PropertyOperations.patch),
-        Route("REPORT", SearchOperations.report),
-        Route("GET", FileOperations.get),
-        Route("HEAD", FileOperations.get),
-        Route("PUT", FileOperations.put),
-        Route("DELETE", FileOperations.delete),
-        Route("MKCOL", FileOperations.createFolder),
-        Route("COPY", TransferOperations.copy),
-        Route("MOVE", TransferOperations.move),
-        Route("LOCK", LockOperations.lock),
-        Route("UNLOCK", LockOperations.unlock),
+        Route("PROPFIND", PropertyMethods.find),
+        Route("PROPPATCH", PropertyMethods.patch),
+        Route("GET", FileMethods.get),
+        Route("HEAD", FileMethods.get),
+        Route("PUT", FileMethods.put),
+        Route("DELETE", FileMethods.delete),
+        Route("MKCOL", FileMethods.createFolder),
+        Route("COPY", CopyMoveMethods.copy),
+        Route("MOVE", CopyMoveMethods.move),
+        Route("LOCK", LockMethods.lock),
+        Route("UNLOCK", LockMethods.unlock),
     ]
 
-    private static let methods = (Self.routes.map(\.method) + [SearchOperations.method])
-        .map(\.description).joined(separator: ", ")
+    /// The value of `Allow`. `NextcloudAPI` serves `REPORT` and `SEARCH` on all WebDAV paths.
+    private static let allowedMethods =
+        (["OPTIONS"] + Self.routes.map(\.method.description) + ["REPORT", "SEARCH"])
+        .joined(separator: ", ")
 
-    private static var notAllowed: DAVProblem {
-        DAVProblem(Refusal.methodNotAllowed(but: Self.methods))
+    /// Returns whether this API implements an HTTP method.
+    package static func implements(_ method: Method) -> Bool {
+        method == .options || self.routes.contains { $0.method == method }
     }
 
-    static func describe(_ exchange: APIExchange) async {
+    /// Performs the request's method on `path` and sends the response.
+    ///
+    /// - Throws: The error to respond with; status 405 if the method isn't implemented.
+    package static func perform(_ request: DAVRequest, at path: DAVPath) async throws(DAVProblem) {
+        guard let route = self.routes.first(where: { $0.method == request.head.method }) else {
+            throw DAVProblem(Refusal.methodNotAllowed(but: self.allowedMethods))
+        }
+        try await route.operation(request, path)
+    }
+
+    /// Responds to `OPTIONS`, which needs no credentials.
+    package static func options(_ exchange: APIExchange) async {
         var headers = exchange.makeHeaders()
         headers.addChecked("DAV", "1, 2")
-        headers.addChecked("Allow", Self.methods)
-        // Without it, Microsoft's clients try another protocol first.
+        headers.addChecked("Allow", self.allowedMethods)
+        // Without this header, Microsoft's clients try another protocol first.
         headers.addChecked("MS-Author-Via", "DAV")
         await exchange.respond(.ok, headers)
     }
 
-    // MARK: Refusals
+    // MARK: Errors
 
     package func refuse(_ refusal: Refusal, _ exchange: APIExchange) async {
-        await self.refuse(DAVProblem(refusal), exchange)
+        await Self.refuse(DAVProblem(refusal), exchange)
     }
 
-    private func refuse(_ problem: DAVProblem, _ exchange: APIExchange) async {
-        let quirks = ClientQuirks(exchange.head)
-        let problem = quirks.adapt(problem, of: exchange.head)
-        exchange.extendHeaders { quirks.explain(problem, of: exchange.head, in: &$0) }
+    /// Sends an error response with a WebDAV error document.
+    package static func refuse(_ problem: DAVProblem, _ exchange: APIExchange) async {
         if problem.status == .unauthorized {
             exchange.extendHeaders {
                 $0.addChecked("WWW-Authenticate", "Basic realm=\"holdfast\", charset=\"UTF-8\"")
             }
         }
-        await exchange.refuse(problem.refusal, contentType: MultiStatus.contentType) {
+        await exchange.refuse(problem.refusal, contentType: XMLWriter.contentType) {
             problem.document
         }
+    }
+}
+
+extension RequestHead {
+    /// Returns whether the path is `prefix` or lies below it.
+    package func hasPathPrefix(_ prefix: [UInt8]) -> Bool {
+        let path = self.path
+        return path.starts(with: prefix)
+            && (path.count == prefix.count || path[path.startIndex + prefix.count] == 0x2f)
+    }
+
+    /// Whether the request is signed for S3 or is a CORS preflight. Such a request addresses a
+    /// bucket, even if the bucket is named like a WebDAV path prefix.
+    package var isOnlyForS3: Bool {
+        let isPresigned = QueryParameter.split(self.query ?? []).contains {
+            let name = String(decoding: $0.name, as: UTF8.self).lowercased()
+            return name == "x-amz-signature" || name == "signature"
+        }
+        return isPresigned || self.headers.contains("access-control-request-method")
+            || self.headers.text("authorization")?.hasPrefix("AWS") == true
     }
 }

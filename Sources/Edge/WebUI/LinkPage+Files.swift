@@ -1,30 +1,31 @@
 import Catalog
-import Formats
 import DriveAccess
+import Formats
 import Gateway
 import Primitives
 
-/// What a link shows: a folder as a list, or one file.
+/// Folder listings and file previews.
 extension LinkPage {
-    /// The beginning of a text file.
+    /// The decoded beginning of a text file.
     struct Text {
         let content: String
-        let isWhole: Bool
+        let isComplete: Bool
 
-        /// Reads UTF-8, UTF-16 with its mark, and Latin-1 otherwise. Nil if the bytes are no text.
-        init?(_ bytes: [UInt8], isWhole: Bool) {
-            self.isWhole = isWhole
-            let marks: [(bytes: [UInt8], high: Int)] = [([0xff, 0xfe], 1), ([0xfe, 0xff], 0)]
-            if let mark = marks.first(where: { bytes.starts(with: $0.bytes) }) {
+        /// Decodes UTF-16 with a byte order mark, else UTF-8, else Latin-1. Returns `nil` for
+        /// binary content.
+        init?(_ bytes: [UInt8], isComplete: Bool) {
+            self.isComplete = isComplete
+            let boms: [(bytes: [UInt8], high: Int)] = [([0xff, 0xfe], 1), ([0xfe, 0xff], 0)]
+            if let bom = boms.first(where: { bytes.starts(with: $0.bytes) }) {
                 let units = stride(from: 2, to: bytes.count - 1, by: 2).map { at in
-                    UInt16(bytes[at + mark.high]) << 8 | UInt16(bytes[at + 1 - mark.high])
+                    UInt16(bytes[at + bom.high]) << 8 | UInt16(bytes[at + 1 - bom.high])
                 }
                 self.content = String(decoding: units, as: UTF16.self)
                 return
             }
             guard !bytes.contains(0) else { return nil }
-            // The end may be in the middle of a character.
-            let lengths = isWhole ? 0...0 : 0...3
+            // Truncation may have split the last character.
+            let lengths = isComplete ? 0...0 : 0...3
             let text = lengths.lazy.compactMap {
                 String(validating: bytes.dropLast($0), as: UTF8.self)
             }.first
@@ -34,51 +35,55 @@ extension LinkPage {
         }
     }
 
-    /// The browser holds the whole document.
-    private static let documentLimitBytes: UInt64 = 200_000_000
+    /// The largest PDF to preview. The browser keeps all of it in memory.
+    private static let maxPDFBytes: UInt64 = 200_000_000
 
+    /// Renders a folder listing.
+    ///
     /// - Parameters:
-    ///   - hasThumbnails: false if each look at a file counts as a download.
-    ///   - takesFiles: whether the page has a form to send files to the folder.
+    ///   - hasThumbnails: `false` if the link has a download limit, which thumbnails would bypass.
+    ///   - acceptsUploads: Whether to include an upload form.
     func folder(
-        _ page: FolderPage, at address: String, hasThumbnails: Bool, takesFiles: Bool
+        _ page: FolderPage, at url: String, hasThumbnails: Bool, acceptsUploads: Bool
     ) -> [UInt8] {
         let children =
             page.children.filter(\.isFolder) + page.children.filter { !$0.isFolder }
         let lines = children.map { child in
             let name = String(decoding: PercentCoding.encode(child.name.utf8), as: UTF8.self)
-            let place = "\(address)/\(name)"
+            let childURL = "\(url)/\(name)"
             return """
-                <li>\(Self.thumbnail(of: child, at: hasThumbnails ? place : nil))\
-                <a href="\(place)">\(Self.visible(child.name.description))</a>\
+                <li>\(Self.thumbnail(of: child, at: hasThumbnails ? childURL : nil))\
+                <a href="\(childURL)">\(Self.visible(child.name.description))</a>\
                 \(Self.date(child.modified))<span>\(Self.size(child.bytes))</span></li>
                 """
         }
         let rest =
             page.hasMore
-            ? "<p class=\"hint\">There are more files. Open the folder with an account.</p>" : ""
+            ? "<p class=\"hint\">Not all files are shown. Sign in to see the rest.</p>" : ""
         let list =
             lines.isEmpty
             ? "<div class=\"message\">\(Self.icon("folder"))<p>This folder is empty.</p></div>"
             : "<ul class=\"files\">\n\(lines.joined(separator: "\n"))\n</ul>"
         return self.page(
-            "<div class=\"listing\">\(list)\(rest)</div>\n\(takesFiles ? Self.form : "")",
+            "<div class=\"listing\">\(list)\(rest)</div>\n\(acceptsUploads ? Self.form : "")",
             details: [Self.size(page.folder.item.bytes)],
-            action: lines.isEmpty ? "" : Self.button("Download all", "\(address)?archive"))
+            action: lines.isEmpty ? "" : Self.button("Download all", "\(url)?archive"))
     }
 
+    /// Renders the page of a file.
+    ///
     /// - Parameters:
-    ///   - view: how to show it. Nil: not at all, because it can't be, or because each look counts as a download.
-    ///   - text: for a file that is shown as a text.
-    func file(_ item: Item, at address: String, view: FileKind.View?, text: Text?) -> [UInt8] {
-        let source = "\(address)?show"
+    ///   - view: The kind of preview, or `nil` if there is none or the link has a download limit.
+    ///   - text: The content for a text or Markdown preview.
+    func file(_ item: Item, at url: String, view: FileType.Preview?, text: Text?) -> [UInt8] {
+        let source = "\(url)?show"
         let name = Self.visible(item.name.description)
         let preview: String
         switch view {
         case .image: preview = "<img src=\"\(source)\" alt=\"\(name)\">"
         case .video: preview = "<video src=\"\(source)\" controls playsinline></video>"
         case .audio: preview = "<audio src=\"\(source)\" controls></audio>"
-        case .pdf where item.bytes <= Self.documentLimitBytes:
+        case .pdf where item.bytes <= Self.maxPDFBytes:
             preview = Self.noPreview(of: item, attributes: " data-pdf=\"\(source)\"")
         case .markdown, .text:
             preview =
@@ -89,52 +94,54 @@ extension LinkPage {
         return self.page(
             "<div class=\"preview\">\(preview)</div>",
             details: [Self.size(item.bytes), Self.date(item.modified)],
-            action: Self.button("Download", "\(address)?download"))
+            action: Self.button("Download", "\(url)?download"))
     }
 
     private static func noPreview(of item: Item, attributes: String = "") -> String {
         """
-        <div class="message"\(attributes)>\(self.icon(FileKind(of: item).icon))\
-        <p>Download the file to open it.</p></div>
+        <div class="message"\(attributes)>\(self.icon(FileType(of: item).icon))\
+        <p>No preview available. Download the file to view it.</p></div>
         """
     }
 
     private static func show(_ text: Text, isMarkdown: Bool) -> String {
-        let type = isMarkdown && text.isWhole ? " data-markdown" : ""
-        let rest = "<p class=\"hint\">The file is longer. Download it to read on.</p>"
-        // HTML ignores a line break at the beginning.
-        return "<pre\(type)>\n\(text.content.escapedForXML)</pre>\(text.isWhole ? "" : rest)"
+        let type = isMarkdown && text.isComplete ? " data-markdown" : ""
+        let rest = "<p class=\"hint\">Preview truncated. Download the file to see all of it.</p>"
+        // HTML drops a newline directly after `<pre>`.
+        return "<pre\(type)>\n\(text.content.escapedForXML)</pre>\(text.isComplete ? "" : rest)"
     }
 
-    private static func button(_ text: String, _ address: String) -> String {
-        "<a class=\"button primary\" href=\"\(address)\">\(self.icon("download"))\(text)</a>"
+    private static func button(_ text: String, _ url: String) -> String {
+        "<a class=\"button primary\" href=\"\(url)\">\(self.icon("download"))\(text)</a>"
     }
 
-    /// - Parameter address: nil: the icon alone.
-    private static func thumbnail(of item: Item, at address: String?) -> String {
-        let icon = self.icon(FileKind(of: item).icon)
-        guard let address, item.mayHaveThumbnail, item.bytes > 0 else {
-            return "<span class=\"picture\">\(icon)</span>"
+    /// Renders a thumbnail over the file's icon, or only the icon if `url` is `nil`.
+    private static func thumbnail(of item: Item, at url: String?) -> String {
+        let icon = self.icon(FileType(of: item).icon)
+        guard let url, item.mayHaveThumbnail, item.bytes > 0 else {
+            return "<span class=\"thumbnail\">\(icon)</span>"
         }
-        // The tag is another one after each change, so browsers may keep the picture.
-        let source = "\(address)?picture=\(item.tag)"
+        // The ETag in the URL changes with the content, so browsers may cache the thumbnail.
+        let source = "\(url)?thumbnail=\(item.etag)"
         return """
-            <span class="picture">\(icon)<img class="picture" src="\(source)" alt="" loading="lazy"></span>
+            <span class="thumbnail">\(icon)\
+            <img class="thumbnail" src="\(source)" alt="" loading="lazy"></span>
             """
     }
 
-    /// The day in UTC. The script knows the time zone.
+    /// Renders the date in UTC. `link.js` converts it to the visitor's time zone.
     private static func date(_ time: Timestamp) -> String {
         let months = [
             "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec",
         ]
         let day = CalendarTime(time)
         return """
-            <time datetime="\(ISOTime.text(time))">\(day.day) \(months[day.month - 1]) \(day.year)</time>
+            <time datetime="\(ISOTime.text(time))">\
+            \(day.day) \(months[day.month - 1]) \(day.year)</time>
             """
     }
 
-    /// As `core/format.js` writes it.
+    /// Formats a size as `core/format.js` does.
     private static func size(_ bytes: UInt64) -> String {
         if bytes < 1_000 { return "\(bytes) B" }
         let units = ["KB", "MB", "GB", "TB", "PB"]

@@ -1,23 +1,23 @@
 import Formats
 import Primitives
 
-/// The page behind a link. It is plain HTML with the styles and icons of the main page, and works without scripts.
-/// `link.js` adds to it what only a script can do.
+/// Renders the HTML of a shared link, with the web app's styles and icons. The page works without
+/// JavaScript; `link.js` enhances it.
 struct LinkPage {
-    /// A folder above what the page shows.
+    /// A breadcrumb.
     struct Folder {
         let name: String
-        let address: String
+        let url: String
     }
 
     let title: String
-    /// Such as "Shared by ada".
+    /// The subtitle, such as "Shared by ada".
     var origin: String?
-    /// From the link's item down.
+    /// The breadcrumbs, starting at the shared item.
     var folders: [Folder] = []
 
-    /// Text as HTML shows it. Names of files can have characters that reverse the text behind them, so that a program could
-    /// look like a picture; those get a mark.
+    /// Escapes text for HTML, and replaces bidirectional control characters, which could disguise
+    /// an executable as an image.
     static func escape(_ text: String) -> String {
         var escaped = ""
         for scalar in text.unicodeScalars {
@@ -33,19 +33,20 @@ struct LinkPage {
         return escaped
     }
 
-    /// A name that nobody could see or click gets a mark, as on the page for users with an account.
+    /// Escapes a name. An invisible name becomes a placeholder, as in the web app.
     static func visible(_ name: String) -> String {
         InvisibleText.matches(name) ? "␣" : self.escape(name)
     }
 
     static func icon(_ name: String) -> String {
         """
-        <svg class="icon icon-\(name)" viewBox="0 0 24 24" aria-hidden="true"><use href="#\(name)"/></svg>
+        <svg class="icon icon-\(name)" viewBox="0 0 24 24" aria-hidden="true">\
+        <use href="#\(name)"/></svg>
         """
     }
 
     private func document(_ body: String) -> [UInt8] {
-        let files = "/ui/\(PageFiles.folder)"
+        let files = "/ui/\(StaticAssets.version)"
         return Array(
             """
             <!doctype html>
@@ -56,13 +57,11 @@ struct LinkPage {
             <meta name="color-scheme" content="light dark">
             <title>\(Self.visible(self.title))</title>
             <link rel="icon" href="\(files)/favicon.svg" type="image/svg+xml">
-            <link rel="stylesheet" href="\(files)/page.css">
-            <link rel="stylesheet" href="\(files)/lists.css">
             <link rel="stylesheet" href="\(files)/link.css">
             <script type="module" src="\(files)/link.js"></script>
             </head>
             <body>
-            \(PageFiles.icons)
+            \(StaticAssets.icons)
             \(body)
             </body>
             </html>
@@ -70,16 +69,19 @@ struct LinkPage {
             """.utf8)
     }
 
+    /// Renders the layout around `content`.
+    ///
     /// - Parameters:
-    ///   - details: about the title, as HTML.
-    ///   - action: what to do with all of it, as HTML.
+    ///   - details: HTML fragments for the subtitle.
+    ///   - action: The HTML of the primary button.
     func page(_ content: String, details: [String] = [], action: String = "") -> [UInt8] {
+        let separator = Self.icon("chevron-right")
         let folders = self.folders.map {
-            "<li><a href=\"\($0.address)\">\(Self.visible($0.name))</a>\(Self.icon("chevron-right"))</li>"
+            "<li><a href=\"\($0.url)\">\(Self.visible($0.name))</a>\(separator)</li>"
         }
+        let list = "<ol>\(folders.joined())</ol>"
         let path =
-            folders.isEmpty
-            ? "" : "<nav class=\"crumbs\" aria-label=\"Folders\"><ol>\(folders.joined())</ol></nav>"
+            folders.isEmpty ? "" : "<nav class=\"breadcrumbs\" aria-label=\"Folders\">\(list)</nav>"
         let origin = self.origin.map { [Self.escape($0)] } ?? []
         return self.document(
             """
@@ -102,7 +104,7 @@ struct LinkPage {
     func message(_ text: String, icon: String = "warning") -> [UInt8] {
         self.document(
             """
-            <main class="message whole">
+            <main class="message full-page">
             \(Self.icon(icon))
             <h1>\(Self.escape(self.title))</h1>
             <p>\(Self.escape(text))\(text.hasByteSuffix(".") ? "" : ".")</p>
@@ -118,23 +120,23 @@ struct LinkPage {
             \(Self.icon("holdfast"))
             <h1>Holdfast</h1>
             <form method="post">
-            <p>This link needs a password. The user who sent the link knows it.</p>
+            <p>This link is password protected. Enter the password to continue.</p>
             <label>Password <input name="password" type="password" required autofocus></label>
-            <p class="problem" role="alert">\(isWrong ? "The password is wrong." : "")</p>
-            <button class="button primary">Open</button>
+            <p class="problem" role="alert">\(isWrong ? "Incorrect password." : "")</p>
+            <button class="button primary">Continue</button>
             </form>
             </div>
             </main>
             """)
     }
 
-    // MARK: Sending files
+    // MARK: Uploads
 
     static let form = """
-        <form class="send" method="post" enctype="multipart/form-data">
-        <label class="drop">\(Self.icon("upload"))<span>Drop files here, or choose some</span>
+        <form class="upload-form" method="post" enctype="multipart/form-data">
+        <label class="drop">\(Self.icon("upload"))<span>Drop files here, or click to browse</span>
         <input name="file" type="file" multiple required></label>
-        <button class="button primary">Send</button>
+        <button class="button primary">Upload</button>
         </form>
         """
 
@@ -142,18 +144,18 @@ struct LinkPage {
         self.page(
             """
             \(Self.form)
-            <p class="hint">Nobody who has this link can see what others have sent.</p>
+            <p class="hint">Others with this link can't see the files that you upload.</p>
             """)
     }
 
-    func received(_ names: [String], at address: String) -> [UInt8] {
+    func received(_ names: [String], at url: String) -> [UInt8] {
         let list = names.map { "<li>\(Self.icon("check"))<span>\(Self.visible($0))</span></li>" }
-        let text = names.isEmpty ? "No file was chosen." : "Thank you. These files have arrived:"
+        let text = names.isEmpty ? "No files were selected." : "Finished uploading:"
         return self.page(
             """
-            <p class="arrived" role="status">\(text)</p>
+            <p class="uploaded" role="status">\(text)</p>
             <ul class="files">\(list.joined(separator: "\n"))</ul>
-            <a class="button" href="\(address)">Send more</a>
+            <a class="button" href="\(url)">Upload more files</a>
             """)
     }
 }

@@ -10,9 +10,9 @@ import Primitives
 extension WebUI {
     private static let refundTimeout: Duration = .seconds(10)
 
-    static let usedUp = Refusal(
+    static let downloadLimitReached = Refusal(
         .forbidden,
-        "This link has reached its download limit. Ask the user who sent it for another")
+        "This link has reached its download limit. Ask the sender for a new link")
 
     /// Runs `send`, and counts what it sends if the link has a download limit.
     ///
@@ -20,7 +20,7 @@ extension WebUI {
     /// Counting follows the response, not the request's headers, so a range that is ignored counts
     /// as a whole download, and 304 or 416 as none.
     ///
-    /// - Throws: `usedUp` if the response would exceed the limit.
+    /// - Throws: `downloadLimitReached` if the response would exceed the limit.
     func countingDownload(
         by link: DriveLink, _ exchange: APIExchange, send: () async throws(Refusal) -> Void
     ) async throws(Refusal) {
@@ -66,7 +66,7 @@ extension WebUI {
         do throws(DriveError) {
             let isAllowed = try await self.drives.count(
                 step, of: ticket, sizeBytes: download.sizeBytes, by: link, deadline: deadline)
-            return isAllowed ? nil : Self.usedUp
+            return isAllowed ? nil : Self.downloadLimitReached
         } catch { return Refusal(of: error) }
     }
 }

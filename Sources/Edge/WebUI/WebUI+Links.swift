@@ -1,7 +1,7 @@
 import Catalog
 import Cryptography
-import Formats
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
 import HTTPTransport
@@ -9,80 +9,83 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// What a link opens: a page for browsers, and the bytes for every other program.
+/// Shared links: HTML pages for browsers, and raw content for other clients.
 ///
-/// A request by a link counts as one of the user who made it, for the item of the link and everything below it.
+/// A request through a link acts as the link's creator, restricted to the shared item and its
+/// descendants.
 extension WebUI {
     private static let childrenPerPage = 1_000
-    /// The response to an upload form lists every file.
+    /// Bounds the response to an upload, which lists every file.
     private static let maxFilesPerForm = 10_000
-    private static let formLimitBytes: UInt64 = 8 << 10
+    private static let maxPasswordFormBytes: UInt64 = 8 << 10
 
     func respond(toLink exchange: APIExchange) async throws(Refusal) {
-        let words = exchange.head.path.dropFirst(Self.linkPrefix.count)
+        let segments = exchange.head.path.dropFirst(Self.linkPrefix.count)
             .split(separator: UInt8(ascii: "/"))
-        guard let secret = words.first.map({ String(decoding: $0, as: UTF8.self) }) else {
-            throw Self.ended
+        guard let secret = segments.first.map({ String(decoding: $0, as: UTF8.self) }) else {
+            throw Self.linkNotFound
         }
-        let found = try await self.asking { () async throws(DriveError) in
+        let found = try await self.hidingRefusals { () async throws(DriveError) in
             try await self.drives.link(
                 secret, address: exchange.request.remoteAddress.host, deadline: exchange.deadline)
         }
-        guard let opened = found else { throw Self.ended }
+        guard let opened = found else { throw Self.linkNotFound }
         let link = opened.link
-        if let password = link.password, !LinkProof.isHeld(by: exchange.head, for: password, link) {
-            return try await self.askForPassword(password, of: link, secret, exchange)
+        if let password = link.password,
+            !LinkCookie.isPresented(by: exchange.head, for: password, link)
+        {
+            return try await self.promptForPassword(password, of: link, secret, exchange)
         }
         self.drives.requireLink(link, secret: secret)
-        let start = "/s/\(secret)"
+        let root = "/s/\(secret)"
         if exchange.head.method == .post, link.terms.role != .viewer {
-            try await self.checkRoom(opened, exchange)
-            return try await self.takeFiles(opened, at: start, exchange)
+            try await self.checkAcceptsUploads(opened, exchange)
+            return try await self.receiveFiles(opened, at: root, exchange)
         }
         guard exchange.head.method == .get || exchange.head.method == .head else {
             throw .methodNotAllowed(but: "GET, HEAD")
         }
         if link.terms.role == .uploader {
-            try await self.checkRoom(opened, exchange)
-            return await Self.respond(Self.sendPage(of: link).uploadForm(), exchange)
+            try await self.checkAcceptsUploads(opened, exchange)
+            return await Self.respond(Self.uploadPage(of: link).uploadForm(), exchange)
         }
         var names: [ItemName] = []
-        for word in words.dropFirst() {
-            guard let bytes = PercentCoding.decode(word),
+        for segment in segments.dropFirst() {
+            guard let bytes = PercentCoding.decode(segment),
                 let text = String(validating: bytes, as: UTF8.self), let name = ItemName(text)
-            else { throw Refusal(.noSuchKey, "The link has no such file") }
+            else { throw Refusal(.noSuchKey, "This file doesn't exist") }
             names.append(name)
         }
-        try await self.open(opened, ItemPath(from: link.item.number, names), at: start, exchange)
+        try await self.open(opened, ItemPath(from: link.item.number, names), at: root, exchange)
     }
 
-    private static let ended = Refusal(
+    private static let linkNotFound = Refusal(
         .noSuchKey,
-        "This link has ended, or a part of its address is missing. Ask the user who sent it for a new one"
+        "This link has expired, was deleted, or is incomplete. Ask the sender for a new link"
     )
 
-    private func asking<Value>(
+    private func hidingRefusals<Value>(
         _ work: () async throws(DriveError) -> Value
     ) async throws(Refusal) -> Value {
         do throws(DriveError) { return try await work() } catch {
             switch error {
-            case .refused: throw Self.ended
+            case .refused: throw Self.linkNotFound
             case .access(let failure): throw Refusal(of: failure)
             }
         }
     }
 
     private func open(
-        _ opened: DriveAccess.OpenedLink, _ path: ItemPath, at start: String,
+        _ opened: DriveAccess.OpenedLink, _ path: ItemPath, at root: String,
         _ exchange: APIExchange
     ) async throws(Refusal) {
         let (link, subject) = (opened.link, opened.subject)
         let drive = link.item.drive
-        let found = try await self.asking { () async throws(DriveError) in
+        let found = try await self.hidingRefusals { () async throws(DriveError) in
             try await self.drives.find(
                 path, in: drive, for: subject, withBytes: true, deadline: exchange.deadline)
         }
-        guard found.place.isPresent else { throw Self.ended }
+        guard found.place.isPresent else { throw Self.linkNotFound }
         let isBrowser = exchange.head.headers.text("accept")?.contains("text/html") == true
         let query = exchange.head.query.map { String(decoding: $0, as: UTF8.self) }
         if query?.hasPrefix("archive") == true, found.item.isFolder {
@@ -91,9 +94,9 @@ extension WebUI {
                     of: found.place, in: drive, for: subject, self.drives, to: exchange)
             }
         }
-        // A preview shows what is in the file, so there is none where downloads are counted.
+        // A preview reveals the content, so it would bypass a download limit.
         let hasPreview = link.terms.maxDownloads == nil
-        if !found.item.isFolder, hasPreview, query?.hasPrefix("picture=") == true {
+        if !found.item.isFolder, hasPreview, query?.hasPrefix("thumbnail=") == true {
             return try await self.sendThumbnail(of: found.item, opened, exchange)
         }
         if !found.item.isFolder, !isBrowser || query != nil {
@@ -103,31 +106,28 @@ extension WebUI {
                     isDownload: query?.hasPrefix("show") != true)
             }
         }
-        // Downloads that have begun may continue above. Every button of a page would fail.
-        guard !link.isUsedUp || link.terms.role == .editor else { throw Self.usedUp }
-        let steps = Self.steps(to: path, at: start)
+        // Downloads in progress can still resume above, but no button on a page would work.
+        guard !link.isUsedUp || link.terms.role == .editor else { throw Self.downloadLimitReached }
+        let urls = Self.urls(along: path, at: root)
         let page = LinkPage(
             title: Self.name(of: found.item, in: drive), origin: "Shared by \(link.creator.text)",
-            folders: try await self.folders(above: path, steps, opened, exchange))
-        let address = steps.last ?? start
+            folders: try await self.folders(above: path, urls, opened, exchange))
+        let url = urls.last ?? root
         guard found.item.isFolder else {
-            let view = hasPreview ? FileKind(of: found.item).view : nil
+            let view = hasPreview ? FileType(of: found.item).preview : nil
             let text =
                 view == .text || view == .markdown
                 ? try await self.readText(found, opened, exchange) : nil
             return await Self.respond(
-                page.file(found.item, at: address, view: view, text: text), exchange)
+                page.file(found.item, at: url, view: view, text: text), exchange)
         }
-        let children = try await self.asking { () async throws(DriveError) in
-            try await self.drives.ask(
-                ChildrenQuery(
-                    of: ItemPath(from: found.item.number), in: drive, for: subject,
-                    limit: Self.childrenPerPage),
-                deadline: exchange.deadline)
+        let children = try await self.hidingRefusals { () async throws(DriveError) in
+            try await self.drives.drive(drive, for: subject, deadline: exchange.deadline)
+                .page(of: ItemPath(from: found.item.number), limit: Self.childrenPerPage)
         }
         let body = page.folder(
-            children, at: address, hasThumbnails: hasPreview,
-            takesFiles: link.terms.role == .editor && path.names.isEmpty)
+            children, at: url, hasThumbnails: hasPreview,
+            acceptsUploads: link.terms.role == .editor && path.names.isEmpty)
         await Self.respond(body, exchange)
     }
 
@@ -135,27 +135,27 @@ extension WebUI {
         item.number == .root ? drive.text : item.name.description
     }
 
-    /// The folders between the link's item and the end of the path.
+    /// Returns the breadcrumbs from the shared item to the parent of `path`.
     private func folders(
-        above path: ItemPath, _ steps: [String], _ opened: DriveAccess.OpenedLink,
+        above path: ItemPath, _ urls: [String], _ opened: DriveAccess.OpenedLink,
         _ exchange: APIExchange
     ) async throws(Refusal) -> [LinkPage.Folder] {
         guard !path.names.isEmpty else { return [] }
         let drive = opened.link.item.drive
-        let top = try await self.asking { () async throws(DriveError) in
+        let top = try await self.hidingRefusals { () async throws(DriveError) in
             try await self.drives.find(
                 ItemPath(from: opened.link.item.number), in: drive, for: opened.subject,
                 deadline: exchange.deadline)
         }
         let names = [Self.name(of: top.item, in: drive)] + path.names.dropLast().map(\.description)
-        return zip(names, steps).map { LinkPage.Folder(name: $0, address: $1) }
+        return zip(names, urls).map { LinkPage.Folder(name: $0, url: $1) }
     }
 
     // MARK: Previews
 
-    private static let textLimitBytes: UInt64 = 256 << 10
+    private static let maxTextBytes: UInt64 = 256 << 10
 
-    /// The beginning of a file as text; nil if it holds something else.
+    /// Reads the beginning of a file as text. Returns `nil` for binary content.
     private func readText(
         _ found: FoundItem, _ opened: DriveAccess.OpenedLink, _ exchange: APIExchange
     ) async throws(Refusal) -> LinkPage.Text? {
@@ -164,30 +164,30 @@ extension WebUI {
         self.drives.reads.note(found.item, in: drive, by: opened.subject, on: exchange.loop)
         var bytes: [UInt8] = []
         do throws(AccessError) {
-            let reader = try await self.drives.bytes.read(
+            let reader = try await self.drives.objects.read(
                 object, in: drive, on: exchange.loop, deadline: exchange.deadline)
-            reader.restrict(to: 0..<Self.textLimitBytes)
+            reader.restrict(to: 0..<Self.maxTextBytes)
             while let next = try await reader.next() { bytes += next }
         } catch { throw Refusal(of: error) }
-        return LinkPage.Text(bytes, isWhole: object.head.size <= Self.textLimitBytes)
+        return LinkPage.Text(bytes, isComplete: object.head.size <= Self.maxTextBytes)
     }
 
-    /// Sends a small picture of a file, for the list of its folder.
+    /// Sends a file's thumbnail for a folder listing.
     private func sendThumbnail(
         of file: Item, _ opened: DriveAccess.OpenedLink, _ exchange: APIExchange
     ) async throws(Refusal) {
         let drive = opened.link.item.drive
-        let thumbnail = try await self.asking { () async throws(DriveError) in
+        let thumbnail = try await self.hidingRefusals { () async throws(DriveError) in
             try await self.drives.thumbnail(
                 of: ItemPath(from: file.number), in: drive, for: opened.subject,
                 on: exchange.loop, deadline: exchange.deadline)
         }
         guard let thumbnail else {
-            throw Refusal(.noSuchKey, "No small picture can be made of this file")
+            throw Refusal(.noSuchKey, "This file has no thumbnail")
         }
         var response = ObjectResponse()
         response.overrides = [("cache-control", "private, max-age=86400")]
-        try await response.serve(thumbnail, in: drive, of: self.drives.bytes, to: exchange)
+        try await response.serve(thumbnail, in: drive, of: self.drives.objects, to: exchange)
     }
 
     private static func respond(_ page: [UInt8], _ exchange: APIExchange) async {
@@ -199,38 +199,40 @@ extension WebUI {
 
     // MARK: Uploads
 
-    /// Throws if the link takes no files.
-    private func checkRoom(
+    /// Throws `linkNotFound` if the link can no longer be used to upload.
+    private func checkAcceptsUploads(
         _ opened: DriveAccess.OpenedLink, _ exchange: APIExchange
     ) async throws(Refusal) {
         let item = opened.link.item
-        let room = try await self.asking { () async throws(DriveError) in
-            try await self.drives.ask(
-                RoomQuery(
+        let preflight = try await self.hidingRefusals { () async throws(DriveError) in
+            try await self.drives.query(
+                UploadPreflightQuery(
                     for: 0, at: ItemPath(from: item.number), in: item.drive, by: opened.subject),
                 deadline: exchange.deadline)
         }
-        guard room.refusal == nil || room.refusal == .quotaExceeded else { throw Self.ended }
+        guard preflight.refusal == nil || preflight.refusal == .quotaExceeded else {
+            throw Self.linkNotFound
+        }
     }
 
-    /// Stores the files of the page's form. The answer doesn't depend on what is in the folder.
-    private func takeFiles(
-        _ opened: DriveAccess.OpenedLink, at start: String, _ exchange: APIExchange
+    /// Stores the files of an upload form. The response reveals nothing about the folder's content.
+    private func receiveFiles(
+        _ opened: DriveAccess.OpenedLink, at root: String, _ exchange: APIExchange
     ) async throws(Refusal) {
         guard let files = FormFiles(exchange) else {
-            throw Refusal(.invalidRequest, "Send files with the form of the page")
+            throw Refusal(.invalidRequest, "Upload files as multipart/form-data")
         }
         var names: [String] = []
         var refusal: Refusal?
         do throws(BodyError) {
             while refusal == nil, let text = try await files.nextFile() {
-                // A form without a chosen file has one without a name.
+                // An empty file input submits a part with an empty file name.
                 guard
                     let name = text.splitBytes(separator: "/").last?.splitBytes(separator: "\\")
                         .last
                 else { continue }
                 guard names.count < Self.maxFilesPerForm else {
-                    throw .malformed("Send at most \(Self.maxFilesPerForm) files at once")
+                    throw .malformed("Upload at most \(Self.maxFilesPerForm) files at a time")
                 }
                 refusal = await self.store(files, named: String(name), opened, exchange)
                 names.append(String(name))
@@ -241,14 +243,14 @@ extension WebUI {
         }
         if let refusal { throw files.refusal ?? refusal }
         await Self.respond(
-            Self.sendPage(of: opened.link).received(names, at: start), exchange)
+            Self.uploadPage(of: opened.link).received(names, at: root), exchange)
     }
 
-    private static func sendPage(of link: DriveLink) -> LinkPage {
-        LinkPage(title: "Send files", origin: "To \(link.creator.text)")
+    private static func uploadPage(of link: DriveLink) -> LinkPage {
+        LinkPage(title: "Upload files", origin: "Requested by \(link.creator.text)")
     }
 
-    /// Returns why the file was not stored; nil: it was.
+    /// Stores one file. Returns the refusal, or `nil` on success.
     private func store(
         _ file: FormFiles, named text: String, _ opened: DriveAccess.OpenedLink,
         _ exchange: APIExchange
@@ -265,23 +267,23 @@ extension WebUI {
             return nil
         } catch {
             let refusal = Refusal(of: error)
-            return refusal.status == .notFound ? Self.ended : refusal
+            return refusal.status == .notFound ? Self.linkNotFound : refusal
         }
     }
 
-    /// The addresses of the link's item and of each folder down to the path.
-    private static func steps(to path: ItemPath, at start: String) -> [String] {
-        var steps = [start]
+    /// Returns the URLs of the shared item and of each component of `path`.
+    private static func urls(along path: ItemPath, at root: String) -> [String] {
+        var urls = [root]
         for name in path.names {
-            let word = String(decoding: PercentCoding.encode(name.utf8), as: UTF8.self)
-            steps.append("\(steps[steps.count - 1])/\(word)")
+            let segment = String(decoding: PercentCoding.encode(name.utf8), as: UTF8.self)
+            urls.append("\(urls[urls.count - 1])/\(segment)")
         }
-        return steps
+        return urls
     }
 
     // MARK: Passwords
 
-    private func askForPassword(
+    private func promptForPassword(
         _ record: PasswordRecord, of link: DriveLink, _ secret: String, _ exchange: APIExchange
     ) async throws(Refusal) {
         var isWrong = false
@@ -294,7 +296,7 @@ extension WebUI {
                 return await Self.redirect(to: "/s/\(secret)", exchange) { headers in
                     headers.addChecked(
                         "Set-Cookie",
-                        LinkProof.cookie(key, link, isSecure: exchange.request.isSecure))
+                        LinkCookie.header(key, link, isSecure: exchange.request.isSecure))
                 }
             case .mustWait(let seconds): throw .tooManyPasswords(waitSeconds: seconds)
             case .wrong: isWrong = true
@@ -309,17 +311,17 @@ extension WebUI {
     }
 
     private static func password(in exchange: APIExchange) async throws(Refusal) -> String {
-        let body = ExchangeBody(exchange, limitBytes: Self.formLimitBytes)
+        let body = ExchangeBody(exchange, limitBytes: Self.maxPasswordFormBytes)
         var form: [UInt8] = []
         while true {
             let next: [UInt8]
             do throws(BodyError) {
-                next = try await body.next(upTo: Int(Self.formLimitBytes))
+                next = try await body.next(upTo: Int(Self.maxPasswordFormBytes))
             } catch { throw body.refusal ?? Refusal(of: error) }
             if next.isEmpty { break }
             form += next
         }
-        // Forms write a space as a plus.
+        // Form encoding writes a space as a plus sign.
         let plain = form.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }
         let parameter = QueryParameter.split(plain[...]).first {
             $0.name.elementsEqual("password".utf8)
@@ -329,25 +331,25 @@ extension WebUI {
     }
 }
 
-/// Proves that a browser has given the password of a link. The cookie has what scrypt made of the password, so
-/// checking it is cheap.
-private enum LinkProof {
+/// The cookie that proves that a browser has supplied a link's password. It holds the scrypt
+/// output, so verifying it takes only one SHA-256.
+private enum LinkCookie {
     private static func name(of link: DriveLink) -> String {
         "holdfast-link-\(Hex.encode(link.token.sha256.prefix(8)))"
     }
 
-    static func cookie(_ key: [UInt8], _ link: DriveLink, isSecure: Bool) -> String {
+    static func header(_ key: [UInt8], _ link: DriveLink, isSecure: Bool) -> String {
         "\(self.name(of: link))=\(Hex.encode(key)); Path=/s/; HttpOnly; SameSite=Lax"
             + (isSecure ? "; Secure" : "")
     }
 
-    static func isHeld(
+    static func isPresented(
         by head: RequestHead, for password: PasswordRecord, _ link: DriveLink
     ) -> Bool {
-        let start = self.name(of: link) + "="
+        let root = self.name(of: link) + "="
         let value = head.headers.text("cookie")?.split(separator: ";")
-            .map { $0.drop { $0 == " " } }.first { $0.hasPrefix(start) }
-        guard let key = value.flatMap({ Hex.decode(String($0.dropFirst(start.utf8.count))) })
+            .map { $0.drop { $0 == " " } }.first { $0.hasPrefix(root) }
+        guard let key = value.flatMap({ Hex.decode(String($0.dropFirst(root.utf8.count))) })
         else { return false }
         return ConstantTime.equal(SHA256.hash(key), password.sha256)
     }

@@ -1,46 +1,56 @@
+// WebUI serves everything that users open in a browser: the web app at `/ui/`, and the pages and
+// downloads of shared links at `/s/`. The web app itself is in `Sources/Web` and is an ordinary
+// client of the files API. Start reading at `WebUI.respond(to:)`; `StaticAssets` prepares the web
+// app's files, `WebUI+Links.swift` handles links, and `LinkPage` renders their HTML.
+
 import Catalog
-import Formats
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
 import HTTPTransport
 import ObjectAccess
 import Primitives
 
-/// Serves the web page at `/ui/`, and at `/s/` what users share by links. The page uses the files API as any client
-/// could.
-package struct WebUI: Sendable {
-    package static let pagePrefix = Array("/ui/".utf8)
-    package static let linkPrefix = Array("/s/".utf8)
+/// Serves the web app at `/ui/` and shared links at `/s/`, and redirects browsers from `/`.
+package struct WebUI: EdgeAPI {
+    private static let appPrefix = Array("/ui/".utf8)
+    static let linkPrefix = Array("/s/".utf8)
+
+    package static func handles(_ head: RequestHead) -> Bool {
+        let path = head.path
+        return path.starts(with: Self.appPrefix) || path.starts(with: Self.linkPrefix)
+            || path.elementsEqual("/ui".utf8) || Self.isBrowserAtRoot(head)
+    }
 
     let drives: DriveAccess
 
-    /// Tells the origins of the other edges.
+    /// Returns the origins of the other edges, as seen by a client that used this scheme and host.
     package typealias OtherEdges =
         @Sendable (_ isSecure: Bool, _ host: ArraySlice<UInt8>?) -> [String]
 
     private let otherEdges: OtherEdges
 
-    /// - Parameter otherEdges: the page goes on there when its own edge dies.
+    /// - Parameter otherEdges: The edges that the web app may fail over to.
     package init(drives: DriveAccess, otherEdges: @escaping OtherEdges) {
         self.drives = drives
         self.otherEdges = otherEdges
     }
 
-    /// Scripts and styles come from this origin alone, and no other page may put this one into a frame.
+    /// The default Content Security Policy: same-origin scripts and styles only, and no framing.
     private static let policy = Self.policy(connectingTo: [])
 
     private static func policy(connectingTo others: [String]) -> String {
         let edges = (["'self'"] + others).joined(separator: " ")
-        // `http:` doesn't stand for `ws:` here, nor `https:` for `wss:`.
+        // An `http:` or `https:` source doesn't match WebSocket URLs.
         let sockets = others.map { " ws" + $0.dropFirst("http".count) }.joined()
         return "default-src 'none'; script-src 'self'; style-src 'self'; img-src \(edges) blob:; "
             + "media-src \(edges) blob:; frame-src \(edges) blob:; connect-src \(edges)\(sockets); "
             + "form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
     }
 
-    /// Whether a browser opens the address of the edge itself.
-    package static func isVisit(_ head: RequestHead) -> Bool {
+    /// Returns whether a browser is navigating to `/`, which S3 clients use to list buckets.
+    private static func isBrowserAtRoot(_ head: RequestHead) -> Bool {
         head.path.elementsEqual("/".utf8) && head.method == .get && head.query == nil
             && !head.headers.contains("authorization")
             && head.headers.text("accept")?.contains("text/html") == true
@@ -53,8 +63,8 @@ package struct WebUI: Sendable {
                 let drives = DriveAccess(self.drives, lease: exchange.lease)
                 try await Self(drives: drives, otherEdges: self.otherEdges).respond(
                     toLink: exchange)
-            } else if path.starts(with: Self.pagePrefix) {
-                try await self.sendFile(at: path.dropFirst(Self.pagePrefix.count), exchange)
+            } else if path.starts(with: Self.appPrefix) {
+                try await self.sendFile(at: path.dropFirst(Self.appPrefix.count), exchange)
             } else {
                 await Self.redirect(to: "/ui/", exchange)
             }
@@ -70,26 +80,28 @@ package struct WebUI: Sendable {
             throw .methodNotAllowed(but: "GET, HEAD")
         }
         var name = path.isEmpty ? "index.html" : String(decoding: path, as: UTF8.self)
-        // A page that was opened before an upgrade gets the new files.
-        let isCurrent = name.hasBytePrefix("\(PageFiles.folder)/")
+        // After an upgrade, open tabs request an old version. Serve them the current files.
+        let isCurrent = name.hasBytePrefix("\(StaticAssets.version)/")
         if name.hasPrefix("v-") {
             name = name.splitBytes(separator: "/").dropFirst().joined(separator: "/")
         }
         let others = self.otherEdges(exchange.request.isSecure, exchange.head.host)
         if name == "edges.json" { return await Self.send(edges: others, exchange) }
-        guard let file = PageFiles.all[name] else {
-            throw Refusal(.noSuchKey, "The page has no file \(name)")
+        guard let file = StaticAssets.all[name] else {
+            throw Refusal(.noSuchKey, "The web app has no file named \(name)")
         }
-        let content = Gzip.isTaken(by: exchange.head) ? file.compressed ?? file.plain : file.plain
-        // A page that is not modified keeps the policy that it came with, so this one has no tag.
+        let content =
+            Gzip.isAccepted(by: exchange.head) ? file.compressed ?? file.plain : file.plain
+        // The policy of the document lists the other edges, and a 304 would leave a stale one in
+        // effect. So the document gets no ETag.
         let isDocument = name == "index.html" && !others.isEmpty
         var headers = Self.headers(exchange, isDocument ? Self.policy(connectingTo: others) : nil)
         headers.addChecked(
             "Cache-Control", isCurrent ? "public, max-age=31536000, immutable" : "no-cache")
-        if !isDocument { headers.add(etag: content.tag) }
+        if !isDocument { headers.add(etag: content.etag) }
         headers.addChecked("Vary", "Accept-Encoding")
         if let conditions = Conditions(exchange.head.headers),
-            case .tags(let known)? = conditions.noneMatch, known.contains(content.tag)
+            case .tags(let known)? = conditions.noneMatch, known.contains(content.etag)
         {
             return await exchange.respond(.notModified, headers)
         }
@@ -106,7 +118,7 @@ package struct WebUI: Sendable {
             .ok, headers, body: JSONValue.array(edges.map { .text($0) }).line)
     }
 
-    /// - Parameter policy: nil: the usual one.
+    /// Returns the security headers, with the default Content Security Policy if `policy` is `nil`.
     static func headers(_ exchange: APIExchange, _ policy: String? = nil) -> HeaderBlock {
         var headers = exchange.makeHeaders()
         headers.addChecked("Content-Security-Policy", policy ?? Self.policy)
@@ -123,12 +135,12 @@ package struct WebUI: Sendable {
         await exchange.respond(.seeOther, headers)
     }
 
-    /// For users, who don't know the phrases of HTTP.
+    /// Returns the heading of an error page.
     private static func title(of refusal: Refusal) -> String {
         switch refusal.status {
-        case .notFound: "There is nothing here"
+        case .notFound: "Not found"
         case .tooManyRequests, .unavailable: "Try again later"
-        default: "This didn't work"
+        default: "Something went wrong"
         }
     }
 

@@ -4,45 +4,45 @@ import PeerTransport
 import Primitives
 import Telemetry
 
-/// Keeps who can be called, and whose certificates are refused, by the nodes' records in group 0.
+/// Keeps the peer addresses and the revoked certificates in sync with the node records in group 0.
 struct AddressBook: Sendable {
     let node: NodeID
-    let switchboard: PeerConnections
+    let peers: PeerConnections
     let known: KnownNodes
     let identityDirectory: String
     let environment: any Environment
     let loop: any EventLoop
     let logger: Logger
 
-    /// How long to wait before the nodes are written again to a disk that refused them.
-    private static let writePause: Duration = .seconds(5)
+    /// The delay before a failed write is retried.
+    private static let retryInterval: Duration = .seconds(5)
 
     func update(by records: [NodeRecord]) {
         var addresses: [NodeID: SocketAddress] = [:]
         for record in records where !record.isRemoved && record.id != self.node {
             guard let address = SocketAddress(record.address) else {
                 self.logger.error(
-                    "a node's address cannot be understood",
+                    "invalid peer address",
                     ["peer": "\(record.id)", "address": record.address])
                 continue
             }
             addresses[record.id] = address
         }
         let removed = records.filter(\.isRemoved).map(\.id)
-        let isNews = self.known.update(addresses: addresses, removed: removed)
-        if isNews { self.loop.spawn { await self.keep() } }
-        self.switchboard.revoke(removed)
-        self.switchboard.setAddresses(addresses)
+        let isChanged = self.known.update(addresses: addresses, removed: removed)
+        if isChanged { self.loop.spawn { await self.persist() } }
+        self.peers.revoke(removed)
+        self.peers.setAddresses(addresses)
         self.logger.info(
-            "nodes changed",
+            "cluster membership changed",
             [
                 "peers": addresses.keys.sorted().map(\.description).joined(separator: ","),
                 "removed": removed.map(\.description).joined(separator: ","),
             ])
     }
 
-    /// Writes down whom this node calls and refuses; tried until it succeeds or the process ends.
-    private func keep() async {
+    /// Saves the known nodes to disk, retrying until it succeeds or the process exits.
+    private func persist() async {
         let (known, directory, files) = (
             self.known, self.identityDirectory, self.environment.files
         )
@@ -53,9 +53,9 @@ struct AddressBook: Sendable {
                 }
             } catch {
                 self.logger.error(
-                    "the other nodes cannot be written down", ["reason": "\(error)"])
+                    "cannot save the list of peers; retrying", ["reason": "\(error)"])
             }
-            do { try await self.loop.sleep(for: Self.writePause) } catch { return }
+            do { try await self.loop.sleep(for: Self.retryInterval) } catch { return }
         }
     }
 }

@@ -4,9 +4,9 @@ import DriveAccess
 import IORuntime
 import Primitives
 
-/// What a backup asks of a cluster besides the files.
+/// The metadata operations that backup and restore need.
 extension ClusterOperator {
-    /// All users and teams that were not removed, with their drives, in the order of names.
+    /// Returns all existing users and teams with their drives, sorted by name.
     package func savedUsers() async throws(OperatorError) -> SavedUsers {
         let users = try await self.withAccounts {
             (accounts, deadline) async throws(AccountError) in
@@ -32,11 +32,11 @@ extension ClusterOperator {
         return saved
     }
 
-    /// Adds an owner's further drives, and returns the quota of the drive with the owner's name.
+    /// Adds an owner's additional drives to `saved`, and returns the quota of their primary drive.
     private func addDrives(
         of owner: UserName, to saved: inout SavedUsers
     ) async throws(OperatorError) -> UInt64? {
-        let owned = try await self.ask { () async throws(ClusterError) in
+        let owned = try await self.mappingErrors { () async throws(ClusterError) in
             try await self.cluster.buckets(of: owner.owner, deadline: self.deadline)
         }
         for bucket in owned where bucket.isDrive && bucket.name != owner.drive {
@@ -49,12 +49,12 @@ extension ClusterOperator {
 
     private func use(
         of drive: BucketName, for owner: UserName
-    ) async throws(OperatorError) -> DriveUse {
-        let answer = try await self.ask { () async throws(ClusterError) in
+    ) async throws(OperatorError) -> DriveUsage {
+        let answer = try await self.mappingErrors { () async throws(ClusterError) in
             try await self.cluster.query(DriveQuery(drive, for: owner), deadline: self.deadline)
         }
         guard let use = answer.found else {
-            throw .refused("the drive \(drive) was removed meanwhile; run the command again")
+            throw .refused("drive \(drive) was deleted during the backup; run the command again")
         }
         return use
     }
@@ -66,11 +66,12 @@ extension ClusterOperator {
         return sums.map { !$0.isEmpty } ?? false
     }
 
-    // MARK: Files that no listing has
+    // MARK: Files that S3 can't list
 
-    /// The paths of files that S3 can't name, because its keys have at most 1,024 bytes.
+    /// Returns the paths of files that an S3 listing omits because they exceed 1,024 bytes.
     ///
-    /// - Parameter listed: how many files a listing had. If the drive has no more, no folder is read.
+    /// - Parameter listed: The number of files in the listing. If the drive has no more than that,
+    ///   no folder is read.
     package func unlistedFiles(
         in drive: BucketName, of owner: UserName, listed: Int
     ) async throws(OperatorError) -> [String] {
@@ -83,10 +84,10 @@ extension ClusterOperator {
             repeat {
                 let query = ChildrenQuery(
                     of: ItemPath(from: folder.number), in: drive, for: owner, after: after)
-                let answer = try await self.ask { () async throws(ClusterError) in
+                let answer = try await self.mappingErrors { () async throws(ClusterError) in
                     try await self.cluster.query(query, deadline: self.deadline)
                 }
-                // It was deleted meanwhile.
+                // The folder was deleted concurrently.
                 guard let page = answer.found else { break }
                 for item in page.children {
                     let path = folder.path + item.name.utf8
@@ -104,7 +105,8 @@ extension ClusterOperator {
 
     // MARK: Keys
 
-    /// Makes a key that opens the owner's drives until it is deleted, even if the owner is disabled.
+    /// Creates a key that can access the owner's drives until it is deleted, even if the owner is
+    /// disabled.
     package func createBackupKey(
         for owner: UserName
     ) async throws(OperatorError) -> (id: AccessKeyID, secret: String) {
@@ -114,11 +116,11 @@ extension ClusterOperator {
     }
 
     package func deleteBackupKey(_ id: AccessKeyID) async throws(OperatorError) {
-        invariant(id.isForBackup, "a backup deletes no key of others")
-        _ = try await self.decide(DeleteAccessKey(id))
+        invariant(id.isForBackup, "a backup deletes only its own keys")
+        _ = try await self.submit(DeleteAccessKey(id))
     }
 
-    /// Deletes the keys that interrupted backups have left. Returns how many there were.
+    /// Deletes the keys left by interrupted backups, and returns their number.
     package func deleteBackupKeys() async throws(OperatorError) -> Int {
         let left = try await self.keys().accessKeys.map(\.id).filter(\.isForBackup)
         for id in left { try await self.deleteBackupKey(id) }
@@ -127,18 +129,18 @@ extension ClusterOperator {
 
     // MARK: Edges
 
-    /// The URLs of the nodes whose identities are below a cluster's directory.
+    /// Returns the edge URLs of the nodes in a cluster directory, except removed nodes.
     package func edges(
         clusterDirectory directory: String
     ) async throws(OperatorError) -> [String] {
         _ = try await self.nodes()
         let (removed, files) = (self.removedNodes, self.environment.files)
-        let doors = try await self.environment.blocking(.disk) {
-            () throws(OperatorError) -> [ShellVariables.Doors] in
+        let listeners = try await self.environment.blocking(.disk) {
+            () throws(OperatorError) -> [ShellVariables.Listeners] in
             try OperatorIdentity.configurations(in: directory, files)
                 .filter { !removed.contains($0.node) }
-                .map { ShellVariables.Doors(edge: $0.edge, https: $0.https, admin: $0.admin) }
+                .map { ShellVariables.Listeners(edge: $0.edge, https: $0.https, admin: $0.admin) }
         }
-        return doors.map(\.url)
+        return listeners.map(\.url)
     }
 }

@@ -4,17 +4,17 @@ import Cryptography
 import IORuntime
 import Primitives
 
-/// Keys that come and go while the cluster runs: those that users sign requests with, and those that
-/// sign links.
+/// Manages access keys, which sign users' requests, and link keys, which sign links.
 extension ClusterOperator {
     package struct Keys: Equatable, Sendable {
-        /// By owner, then by identity; without their secrets.
+        /// The access keys, without their secrets, sorted by owner and then by ID.
         package let accessKeys: [AccessKey]
         package let linkKeys: [LinkKey]
     }
 
+    /// Returns all link keys, and all access keys that haven't been revoked.
     package func keys() async throws(OperatorError) -> Keys {
-        try await self.ask { () async throws(ClusterError) in
+        try await self.mappingErrors { () async throws(ClusterError) in
             try await self.cluster.refreshTables(by: self.deadline)
             let users = try await self.cluster.users(deadline: self.deadline)
             let owners = Dictionary(users.map { ($0.name.owner, $0) }) { first, _ in first }
@@ -27,88 +27,95 @@ extension ClusterOperator {
 
     // MARK: - Access keys
 
-    /// Makes an access key for an owner, who need not have been heard of before. Its secret is told
-    /// this once.
+    /// Creates an access key for an owner, who doesn't need to exist yet. The secret can't be
+    /// retrieved again.
     package func createAccessKey(
         for owner: OwnerID
     ) async throws(OperatorError) -> (id: AccessKeyID, secret: String) {
         let name =
             AccessKeyID.operatorPrefix + Hex.encode(self.environment.randomBytes(8)).uppercased()
-        guard let id = AccessKeyID(name) else { brokenInvariant("\(name) names an access key") }
+        guard let id = AccessKeyID(name) else {
+            brokenInvariant("\(name) is a valid access key ID")
+        }
         let secret = try await self.createAccessKey(id, for: owner)
         return (id, secret)
     }
 
-    /// Makes an access key with this identity. Returns its secret.
+    /// Creates an access key with the given ID, and returns its secret.
     func createAccessKey(
         _ id: AccessKeyID, for owner: OwnerID
     ) async throws(OperatorError) -> String {
-        let epoch = try await self.ask { () async throws(ClusterError) in
+        let epoch = try await self.mappingErrors { () async throws(ClusterError) in
             try await self.cluster.user(owner, deadline: self.deadline)?.keyEpoch ?? 0
         }
-        let made = try await self.enter(.accessKey(id)) { made async throws(OperatorError) in
+        let made = try await self.addCredential(.accessKey(id)) {
+            made async throws(OperatorError) in
             let key = AccessKey(
                 id: id, owner: owner, state: .active, wrappedSecret: made.wrapped, epoch: epoch)
-            return KeyEntry(try await self.decide(CreateAccessKey(key)))
+            return AddResult(try await self.submit(CreateAccessKey(key)))
         }
-        return String(decoding: made.told, as: UTF8.self)
+        return String(decoding: made.revealed, as: UTF8.self)
     }
 
-    /// Lets a key open nothing for a while, or lets it again.
+    /// Disables or enables an access key.
     package func set(
         _ state: AccessKeyState, of id: AccessKeyID
     ) async throws(OperatorError) {
-        switch try await self.decide(SetAccessKeyState(id: id, state: state)) {
+        switch try await self.submit(SetAccessKeyState(id: id, state: state)) {
         case .accessKeyStateSet: return
-        case .noSuchAccessKey: throw .refused("there is no access key \(id)")
+        case .noSuchAccessKey: throw .refused("access key \(id) not found")
         }
     }
 
-    // MARK: - Keys of links
+    // MARK: - Link keys
 
-    /// Makes the key pair that signs links from now on. Older ones go on being honoured.
+    /// Creates the key pair that signs new links. Older keys remain valid for verification.
     package func rotateLinkKey() async throws(OperatorError) -> LinkKey {
         let keys = try await self.keys().linkKeys
         let greatest = keys.compactMap { UInt32($0.id) }.max() ?? 0
         let id = String(greatest + 1)
-        func key(_ made: MadeCredential) -> LinkKey {
+        func key(_ made: GeneratedCredential) -> LinkKey {
             LinkKey(
-                id: id, algorithm: .ed25519, publicKey: made.told, wrappedPrivateKey: made.wrapped)
+                id: id, algorithm: .ed25519, publicKey: made.revealed, wrappedPrivateKey: made.wrapped)
         }
         return key(
-            try await self.enter(.linkKey(id: id)) { made async throws(OperatorError) in
-                KeyEntry(try await self.decide(AddLinkKey(key(made))))
+            try await self.addCredential(.linkKey(id: id)) { made async throws(OperatorError) in
+                AddResult(try await self.submit(AddLinkKey(key(made))))
             })
     }
 
-    /// Has links honoured that are signed by somebody's own key, for CloudFront.
+    /// Registers an external public key for CloudFront-style signed URLs.
     ///
-    /// - Parameter id: what signers call the key pair; nil: one is thought of.
+    /// - Parameter id: The key pair ID that signers use, or `nil` to generate one.
+    /// - Throws: `OperatorError.refused` if the ID is invalid or taken, or there are too many keys.
     package func addSigner(
         _ publicKey: SignerPublicKey, id: String?, grant: LinkKeyGrant
     ) async throws(OperatorError) -> LinkKey {
         let id = id ?? "K" + Hex.encode(self.environment.randomBytes(7)).uppercased()
         guard Self.isSignerID(id) else {
             throw .refused(
-                "\(id) names no key pair: 3 to 64 letters, digits, - and _, one letter at least")
+                "invalid key pair ID '\(id)': expected 3 to 64 characters from A-Z, a-z, 0-9, - "
+                    + "and _, including a letter")
         }
         guard !(try await self.keys().accessKeys.contains { $0.id.text == id }) else {
-            throw .refused("\(id) is an access key already")
+            throw .refused("\(id) is already the ID of an access key")
         }
         let key = LinkKey(
             id: id, algorithm: publicKey.kind == .rsa ? .rsa : .ecdsaP256,
             publicKey: publicKey.bytes, wrappedPrivateKey: [], grant: grant)
-        switch try await self.decide(AddLinkKey(key)) {
+        switch try await self.submit(AddLinkKey(key)) {
         case .linkKeyAdded: return key
-        case .linkKeyTaken: throw .refused("\(id) is another key already; revoke it first")
+        case .linkKeyTaken: throw .refused("key \(id) already exists; revoke it first")
         case .limitReached:
-            throw .refused("the cluster has \(CatalogLimits.linkKeys) keys of links; revoke one")
-        // It brings no secret.
-        case .wrongMasterKey: throw .refused("the master key is being replaced; try again")
+            throw .refused(
+                "the limit of \(CatalogLimits.linkKeys) link signing keys is reached; revoke one "
+                    + "first")
+        // Not expected, because a public key isn't wrapped.
+        case .wrongMasterKey: throw .refused("a master key rotation is in progress; try again")
         }
     }
 
-    /// Needs no escaping in a URL, and is no number: those name the cluster's own keys.
+    /// Whether `text` is URL-safe and not a number. Numbers identify the cluster's own keys.
     private static func isSignerID(_ text: String) -> Bool {
         let isPlain = text.utf8.allSatisfy { byte in
             switch byte {
@@ -120,60 +127,65 @@ extension ClusterOperator {
             && text.utf8.contains { $0 >= UInt8(ascii: "A") }
     }
 
-    // MARK: - Both
+    // MARK: - Both kinds
 
     package enum Revoked: Equatable, Sendable {
         case accessKey(owner: OwnerID)
-        /// With every link that it has signed.
+        /// The links that the key has signed are revoked with it.
         case linkKey
         case signer(owner: OwnerID)
     }
 
-    /// Takes a key away for ever, by the identity that `keys` tells.
+    /// Permanently deletes the access key or link key with this ID.
+    ///
+    /// - Throws: `OperatorError.refused` if there is no such key, or it is the last link signing
+    ///   key.
     package func revokeKey(_ id: String) async throws(OperatorError) -> Revoked {
         let keys = try await self.keys()
         if let key = keys.linkKeys.first(where: { $0.id == id }) {
             let own = keys.linkKeys.filter { $0.grant == nil }
             guard key.grant != nil || own.count > 1 else {
                 throw .refused(
-                    "\(id) is the only key that signs links: `holdfast key rotate-links` first")
+                    "cannot revoke \(id), the only link signing key; run `holdfast key "
+                        + "rotate-links` first")
             }
-            _ = try await self.decide(RemoveLinkKey(id: id))
+            _ = try await self.submit(RemoveLinkKey(id: id))
             return key.grant.map { .signer(owner: $0.owner) } ?? .linkKey
         }
         guard let key = keys.accessKeys.first(where: { $0.id.text == id }) else {
-            throw .refused("there is no key \(id); see `holdfast key list`")
+            throw .refused("key \(id) not found; see `holdfast key list`")
         }
-        _ = try await self.decide(DeleteAccessKey(key.id))
+        _ = try await self.submit(DeleteAccessKey(key.id))
         return .accessKey(owner: key.owner)
     }
 
-    /// How often a credential is made anew whose master key was replaced meanwhile.
+    /// How often to generate a credential if the master key is rotated before it is stored.
     static let wrappingAttempts = 5
 
-    private func enter(
+    private func addCredential(
         _ credential: NewCredential,
-        _ add: (MadeCredential) async throws(OperatorError) -> KeyEntry
-    ) async throws(OperatorError) -> MadeCredential {
+        _ add: (GeneratedCredential) async throws(OperatorError) -> AddResult
+    ) async throws(OperatorError) -> GeneratedCredential {
         for _ in 0..<Self.wrappingAttempts {
-            let made = try await self.ask { () async throws(ClusterError) in
-                try await self.cluster.make(credential, deadline: self.deadline)
+            let made = try await self.mappingErrors { () async throws(ClusterError) in
+                try await self.cluster.generate(credential, deadline: self.deadline)
             }
             switch try await add(made) {
             case .added: return made
             case .wrongMasterKey: continue
             case .taken:
-                throw .refused("somebody else made a key of that name; try again")
+                throw .refused("a key with the same ID was created concurrently; try again")
             case .limitReached:
                 throw .refused(
-                    "the cluster has \(CatalogLimits.linkKeys) keys of links; revoke one")
+                    "the limit of \(CatalogLimits.linkKeys) link signing keys is reached; revoke "
+                        + "one first")
             }
         }
-        throw .refused("the master key is being replaced; try again")
+        throw .refused("a master key rotation is in progress; try again")
     }
 
-    /// What became of a new key.
-    private enum KeyEntry {
+    /// The outcome of adding a key of either kind.
+    private enum AddResult {
         case added
         case taken
         case wrongMasterKey
@@ -200,12 +212,12 @@ extension ClusterOperator {
         }
     }
 
-    /// Has a command decided that may be repeated.
-    func decide<Asked: Command>(
-        _ command: Asked
-    ) async throws(OperatorError) -> Asked.Outcome {
+    /// Submits an idempotent command and returns its outcome.
+    func submit<C: Command>(
+        _ command: C
+    ) async throws(OperatorError) -> C.Outcome {
         let deadline = self.deadline
-        return try await self.ask { () async throws(ClusterError) in
+        return try await self.mappingErrors { () async throws(ClusterError) in
             try await self.cluster.submitWithoutSession(command, deadline: deadline)
         }
     }

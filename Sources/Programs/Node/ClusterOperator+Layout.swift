@@ -6,11 +6,11 @@ import MetaNode
 import Placement
 import Primitives
 
-/// Which stores hold which part of the chunks, what another layout would move, and how it comes.
+/// Shows, plans and applies layouts, which assign chunks to stores.
 extension ClusterOperator {
-    // MARK: Looking
+    // MARK: - Queries
 
-    /// The layout in force, store by store, and how far its chunks have come to where it wants them.
+    /// Describes the current layout: each store's share, the risk of loss, and missing copies.
     package func layout() async throws(OperatorError) -> [String] {
         let layout = try await self.currentLayout()
         let copies = Dictionary(
@@ -25,16 +25,17 @@ extension ClusterOperator {
             lines.append(
                 "node \(node.id): \(node.state), zone \(node.zone), \(share) of all copies")
         }
-        lines.append(Self.odds(layout.figures))
+        lines.append(Self.odds(layout.statistics))
         let ledgers = try await self.ledgers()
         lines.append(
             Self.progress(ledgers, by: layout.version) ?? Self.missing(ledgers)
-                ?? "every chunk has all its copies")
+                ?? "all chunks are fully replicated")
         return lines
     }
 
-    /// The layout that the nodes of today would have, and what it takes to get there; nil where it is
-    /// the one in force.
+    /// Computes the layout for the current nodes, and describes the data that it would move.
+    ///
+    /// - Returns: `nil` if the current layout is already that layout.
     package func plannedLayout() async throws(OperatorError) -> (next: Layout, lines: [String])? {
         let layout = try await self.currentLayout()
         let records = self.cluster.nodes
@@ -52,22 +53,22 @@ extension ClusterOperator {
         do throws(LayoutError) {
             next = try LayoutPlan.layout(after: layout, for: nodes)
             change = try LayoutChange(from: layout, to: next)
-        } catch { throw .refused("these nodes make no layout: \(error)") }
+        } catch { throw .refused("cannot compute a layout for these nodes: \(error)") }
         let bytes =
             Double(stores.values.reduce(0) { $0 + $1.sealedBytes }) * change.fractionMoved
         var lines = [
-            "layout \(change.from) -> \(change.to): \(Self.percent(change.fractionMoved)) of all "
-                + "copies are made anew, about \(UInt64(bytes) >> 20) MiB"
+            "layout \(change.from) -> \(change.to): moves \(Self.percent(change.fractionMoved)) "
+                + "of all copies, about \(UInt64(bytes) >> 20) MiB"
         ]
         lines += change.nodes.map { node in
             "node \(node.node): gains \(node.copiesGained) and loses \(node.copiesLost) partitions"
         }
-        lines += ["now: " + Self.odds(change.before), "then: " + Self.odds(change.after)]
+        lines += ["before: " + Self.odds(change.before), "after: " + Self.odds(change.after)]
         return (next, lines)
     }
 
     private func currentLayout() async throws(OperatorError) -> Layout {
-        try await self.ask { () async throws(ClusterError) in
+        try await self.mappingErrors { () async throws(ClusterError) in
             try await self.cluster.refreshTables(by: self.deadline)
         }
         guard let layout = self.cluster.layout else { throw .cluster("group 0 has no layout yet") }
@@ -79,19 +80,21 @@ extension ClusterOperator {
         return "\(tenths / 10).\(tenths % 10) %"
     }
 
-    private static func odds(_ figures: LayoutFigures) -> String {
-        let odds = figures.oddsOfLossOfThree
+    private static func odds(_ statistics: LayoutStatistics) -> String {
+        let odds = statistics.threeNodeLossProbability
         return odds == 0
-            ? "three stores lost at once lose no data"
-            : "three stores lost at once lose data once in \(Int((1 / odds).rounded(.up)))"
+            ? "risk of data loss if three stores fail at once: none"
+            : "risk of data loss if three stores fail at once: 1 in "
+                + "\(Int((1 / odds).rounded(.up)))"
     }
 
-    // MARK: Changing
+    // MARK: - Changes
 
-    /// Sets a layout in place of the one that it follows, and waits until every chunk has all the copies
-    /// that it wants; false when the time is over before.
+    /// Replaces the current layout, and waits until all chunks are fully replicated.
     ///
-    /// - Parameter progress: told what is left, whenever it is something else.
+    /// - Parameter progress: Called with the remaining work whenever it changes.
+    /// - Returns: `false` if `end` is reached first.
+    /// - Throws: `OperatorError.refused` if the layout was changed concurrently.
     package func apply(
         _ next: Layout, by end: Instant, progress: (String) -> Void
     ) async throws(OperatorError) -> Bool {
@@ -99,42 +102,43 @@ extension ClusterOperator {
         let result = try await self.proposeToSystem(
             SetLayout(expected: before.version, layout: next))
         guard result == .layoutSet(next.version) else {
-            throw .refused("another layout came meanwhile: see `holdfast layout show`")
+            throw .refused("the layout was changed concurrently; see `holdfast layout show`")
         }
-        var told: String?
+        var reported: String?
         while let left = Self.progress(try await self.ledgers(), by: next.version) {
-            if left != told { progress(left) }
-            told = left
+            if left != reported { progress(left) }
+            reported = left
             guard self.environment.now < end else { return false }
-            do { try await self.environment.loops[0].sleep(for: Self.pollPause) } catch {
+            do { try await self.environment.loops[0].sleep(for: Self.pollInterval) } catch {
                 return false
             }
         }
         return true
     }
 
-    /// Why chunks need a node that is to go, in words that follow its name; nil where none does.
+    /// Returns why a draining node is still needed for its chunks, as a phrase that follows the
+    /// node's name, or `nil` if it isn't.
     func copiesNeeded(of node: NodeID) async throws(OperatorError) -> String? {
         let layout = try await self.currentLayout()
         let records = self.cluster.nodes
-        // Nobody else could hold what it has: whoever drains it all the same was told so.
+        // With too few stores the chunks can't move. The operator accepted that with `--force`.
         guard records.contains(where: { $0.id == node && $0.roles.contains(.store) }),
-            Self.stores(besides: node, in: records) >= Self.fewestStores
+            Self.stores(besides: node, in: records) >= Self.minStores
         else { return nil }
         guard !layout.copies.contains(where: { $0.node == node }) else {
-            return "is still to hold chunks by layout \(layout.version)"
+            return "is still assigned chunks in layout \(layout.version)"
         }
         let ledgers = try await self.ledgers()
         return (Self.progress(ledgers, by: layout.version) ?? Self.missing(ledgers)).map {
-            "may hold chunks that others lack: \($0)"
+            "may hold chunks that aren't replicated elsewhere yet: \($0)"
         }
     }
 
-    /// What no store that was asked has a sound copy of; nil where there is nothing like that. Any store
-    /// that was out of reach, or is to go, may have the last one.
+    /// Describes the chunks without a known good copy, or returns `nil` if there are none. An
+    /// unreachable or draining store may have the last copy.
     private static func missing(_ ledgers: [RepairLedger]) -> String? {
         let count = ledgers.reduce(0) { $0 + $1.count.chunksWithoutCopy }
-        return count == 0 ? nil : "no copy is known of \(count) \(count == 1 ? "chunk" : "chunks")"
+        return count == 0 ? nil : "no known copy of \(count) \(count == 1 ? "chunk" : "chunks")"
     }
 
     private func ledgers() async throws(OperatorError) -> [RepairLedger] {
@@ -145,16 +149,16 @@ extension ClusterOperator {
         return ledgers
     }
 
-    /// What is left until every chunk has its copies; nil where nothing is.
+    /// Describes the remaining replication work, or returns `nil` if there is none.
     private static func progress(
         _ ledgers: [RepairLedger], by version: LayoutVersion
     ) -> String? {
         let count = ledgers.reduce(into: RepairCount()) { $0 += $1.count }
-        // A chunk that is not placed yet may turn out to lack copies.
+        // A chunk that hasn't been placed yet may turn out to lack copies.
         guard count.chunksUnplaced > 0 || ledgers.contains(where: { !$0.isSettled(by: version) })
         else { return nil }
-        let isCounting = ledgers.contains { $0.layout < version || $0.walkWantedFrom != nil }
-        return "\(count.copiesOwed) copies to be made, \(count.bytesOwed >> 20) MiB"
+        let isCounting = ledgers.contains { $0.layout < version || $0.scanNeededFrom != nil }
+        return "\(count.copiesPending) copies missing, \(count.bytesPending >> 20) MiB"
             + (isCounting ? ", still counting" : "")
     }
 }

@@ -5,7 +5,7 @@ import Placement
 import Primitives
 
 extension ClusterOperator {
-    /// How long a node may take to show that it is still running.
+    /// How long to wait for a supposedly lost node to respond.
     private static let probeTimeout: Duration = .seconds(3)
 
     /// Removes a node permanently.
@@ -18,9 +18,9 @@ extension ClusterOperator {
     package func remove(
         _ node: NodeID, isLost: Bool, acceptedLoss: Int = 0
     ) async throws(OperatorError) {
-        guard let standing = try await self.standings().first(where: { $0.record.id == node })
+        guard let member = try await self.memberships().first(where: { $0.record.id == node })
         else { throw .noSuchNode(node) }
-        if standing.record.isRemoved { return }
+        if member.record.isRemoved { return }
         if isLost {
             guard await !self.cluster.responds(node, by: self.environment.now + Self.probeTimeout)
             else {
@@ -29,7 +29,7 @@ extension ClusterOperator {
                         + "`holdfast node drain` and then remove it without --lost")
             }
         } else {
-            try await self.checkIsDrained(standing)
+            try await self.checkIsDrained(member)
         }
         let loss = try await self.countLastCopies(on: node)
         guard loss == acceptedLoss || loss == 0 else {
@@ -38,20 +38,20 @@ extension ClusterOperator {
                     + "and removing it makes their files unreadable. Start the node and drain it, "
                     + "or confirm the loss with --accept-loss \(loss)")
         }
-        try await self.set(.removed, of: standing.record)
+        try await self.set(.removed, of: member.record)
     }
 
-    private func checkIsDrained(_ standing: NodeStanding) async throws(OperatorError) {
-        let node = standing.record.id
-        let groups = (standing.votesIn + standing.learnsIn).map(\.description)
+    private func checkIsDrained(_ member: NodeMembership) async throws(OperatorError) {
+        let node = member.record.id
+        let groups = (member.votesIn + member.learnsIn).map(\.description)
         let need =
             groups.isEmpty
             ? try await self.copiesNeeded(of: node)
             : "votes in groups \(groups.joined(separator: ","))"
         if let need {
             throw .refused(
-                "node \(node) \(need): `holdfast node drain` first, or --lost if it will never "
-                    + "come back")
+                "node \(node) \(need); run `holdfast node drain` first, or pass --lost if it is "
+                    + "permanently gone")
         }
     }
 
@@ -76,13 +76,13 @@ extension ClusterOperator {
         return count
     }
 
-    /// Runs a linearizable query that always has an answer.
+    /// Runs a linearizable query that always has a result.
     func read<Q: Query>(_ query: Q, in group: GroupID) async throws(OperatorError) -> Q.Answer {
-        let result = try await self.ask { () async throws(ClusterError) in
+        let result = try await self.mappingErrors { () async throws(ClusterError) in
             try await self.cluster.query(
                 query, in: group, freshness: .linearizable, deadline: self.deadline)
         }
-        guard let answer = result.found else { throw .cluster("group \(group) gave no answer") }
+        guard let answer = result.found else { throw .cluster("group \(group) returned no result") }
         return answer
     }
 }

@@ -3,9 +3,9 @@ import ClusterClient
 import IORuntime
 import Primitives
 
-/// Where the slots are, and how they come to another group.
+/// Shows slot ownership, and moves slots between groups.
 extension ClusterOperator {
-    /// A line for each run of slots, and one for each move that is under way.
+    /// Returns a line for each range of slots and for each move in progress.
     package func slots() async throws(OperatorError) -> [String] {
         let table = try await self.groupTable()
         let runs = table.slots.map { run in
@@ -14,47 +14,49 @@ extension ClusterOperator {
         return runs + table.moves.map(Self.line)
     }
 
-    /// Has slots moved to a group, and waits until all of them are there and nothing of them is left
-    /// where they were; false when the time is over before.
+    /// Moves slots to a group, and waits until the old groups have deleted their rows.
     ///
-    /// - Parameter progress: told of every move as it changes.
+    /// - Parameter progress: Called whenever a move changes stage.
+    /// - Returns: `false` if `end` is reached first. The move continues.
+    /// - Throws: `OperatorError.refused` if the group doesn't exist, some of the slots are already
+    ///   moving, or too many moves are in progress.
     package func moveSlots(
         from first: Slot, through last: Slot, to group: GroupID, by end: Instant,
         progress: (String) -> Void
     ) async throws(OperatorError) -> Bool {
         let slots = SlotRange(first: first, last: last)
-        let asked: [SlotMove]
+        let requested: [SlotMove]
         switch try await self.proposeToSystem(MoveSlots(slots: slots, to: group)) {
-        case .slotMoves(let moves): asked = moves
+        case .slotMoves(let moves): requested = moves
         case .noSuchGroup:
-            throw .refused("there is no data group \(group); see `holdfast slots show`")
-        case .slotsInMotion:
-            throw .refused("some of the slots are in another move; wait for its end")
-        case .limitReached: throw .refused("too many moves are under way; wait for their end")
+            throw .refused("data group \(group) not found; see `holdfast slots show`")
+        case .moveInProgress:
+            throw .refused("some of these slots are already being moved; try again later")
+        case .limitReached: throw .refused("too many slot moves are in progress; try again later")
         }
-        var told: [String] = []
+        var reported: [String] = []
         while true {
             let moves = try await self.groupTable().moves.filter { move in
-                asked.contains { $0.id == move.id }
+                requested.contains { $0.id == move.id }
             }
             let lines = moves.map(Self.line)
-            for line in lines where !told.contains(line) { progress(line) }
-            told = lines
+            for line in lines where !reported.contains(line) { progress(line) }
+            reported = lines
             if moves.isEmpty { return true }
             guard self.environment.now < end else { return false }
-            do { try await self.environment.loops[0].sleep(for: Self.pollPause) } catch {
+            do { try await self.environment.loops[0].sleep(for: Self.pollInterval) } catch {
                 return false
             }
         }
     }
 
     private func groupTable() async throws(OperatorError) -> GroupTable {
-        let answer = try await self.ask { () async throws(ClusterError) in
+        let answer = try await self.mappingErrors { () async throws(ClusterError) in
             try await self.cluster.query(
                 GroupTableQuery(), in: .system, freshness: .linearizable, deadline: self.deadline)
         }
         guard let table = answer.found else {
-            throw .cluster("group 0 has no table yet: \(answer)")
+            throw .cluster("group 0 has no group table yet")
         }
         return table
     }
@@ -63,7 +65,7 @@ extension ClusterOperator {
         let stage =
             switch move.stage {
             case .moving: "moving"
-            case .dropping: "moved; the rows left behind are being dropped"
+            case .dropping: "moved; deleting the old rows"
             }
         return "\(move.slots.first)-\(move.slots.last)  group \(move.from) -> \(move.to), \(stage)"
     }

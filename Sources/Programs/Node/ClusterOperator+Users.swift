@@ -3,13 +3,15 @@ import DriveAccess
 import IORuntime
 import Primitives
 
-/// The users of a cluster.
 extension ClusterOperator {
-    /// Works on accounts by the right of the operator.
+    /// Runs `work` with access to the accounts and a deadline.
+    ///
+    /// - Throws: `OperatorError.refused` with the message of any `AccountError` other than an
+    ///   unavailable cluster.
     package func withAccounts<Value>(
         _ work: (Accounts, Instant) async throws(AccountError) -> Value
     ) async throws(OperatorError) -> Value {
-        try await self.ask { () async throws(ClusterError) in
+        try await self.mappingErrors { () async throws(ClusterError) in
             try await self.cluster.refreshTables(by: self.deadline)
         }
         do throws(AccountError) {

@@ -8,49 +8,51 @@ import Placement
 import Primitives
 import Wire
 
-/// An operator's process that has joined a cluster as a peer without a role: it asks group 0 and
-/// has it decide, and answers nothing.
+/// An administrative client that connects to a cluster as a peer without a role.
 ///
-/// What lasts is done by the groups' leaders; the operator only says so and looks on, and a process
-/// that ends or loses patience stops nothing.
+/// The group leaders carry out long-running changes. The operator only requests them and polls
+/// their progress, so they continue if it exits or times out. Every request throws
+/// `OperatorError.cluster` if the cluster doesn't respond within 30 seconds.
 package struct ClusterOperator: Sendable {
-    private static let askTimeout: Duration = .seconds(30)
-    /// Who adds a node at the same time as another may have to think of another number.
+    private static let requestTimeout: Duration = .seconds(30)
+    /// How many IDs to try if other nodes are being added concurrently.
     private static let allocationAttempts = 8
-    static let pollPause: Duration = .milliseconds(500)
+    static let pollInterval: Duration = .milliseconds(500)
 
     package let environment: any Environment
     package let cluster: ClusterClient
     private let configuration: NodeConfiguration
 
-    /// - Parameter security: proves the operator's certificate.
+    /// - Parameter security: Authenticates connections with the operator's certificate.
     package init(
         _ configuration: NodeConfiguration, security: any ChannelSecurity,
         in environment: any Environment
     ) {
         let loop = environment.loops[0]
-        let switchboard = PeerConnections(
+        let peers = PeerConnections(
             environment: environment, loop: loop,
-            identity: PeerIdentityCard(
+            identity: PeerCredentials(
                 node: OperatorIdentity.node, cluster: configuration.cluster, security: security),
-            answerer: NothingToAnswer())
-        switchboard.setAddresses(configuration.peers)
+            responder: NoRoleResponder())
+        peers.setAddresses(configuration.peers)
         self.configuration = configuration
         self.environment = environment
         self.cluster = ClusterClient(
-            // Who is asked first may be gone, or have no role; some node says who votes.
+            // The initial voters may all be gone, so ask every peer; any node can name the voters.
             ClusterClientSettings(metaNodes: configuration.peers.keys.sorted()),
             node: OperatorIdentity.node,
-            environment: environment, loop: loop, peers: switchboard)
-        self.cluster.whenNodesChange { nodes in
+            environment: environment, loop: loop, peers: peers)
+        self.cluster.onNodesChange { nodes in
             let addresses = nodes.filter { !$0.isRemoved }.compactMap { record in
                 SocketAddress(record.address).map { (record.id, $0) }
             }
-            switchboard.setAddresses(Dictionary(uniqueKeysWithValues: addresses))
+            peers.setAddresses(Dictionary(uniqueKeysWithValues: addresses))
         }
     }
 
-    /// A process that asks by TLS, as peers do.
+    /// Creates an operator that connects with mutual TLS, like any peer.
+    ///
+    /// - Throws: `OperatorError.certificate` if the identity's certificates are unusable.
     package init(
         _ identity: OperatorIdentity, in environment: any Environment
     ) throws(OperatorError) {
@@ -65,12 +67,12 @@ package struct ClusterOperator: Sendable {
     }
 
     var clusterID: ClusterID { self.configuration.cluster }
-    var deadline: Instant { self.environment.now + Self.askTimeout }
+    var deadline: Instant { self.environment.now + Self.requestTimeout }
 
-    // MARK: - Looking
+    // MARK: - Queries
 
-    /// A node, and where it votes.
-    package struct NodeStanding: Equatable, Sendable, CustomStringConvertible {
+    /// A node, and the groups in which it is a voter or learner.
+    package struct NodeMembership: Equatable, Sendable, CustomStringConvertible {
         package let record: NodeRecord
         package let votesIn: [GroupID]
         package let learnsIn: [GroupID]
@@ -84,19 +86,20 @@ package struct ClusterOperator: Sendable {
                 "node \(node.id): \(node.state)", "zone \(node.zone)", self.record.address,
             ]
             if !self.record.isRemoved { words.append("votes in \(list(self.votesIn))") }
-            if !self.learnsIn.isEmpty { words.append("learns \(list(self.learnsIn))") }
+            if !self.learnsIn.isEmpty { words.append("learner in \(list(self.learnsIn))") }
             return words.joined(separator: ", ")
         }
     }
 
-    package func standings() async throws(OperatorError) -> [NodeStanding] {
+    /// Returns all nodes, including removed ones, with their groups.
+    package func memberships() async throws(OperatorError) -> [NodeMembership] {
         let nodes = try await self.nodes()
         var members: [(GroupID, Configuration)] = []
         for group in self.cluster.groupTable?.groups ?? [] {
             members.append((group.id, try await self.members(of: group.id)))
         }
         return nodes.map { record in
-            NodeStanding(
+            NodeMembership(
                 record: record,
                 votesIn: members.filter { $1.quorum.contains(record.id) }.map(\.0),
                 learnsIn: members.filter {
@@ -106,39 +109,40 @@ package struct ClusterOperator: Sendable {
     }
 
     func nodes() async throws(OperatorError) -> [NodeRecord] {
-        try await self.ask { () async throws(ClusterError) in
+        try await self.mappingErrors { () async throws(ClusterError) in
             try await self.cluster.refreshTables(by: self.deadline)
         }
-        guard !self.cluster.nodes.isEmpty else { throw .cluster("group 0 knows no nodes yet") }
+        guard !self.cluster.nodes.isEmpty else { throw .cluster("group 0 has no nodes yet") }
         return self.cluster.nodes
     }
 
-    /// The nodes that were removed for ever, as of the last look.
+    /// The nodes that were permanently removed, as of the last request.
     package var removedNodes: Set<NodeID> {
         Set(self.cluster.nodes.filter(\.isRemoved).map(\.id))
     }
 
-    /// The group's configuration, by its leader's word.
+    /// Reads a group's Raft configuration from its leader.
     private func members(of group: GroupID) async throws(OperatorError) -> Configuration {
-        let answer = try await self.ask { () async throws(ClusterError) in
+        let answer = try await self.mappingErrors { () async throws(ClusterError) in
             try await self.cluster.query(
                 ConfigurationQuery(), in: group, freshness: .linearizable, deadline: self.deadline)
         }
         guard let bytes = answer.found else {
-            return Configuration(voters: self.firstVoters)
+            return Configuration(voters: self.initialVoters)
         }
         do throws(FormatError) { return try Configuration(decoding: bytes) } catch {
-            throw .cluster("the members of group \(group) cannot be read: \(error)")
+            throw .cluster("cannot decode the membership of group \(group): \(error)")
         }
     }
 
-    /// Who votes in a group whose log never brought another configuration: the table's first word.
-    private var firstVoters: [NodeID] { self.configuration.voters }
+    /// The voters of a group whose log has no configuration change yet.
+    private var initialVoters: [NodeID] { self.configuration.voters }
 
-    // MARK: - Changing
+    // MARK: - Changes
 
-    /// Registers a node under a number that no node ever had; `plan` says what it is, given that
-    /// number and the nodes that there are.
+    /// Registers a node under an ID that has never been used.
+    ///
+    /// - Parameter plan: Builds the record from the new ID and the existing nodes.
     package func allocate(
         _ plan: (NodeID, [NodeRecord]) -> NodeRecord
     ) async throws(OperatorError) -> NodeRecord {
@@ -151,10 +155,10 @@ package struct ClusterOperator: Sendable {
             case .nodeIdentityUsed, .nodeRemoved: continue
             }
         }
-        throw .refused("others add nodes all the time; try again")
+        throw .refused("too many nodes are being added concurrently; try again")
     }
 
-    /// Registers a node and makes its identity, which the caller writes.
+    /// Registers a node and creates its identity, which the caller writes to disk.
     package func add(_ joining: JoiningNode) async throws(OperatorError) -> NodeIdentity {
         let record = try await self.allocate { joining.record($0, among: $1) }
         let groups = self.cluster.groupTable?.groups ?? []
@@ -164,15 +168,17 @@ package struct ClusterOperator: Sendable {
             now: self.environment.wallClock)
     }
 
-    /// Fewer voters than this outlive the loss of none.
-    private static let fewestVoters = 3
+    /// The fewest voters that can tolerate a failure.
+    private static let minVoters = 3
 
-    /// Says that a node is to vote nowhere any more and to hold no chunks; the groups' leaders see to it.
+    /// Marks a node as draining. The group leaders then move its votes and chunks elsewhere.
     ///
-    /// - Parameter mayLeaveTwo: goes on where fewer than three nodes would be left to vote, or to hold
-    ///   chunks; then its chunks stay.
+    /// - Parameter force: Proceed even if fewer than three voters or stores would remain. With
+    ///   fewer than three stores, the node keeps its chunks.
+    /// - Throws: `OperatorError.noSuchNode`, or `.refused` if the node was removed or too few nodes
+    ///   would remain.
     package func beginDrain(
-        of node: NodeID, mayLeaveTwo: Bool = false
+        of node: NodeID, force: Bool = false
     ) async throws(OperatorError) {
         let nodes = try await self.nodes()
         let record = try Self.find(node, in: nodes)
@@ -181,25 +187,25 @@ package struct ClusterOperator: Sendable {
             $0.id != node && $0.roles.contains(.meta) && $0.descriptor.state == .active
         }
         guard !record.roles.contains(.meta) || !able.isEmpty else {
-            throw .refused("no other node could vote in node \(node)'s place: add one first")
+            throw .refused("no other node can replace node \(node) as a voter; add one first")
         }
-        guard !record.roles.contains(.meta) || able.count >= Self.fewestVoters || mayLeaveTwo else {
+        guard !record.roles.contains(.meta) || able.count >= Self.minVoters || force else {
             throw .refused(
-                "without node \(node) only \(able.count) would vote, and "
-                    + "every write stops when one of them fails: `holdfast node add` first, or "
-                    + "--below-three")
+                "without node \(node), only \(able.count) would be left to vote, and one more "
+                    + "failure would stop all writes; run `holdfast node add` first, or pass "
+                    + "--force")
         }
         let stores = Self.stores(besides: node, in: nodes)
-        guard !record.roles.contains(.store) || stores >= Self.fewestStores || mayLeaveTwo else {
+        guard !record.roles.contains(.store) || stores >= Self.minStores || force else {
             throw .refused(
-                "without node \(node) only \(stores) stores would be left, and three copies need "
-                    + "three: `holdfast node add` first, or --below-three")
+                "without node \(node), only \(stores) would be left to store three copies; run "
+                    + "`holdfast node add` first, or pass --force")
         }
         try await self.set(.draining, of: record)
     }
 
-    /// Chunks cannot leave a node without so many others.
-    static let fewestStores = 3
+    /// The fewest other stores that can take over a node's chunks.
+    static let minStores = 3
 
     static func stores(besides node: NodeID, in nodes: [NodeRecord]) -> Int {
         nodes.count {
@@ -207,35 +213,35 @@ package struct ClusterOperator: Sendable {
         }
     }
 
-    /// Takes a drain back: the node votes again wherever a group has fewer voters than it should.
+    /// Cancels a drain. The node votes again in any group that is short of voters.
     package func undrain(_ node: NodeID) async throws(OperatorError) {
         let record = try Self.find(node, in: try await self.nodes())
         guard record.descriptor.state != .active else { return }
         try await self.set(.active, of: record)
     }
 
-    /// Waits until a node votes nowhere, learns nowhere, and holds no chunk that others lack; false when
-    /// the time is over before.
+    /// Waits until a node is in no group and holds no chunk that still needs to be replicated.
     ///
-    /// - Parameter progress: told what is left, whenever it is something else.
+    /// - Parameter progress: Called with the remaining work whenever it changes.
+    /// - Returns: `false` if `end` is reached first.
     package func awaitDrain(
         of node: NodeID, by end: Instant, progress: (String) -> Void
     ) async throws(OperatorError) -> Bool {
-        var told = ""
+        var reported = ""
         while true {
-            let standing = try await self.standings().first { $0.record.id == node }
-            let groups = (standing?.votesIn ?? []) + (standing?.learnsIn ?? [])
+            let member = try await self.memberships().first { $0.record.id == node }
+            let groups = (member?.votesIn ?? []) + (member?.learnsIn ?? [])
             var left = groups.map(\.description).joined(separator: ",")
             if !groups.isEmpty {
-                left = "still takes part in groups \(left)"
+                left = "is still a member of groups \(left)"
             } else if let copies = try await self.copiesNeeded(of: node) {
                 left = copies
             }
-            if left != told, !left.isEmpty { progress(left) }
-            told = left
+            if left != reported, !left.isEmpty { progress(left) }
+            reported = left
             if left.isEmpty { return true }
             guard self.environment.now < end else { return false }
-            do { try await self.environment.loops[0].sleep(for: Self.pollPause) } catch {
+            do { try await self.environment.loops[0].sleep(for: Self.pollInterval) } catch {
                 return false
             }
         }
@@ -246,7 +252,7 @@ package struct ClusterOperator: Sendable {
     ) throws(OperatorError) -> NodeRecord {
         guard let record = nodes.first(where: { $0.id == node }) else { throw .noSuchNode(node) }
         guard !record.isRemoved else {
-            throw .refused("node \(node) was removed; its number is never used again")
+            throw .refused("node \(node) was removed, and its ID can't be reused")
         }
         return record
     }
@@ -254,7 +260,7 @@ package struct ClusterOperator: Sendable {
     func set(_ state: NodeState, of record: NodeRecord) async throws(OperatorError) {
         let result = try await self.register(record.with(state))
         guard result == .nodeRegistered else {
-            throw .refused("group 0 does not change node \(record.id): \(result)")
+            throw .refused("cannot change the state of node \(record.id); see `holdfast node list`")
         }
     }
 
@@ -264,31 +270,31 @@ package struct ClusterOperator: Sendable {
         try await self.proposeToSystem(RegisterNode(record))
     }
 
-    /// Has group 0 decide a command.
-    func proposeToSystem<Asked: Command>(
-        _ command: Asked
-    ) async throws(OperatorError) -> Asked.Outcome {
-        let result = try await self.ask { () async throws(ClusterError) in
+    /// Proposes a command to group 0 and returns its outcome.
+    func proposeToSystem<C: Command>(
+        _ command: C
+    ) async throws(OperatorError) -> C.Outcome {
+        let result = try await self.mappingErrors { () async throws(ClusterError) in
             try await self.cluster.propose(command, in: .system, deadline: self.deadline)
         }
         switch result {
         case .success(let outcome): return outcome
-        case .failure(let refusal): throw .refused("group 0 refused a command: \(refusal)")
+        case .failure(let refusal): throw .refused("group 0 rejected the command: \(refusal)")
         }
     }
 
-    func ask<Value>(
+    func mappingErrors<Value>(
         _ work: () async throws(ClusterError) -> Value
     ) async throws(OperatorError) -> Value {
         do throws(ClusterError) { return try await work() } catch { throw .cluster("\(error)") }
     }
 }
 
-private struct NothingToAnswer: PeerAnswerer {
-    /// The raw value is for ever.
+private struct NoRoleResponder: PeerResponder {
+    /// This code is part of the wire protocol and must not change.
     private static let noRole: UInt16 = 0x0001
 
-    func answer(_ request: PeerRequest, from peer: NodeID) async -> PeerAnswer {
+    func respond(to request: PeerRequest, from peer: NodeID) async -> PeerReply {
         .refused(code: Self.noRole, message: "this process has no role")
     }
 

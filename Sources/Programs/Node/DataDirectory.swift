@@ -1,15 +1,17 @@
 import IORuntime
 import Primitives
 
-/// The agreement between a node's identity and its data: each knows of the other, so that neither
-/// is ever used with a stranger, and data that has gone is not taken for data that never was.
+/// Binds a node's identity to its data, with a marker file on each side.
+///
+/// This prevents a node from starting with another node's data, and from mistaking lost data for a
+/// first start.
 package struct DataDirectory: Sendable {
     let directory: String
     let identityDirectory: String
     let cluster: ClusterID
     let node: NodeID
-    /// The directories below the data that hold what must not be forgotten, one for each role. Each
-    /// may be a file system of its own, so each has a marker of its own.
+    /// The subdirectories with durable state, one per role. Each may be a separate file system, so
+    /// each has its own marker.
     let parts: [String]
 
     package init(
@@ -24,20 +26,23 @@ package struct DataDirectory: Sendable {
     }
 
     private var markerPath: String { self.directory + "/node" }
-    private var begunPath: String { self.identityDirectory + "/" + NodeIdentity.File.begun }
+    private var startedPath: String { self.identityDirectory + "/" + NodeIdentity.File.begun }
     private var marker: String { "cluster \(self.cluster) node \(self.node)" }
 
-    /// Checks the agreement, and makes it at the first start. Blocking.
+    /// Verifies the markers, or creates them at the first start. Blocks.
     ///
-    /// The markers in the data come before `begun` in the identity, which names the parts that have
-    /// theirs: after a crash between the two the next start finds data that is ours and goes on.
+    /// The data's markers are written before the identity's `begun` file, which lists the marked
+    /// parts. After a crash in between, the next start recognizes the data and continues.
+    ///
+    /// - Throws: `NodeError.foreignData` if the data belongs to another node, or `.dataGone` if
+    ///   data that existed is missing.
     package func claim(_ files: any FileSystem) throws(NodeError) {
         let found: String?
         let begun: String?
         do throws(FileError) {
             try files.makeDirectoryDurably(self.directory)
             found = try self.text(of: self.markerPath, files)
-            begun = try self.text(of: self.begunPath, files)
+            begun = try self.text(of: self.startedPath, files)
         } catch { throw .file("\(error)") }
         if let found, found != self.marker {
             throw .foreignData(
@@ -52,11 +57,11 @@ package struct DataDirectory: Sendable {
         let named = known + self.parts.filter { !known.contains($0) }
         guard begun == nil || named != known else { return }
         do throws(FileError) {
-            try files.replace(self.begunPath, with: Array(named.joined(separator: "\n").utf8))
+            try files.replace(self.startedPath, with: Array(named.joined(separator: "\n").utf8))
         } catch { throw .file("\(error)") }
     }
 
-    /// The same for one part of the data.
+    /// Verifies or creates the marker of one part.
     private func claim(
         _ part: String, isKnown: Bool, _ files: any FileSystem
     ) throws(NodeError) {
@@ -76,7 +81,7 @@ package struct DataDirectory: Sendable {
         } catch { throw .file("\(error)") }
     }
 
-    /// Nil when nothing is there.
+    /// Returns a file's content, or `nil` if it doesn't exist.
     func text(
         of path: String, _ files: any FileSystem
     ) throws(FileError) -> String? {

@@ -4,15 +4,14 @@ import IORuntime
 import Placement
 import Primitives
 
-/// A node that joins a cluster which runs: what `holdfast node add` makes for it, where the
-/// cluster's authority is.
+/// Creates the record and identity of a node that `holdfast node add` adds to a running cluster.
 package struct JoiningNode: Sendable {
-    /// What the operator decides; the rest follows from the cluster.
-    package struct Wish: Sendable {
-        /// Nil: the zone with the fewest nodes, or one of its own where all have that.
+    /// The operator's choices. Everything else is derived from the existing nodes.
+    package struct Preferences: Sendable {
+        /// The zone, or `nil` to choose one as `zone(of:among:)` does.
         package var zone: String?
         package var host: String?
-        /// Of which the node's number is added, as with `holdfast init`.
+        /// The port to which the node's ID is added, as in `holdfast init`.
         package var basePort: Int?
 
         package init(zone: String? = nil, host: String? = nil, basePort: Int? = nil) {
@@ -25,37 +24,39 @@ package struct JoiningNode: Sendable {
     private let directory: String
     private let identity: OperatorIdentity
     private let masterKeys: MasterKeyRing
-    private let wish: Wish
+    private let preferences: Preferences
 
-    /// Reads what the cluster's directory holds: the authority, a node's configuration, and the
-    /// master keys, which the new node needs as a meta node. Blocking.
+    /// Reads the master keys from the cluster directory, since the new node has the meta role.
+    /// Blocks.
+    ///
+    /// - Throws: `OperatorError` if the directory or the keys can't be read.
     package init(
-        _ identity: OperatorIdentity, clusterDirectory: String, wish: Wish,
+        _ identity: OperatorIdentity, clusterDirectory: String, preferences: Preferences,
         _ files: any FileSystem
     ) throws(OperatorError) {
         self.directory = clusterDirectory
         self.identity = identity
-        self.wish = wish
+        self.preferences = preferences
         let directories = try OperatorIdentity.identityDirectories(in: clusterDirectory, files)
         do throws(MasterKeyFilesError) {
             let held = try MasterKeyFiles(identityDirectories: directories, files)
             guard let ring = MasterKeyRing(held.keys) else { throw .tooManyKeys }
             self.masterKeys = ring
         } catch {
-            throw .refused("the master keys cannot be read from \(clusterDirectory): \(error)")
+            throw .refused("cannot read the master keys in \(clusterDirectory): \(error)")
         }
     }
 
-    /// What group 0 is to know of the node.
+    /// Returns the record to register in group 0.
     package func record(_ node: NodeID, among nodes: [NodeRecord]) -> NodeRecord {
         NodeRecord(
             descriptor: NodeDescriptor(
-                id: node, zone: self.wish.zone ?? Self.zone(of: node, among: nodes)),
+                id: node, zone: self.preferences.zone ?? Self.zone(of: node, among: nodes)),
             address: self.plan(node, zone: "").peer.description, roles: .all)
     }
 
-    /// Of all zones that there ever were, the one with the fewest nodes; of equal ones the first by name.
-    /// Its own where every node is a zone.
+    /// Returns the zone with the fewest active nodes, breaking ties by name. If every node has its
+    /// own zone, so does the new one.
     private static func zone(of node: NodeID, among nodes: [NodeRecord]) -> String {
         if nodes.allSatisfy({ $0.descriptor.zone == NodeDescriptor.ownZone(of: $0.id) }) {
             return NodeDescriptor.ownZone(of: node)
@@ -67,16 +68,17 @@ package struct JoiningNode: Sendable {
 
     private func plan(_ node: NodeID, zone: String) -> NewCluster.NodePlan {
         let known = self.identity.configuration
-        let base = self.wish.basePort ?? Int(known.edge.port) - Int(known.node.rawValue)
+        let base = self.preferences.basePort ?? Int(known.edge.port) - Int(known.node.rawValue)
         func isAnywhere(_ address: SocketAddress) -> Bool {
             address.host == known.peer.host && !address.isLoopback
         }
         return NewCluster.NodePlan(
-            node: node, zone: zone, host: self.wish.host ?? known.peer.host, base: base,
-            isPlainAnywhere: isAnywhere(known.edge), isAdminAnywhere: isAnywhere(known.admin))
+            node: node, zone: zone, host: self.preferences.host ?? known.peer.host, base: base,
+            exposesHTTP: isAnywhere(known.edge), exposesAdmin: isAnywhere(known.admin))
     }
 
-    /// The node's identity. It votes once the groups' logs say so, so it is not among the voters.
+    /// Issues the node's identity. It isn't listed as a voter: the groups add it through their
+    /// logs.
     package func identity(
         of record: NodeRecord, among nodes: [NodeRecord], voters: [NodeID], groups: [GroupID],
         now: Timestamp
@@ -97,7 +99,7 @@ package struct JoiningNode: Sendable {
                 configuration: configuration,
                 authority: self.identity.authority.certificatePEM,
                 node: try authority.issue(node: plan.node, names: [plan.peer.host], now: now),
-                door: try authority.issueServer(names: NewCluster.serverNames(plan), now: now),
+                server: try authority.issueServer(names: NewCluster.serverNames(plan), now: now),
                 masterKeys: self.masterKeys, bootstrap: nil)
         } catch { throw .certificate(error) }
     }

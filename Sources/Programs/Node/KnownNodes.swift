@@ -4,13 +4,14 @@ import Primitives
 import Synchronization
 import Telemetry
 
-/// The other nodes, as this one last heard of them: where they are called, and who was removed from
-/// the cluster for ever, whose certificate is refused in the handshake.
+/// The last known addresses of the other nodes, and the removed nodes, whose certificates are
+/// rejected in the TLS handshake.
 ///
-/// They are kept beside the identity, a line each (`6 10.0.0.6:9206`, `5 removed`), and read before the
-/// node listens or calls anybody. `node.conf` names the nodes of the day when it was written: after a
-/// power cut of all machines, nodes that came later would not find each other by it, nor make a
-/// majority; and a removed one could use its certificate until group 0 has answered.
+/// They are stored in the identity directory, one per line (`6 10.0.0.6:9206`, `5 removed`), and
+/// loaded before the node opens any connection. `node.conf` isn't enough, because it only lists the
+/// nodes that existed when it was written. After a cluster-wide power failure, nodes added later
+/// couldn't find each other to form a quorum, and a removed node could connect until group 0
+/// responds.
 package final class KnownNodes: Sendable {
     private struct State {
         var addresses: [NodeID: SocketAddress] = [:]
@@ -19,23 +20,23 @@ package final class KnownNodes: Sendable {
     }
 
     private let state = Mutex(State())
-    /// Held by who writes the file, so that an older state never comes after a newer one. Only ever
-    /// waited for where blocking is fine.
+    /// Serializes writes of the file, so that an older state never overwrites a newer one. Only
+    /// taken on threads that may block.
     private let writing = Mutex<Void>(())
 
     private static let removedWord = "removed"
 
     package init() {}
 
-    /// Those that were removed, in order.
+    /// The removed nodes, sorted.
     package var removed: [NodeID] { self.state.withLock { $0.removed.sorted() } }
 
-    /// Where the others are called; without the removed ones.
+    /// The addresses of the other nodes, except removed ones.
     package var addresses: [NodeID: SocketAddress] { self.state.withLock { $0.addresses } }
 
-    /// Takes over what is said of the others now. Who was once removed stays so.
+    /// Replaces the addresses and adds removed nodes. A removal is never undone.
     ///
-    /// - Returns: whether anything of it was not known before.
+    /// - Returns: Whether anything changed.
     @discardableResult
     package func update(addresses: [NodeID: SocketAddress], removed: [NodeID]) -> Bool {
         self.state.withLock { state in
@@ -48,8 +49,8 @@ package final class KnownNodes: Sendable {
         }
     }
 
-    /// Where the others are called when a process starts: as `node.conf` says, which an operator may
-    /// have changed since, and those that came later as they were heard of.
+    /// Returns the peer addresses to use at startup. `node.conf` takes precedence, because an
+    /// operator may have edited it.
     func addresses(besides configuration: NodeConfiguration) -> [NodeID: SocketAddress] {
         self.state.withLock { state in
             configuration.peers.merging(state.addresses) { stated, _ in stated }
@@ -57,8 +58,8 @@ package final class KnownNodes: Sendable {
         }
     }
 
-    /// Who is asked when a process starts and does not know yet who votes: the first voters, all who
-    /// came since, and this node where it may vote. Whoever does not lead says so.
+    /// Returns the nodes to contact at startup, before the voters are known: the initial voters,
+    /// all known peers, and this node if it has the meta role. Non-leaders redirect the request.
     func contacts(besides configuration: NodeConfiguration) -> [NodeID] {
         let (heard, removed) = self.state.withLock { (Set($0.addresses.keys), $0.removed) }
         var contacts = heard.union(configuration.voters).subtracting(removed)
@@ -66,10 +67,10 @@ package final class KnownNodes: Sendable {
         return contacts.isEmpty ? configuration.voters : contacts.sorted()
     }
 
-    /// Counts each refusal from now on.
+    /// Sets the counter for rejected certificates.
     func count(by counter: Counter) { self.state.withLock { $0.refusals = counter } }
 
-    /// Whether the certificate of a node is refused; asked in each handshake.
+    /// Whether a node's certificate must be rejected. Called in every handshake.
     package func refuses(_ node: NodeID) -> Bool {
         self.state.withLock { state in
             guard state.removed.contains(node) else { return false }
@@ -78,13 +79,15 @@ package final class KnownNodes: Sendable {
         }
     }
 
-    // MARK: Across starts
+    // MARK: Persistence
 
     private static func path(_ identityDirectory: String) -> String {
         identityDirectory + "/" + NodeIdentity.File.nodes
     }
 
-    /// Takes over what an earlier process of this node had heard. Blocking.
+    /// Loads what an earlier process saved. Blocks.
+    ///
+    /// - Throws: `NodeError.file` if the file exists but is unreadable or malformed.
     package func read(
         from identityDirectory: String, _ files: any FileSystem
     ) throws(NodeError) {
@@ -108,14 +111,14 @@ package final class KnownNodes: Sendable {
                 }
             }
             throw .file(
-                "\(path) does not name the other nodes, a number and an address or "
-                    + "\"\(Self.removedWord)\" a line: remove it, and this node learns from those "
-                    + "that its node.conf names, if they are still there")
+                "\(path) is malformed: each line must be a node ID followed by an address or "
+                    + "\"\(Self.removedWord)\". Delete the file to fall back on the peers in "
+                    + "node.conf")
         }
         self.update(addresses: addresses, removed: removed)
     }
 
-    /// Makes what is known durable. Blocking.
+    /// Saves the current state durably. Blocks.
     package func write(
         into identityDirectory: String, _ files: any FileSystem
     ) throws(FileError) {

@@ -2,8 +2,8 @@ import Cryptography
 import IORuntime
 import Primitives
 
-/// The key ring's file on several meta nodes, as the commands of an operator change it. All of them
-/// are to hold the same; a command that stopped half-way is finished by the next.
+/// The `master.keys` files of several meta nodes, which must all have the same keys. If a command
+/// is interrupted, running it again finishes the change.
 package struct MasterKeyFiles: Sendable {
     private struct Held: Sendable {
         let path: String
@@ -12,7 +12,10 @@ package struct MasterKeyFiles: Sendable {
 
     private var held: [Held]
 
-    /// Reads the files below identity directories; nodes without the meta role have none. Blocking.
+    /// Reads the files in the identity directories, skipping nodes without the meta role. Blocks.
+    ///
+    /// - Throws: `MasterKeyFilesError` if a directory isn't an identity, a file is malformed, or no
+    ///   directory has keys.
     package init(
         identityDirectories: [String], _ files: any FileSystem
     ) throws(MasterKeyFilesError) {
@@ -37,13 +40,13 @@ package struct MasterKeyFiles: Sendable {
         self.held = held
     }
 
-    /// The keys of all files together, oldest first.
+    /// The union of the keys in all files, oldest first.
     package var keys: [MasterKey] {
         var keys: [MasterKey] = []
         for held in self.held {
             for (place, key) in held.ring.keys.enumerated()
             where !keys.contains(where: { $0.id == key.id }) {
-                // Behind what stands before it in this file.
+                // Insert it after the keys that precede it in this file.
                 let before = held.ring.ids[..<place]
                 let position = keys.lastIndex { before.contains($0.id) }.map { $0 + 1 }
                 keys.insert(key, at: position ?? keys.count)
@@ -57,14 +60,17 @@ package struct MasterKeyFiles: Sendable {
     private var areEqual: Bool { self.held.allSatisfy { $0.ring.ids == self.held[0].ring.ids } }
 
     package enum Rotation: Equatable, Sendable {
-        /// A new key stands in all files.
+        /// A new key was added to all files.
         case added(MasterKeyID)
-        /// The files were not the same, as a command leaves them that stops half-way. Now they are,
-        /// and this is their youngest key; none was made.
+        /// The files differed after an interrupted command, and were only synchronized. The ID is
+        /// that of their newest key.
         case completed(MasterKeyID)
     }
 
-    /// Adds a new key to every file, or makes the files the same where they are not. Blocking.
+    /// Adds a new key to every file or, if the files differ, synchronizes them. Blocks.
+    ///
+    /// - Throws: `MasterKeyFilesError.tooManyKeys` if the ring is full, or `.file` if a write
+    ///   fails.
     package mutating func rotate(
         randomness: (Int) -> [UInt8], _ files: any FileSystem
     ) throws(MasterKeyFilesError) -> Rotation {
@@ -74,7 +80,7 @@ package struct MasterKeyFiles: Sendable {
             return .completed(ring.newest.id)
         }
         guard let key = SymmetricKey(bytes: randomness(SymmetricKey.sizeBytes)) else {
-            brokenInvariant("randomness comes in the size that was asked for")
+            brokenInvariant("the random source returns the requested size")
         }
         let master = MasterKey(key)
         guard let ring = self.held[0].ring.adding(master) else { throw .tooManyKeys }
@@ -82,8 +88,9 @@ package struct MasterKeyFiles: Sendable {
         return .added(master.id)
     }
 
-    /// Removes a key from every file that has it; whoever asks has seen that group 0 has retired it.
-    /// Blocking.
+    /// Removes a key from every file. The caller must check that group 0 has retired it. Blocks.
+    ///
+    /// - Throws: `MasterKeyFilesError.unknownKey`, or `.onlyKey` if a file has no other key.
     package mutating func drop(
         _ id: MasterKeyID, _ files: any FileSystem
     ) throws(MasterKeyFilesError) {
@@ -114,11 +121,11 @@ package struct MasterKeyFiles: Sendable {
     }
 }
 
-/// Why the files of master keys were not changed, or not all of them.
+/// An error in reading or changing master key files. Some files may already have been changed.
 package enum MasterKeyFilesError: Error, Equatable, Sendable, CustomStringConvertible {
     case noIdentity(String)
     case unreadable(String, MasterKeyRing.Failure)
-    /// None of the identities is a meta node's.
+    /// None of the nodes has the meta role.
     case noKeys
     case tooManyKeys
     case unknownKey(MasterKeyID)
@@ -127,13 +134,14 @@ package enum MasterKeyFilesError: Error, Equatable, Sendable, CustomStringConver
 
     package var description: String {
         switch self {
-        case .noIdentity(let directory): "\(directory) is no identity directory"
+        case .noIdentity(let directory): "\(directory) is not an identity directory"
         case .unreadable(let path, let error): "\(path): \(error)"
-        case .noKeys: "none of these nodes has the meta role, so none holds master keys"
+        case .noKeys: "no master keys found: none of these nodes has the meta role"
         case .tooManyKeys:
-            "a ring holds at most \(MasterKeyRing.maxKeys) keys: drop those that are retired first"
-        case .unknownKey(let id): "no key \(id) is held here"
-        case .onlyKey(let path): "\(path) holds no other key"
+            "the limit of \(MasterKeyRing.maxKeys) master keys is reached; drop retired keys "
+                + "first"
+        case .unknownKey(let id): "master key \(id) not found"
+        case .onlyKey(let path): "cannot drop the only key in \(path)"
         case .file(let reason): reason
         }
     }

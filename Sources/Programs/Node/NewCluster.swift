@@ -6,10 +6,10 @@ import Placement
 import Primitives
 import Wire
 
-/// A cluster that does not exist yet: all that `holdfast init` makes for it. The nodes' identities
-/// are to be carried to their machines; the authority's key stays with the operator.
+/// Everything that `holdfast init` generates for a cluster. The operator copies each identity to
+/// its machine, and keeps the certificate authority's key.
 package struct NewCluster: Sendable {
-    /// One node as the operator wants it.
+    /// The ID, zone and addresses of one node.
     package struct NodePlan: Equatable, Sendable {
         package var node: NodeID
         package var zone: String
@@ -30,18 +30,18 @@ package struct NewCluster: Sendable {
             self.admin = admin
         }
 
-        /// Such that clear HTTP, in which signatures and bodies are there for all to read, stays on the
-        /// machine, and so does the admin port, which tells everybody how the node is.
+        /// Derives the addresses from a base port. Plain HTTP and the unauthenticated admin port
+        /// listen on loopback unless they are exposed.
         ///
         /// - Parameters:
-        ///   - zone: what fails together with the node; nil where nothing does.
-        ///   - base: node I listens on this and I (HTTP), and 100 (admin), 200 (peers) and 400 (HTTPS)
-        ///     above.
-        ///   - isPlainAnywhere: clear HTTP goes where everything goes.
-        ///   - isAdminAnywhere: so does the admin port.
+        ///   - zone: The failure domain, or `nil` to give the node its own.
+        ///   - base: Node I listens on `base + I` for HTTP, and 100 (admin), 200 (peers) and 400
+        ///     (HTTPS) above that.
+        ///   - exposesHTTP: Whether plain HTTP listens on `host`.
+        ///   - exposesAdmin: Whether the admin port listens on `host`.
         package init(
-            node: NodeID, zone: String?, host: String, base: Int, isPlainAnywhere: Bool,
-            isAdminAnywhere: Bool
+            node: NodeID, zone: String?, host: String, base: Int, exposesHTTP: Bool,
+            exposesAdmin: Bool
         ) {
             func address(_ offset: Int, isAnywhere: Bool = true) -> SocketAddress {
                 var address = SocketAddress(
@@ -51,59 +51,71 @@ package struct NewCluster: Sendable {
             }
             self.init(
                 node: node, zone: zone ?? NodeDescriptor.ownZone(of: node), peer: address(200),
-                edge: address(0, isAnywhere: isPlainAnywhere), https: address(400),
-                admin: address(100, isAnywhere: isAdminAnywhere))
+                edge: address(0, isAnywhere: exposesHTTP), https: address(400),
+                admin: address(100, isAnywhere: exposesAdmin))
         }
     }
 
-    package enum Failure: Error, Equatable, Sendable {
+    package enum Failure: Error, Equatable, Sendable, CustomStringConvertible {
         case layout(LayoutError)
         case certificate(CertificateError)
         case badKey(String)
+
+        package var description: String {
+            switch self {
+            case .layout(let error): "\(error)"
+            case .certificate(let error): "\(error)"
+            case .badKey(let key): "invalid access key ID '\(key)'"
+            }
+        }
     }
 
-    /// Data groups of a new cluster where nobody says otherwise: with the system group a leader for
-    /// each of five nodes.
+    /// The default number of data groups. With the system group, each of five nodes leads one.
     package static let defaultDataGroups = 4
-    /// Every voter runs every group, at some megabytes each.
+    /// Every voter runs every group, and each costs a few megabytes.
     package static let dataGroupsRange = 1...64
     package static let zoneLimitBytes = NodeDescriptor.zoneLimitBytes
 
-    /// Raft's groups in a new cluster: the system group and the data groups.
+    /// Returns the Raft groups of a new cluster: the system group and the data groups.
     package static func groups(dataGroups: Int = Self.defaultDataGroups) -> [GroupID] {
         (0...dataGroups).map { GroupID(UInt32($0)) }
     }
 
     package static let firstOwner = "root"
-    /// The first user.
+    /// The name of the first user.
     package static let administrator: UserName = {
-        guard let name = UserName("admin") else { brokenInvariant("admin is a name") }
+        guard let name = UserName("admin") else { brokenInvariant("admin is a valid user name") }
         return name
     }()
 
     package let cluster: ClusterID
     package let authority: CertificateAuthority
     package let identities: [NodeIdentity]
-    /// The first access key, whose secret is nowhere else in the clear.
+    /// The ID of the first access key. Its secret isn't stored in plain text anywhere in the
+    /// cluster.
     package let accessKey: String
     package let secret: String
     package let bootstrap: Bootstrap
 
+    /// Generates the keys, certificates and initial state of a cluster.
+    ///
     /// - Parameters:
-    ///   - password: of the first user, who manages the others.
-    ///   - randomness: unpredictable bytes.
+    ///   - password: The password of the first user, an administrator.
+    ///   - randomness: Returns the given number of cryptographically secure random bytes.
+    /// - Throws: `Failure.layout` if there are no nodes or exactly two, or `.certificate` if a
+    ///   certificate can't be issued.
     package init(
         nodes: [NodePlan], dataGroups: Int = Self.defaultDataGroups, now: Timestamp,
         password: PasswordRecord, randomness: (Int) -> [UInt8]
     ) throws(Failure) {
         guard let cluster = ClusterID(bytes: randomness(16)),
             let masterKey = SymmetricKey(bytes: randomness(SymmetricKey.sizeBytes))
-        else { brokenInvariant("randomness comes in the size that was asked for") }
+        else { brokenInvariant("the random source returns the requested size") }
         self.cluster = cluster
         self.accessKey = AccessKeyID.operatorPrefix + Hex.encode(randomness(8)).uppercased()
         self.secret = Base64.encodeForURL(randomness(30))
         do throws(CertificateError) {
-            self.authority = try CertificateAuthority.make(cluster: cluster, now: now)
+            self.authority = try CertificateAuthority.create(cluster: cluster, now: now)
         } catch { throw .certificate(error) }
         let master = MasterKey(masterKey)
         self.bootstrap = try Self.bootstrap(
@@ -135,7 +147,7 @@ package struct NewCluster: Sendable {
                         authority: self.authority.pem.certificatePEM,
                         node: try self.authority.issue(
                             node: plan.node, names: [plan.peer.host], now: now),
-                        door: try self.authority.issueServer(
+                        server: try self.authority.issueServer(
                             names: Self.serverNames(plan), now: now),
                         masterKeys: isMeta ? MasterKeyRing(master) : nil,
                         bootstrap: isMeta ? self.bootstrap : nil,
@@ -145,8 +157,8 @@ package struct NewCluster: Sendable {
         self.identities = identities
     }
 
-    /// Five voters, or three where there are fewer than five nodes, or one; ascending, and spread
-    /// over the zones: each next one comes from a zone that has the fewest so far.
+    /// Chooses five voters, or three or one in smaller clusters, and returns them sorted. Each is
+    /// taken from a zone with the fewest voters so far.
     package static func voters(of nodes: [NodePlan]) -> [NodeID] {
         let count = nodes.count >= 5 ? 5 : nodes.count >= 3 ? 3 : 1
         var votersInZone: [String: Int] = [:]
@@ -168,11 +180,11 @@ package struct NewCluster: Sendable {
         return names
     }
 
-    /// The cluster's first facts; what they keep secret is wrapped by the master key.
+    /// Builds the cluster's initial state, with its secrets wrapped by the master key.
     ///
     /// - Parameters:
-    ///   - linkSeed: `Ed25519PrivateKey.seedSizeBytes` of the private link key.
-    ///   - partitionBits: the base-2 logarithm of the number of partitions, fixed for ever.
+    ///   - linkSeed: The seed of the private link key, `Ed25519PrivateKey.seedSizeBytes` long.
+    ///   - partitionBits: The base-2 logarithm of the number of partitions, which can never change.
     package static func bootstrap(
         cluster: ClusterID, nodes: [NodePlan], dataGroups: Int = Self.defaultDataGroups,
         accessKey: String, secret: String, linkSeed: [UInt8], master: MasterKey,
@@ -195,7 +207,7 @@ package struct NewCluster: Sendable {
         func wrap(_ secret: [UInt8], _ context: String) -> [UInt8] {
             master.wrap(secret, context: context, nonce: randomness(MasterKey.nonceSizeBytes))
         }
-        // The system group's leader on one voter, those of the data groups on the others in turn.
+        // Assign the preferred leaders round-robin.
         let groups = Self.groups(dataGroups: dataGroups).enumerated().map { position, group in
             GroupDescriptor(
                 id: group, voters: voters, preferredLeader: voters[position % voters.count])
@@ -215,6 +227,6 @@ package struct NewCluster: Sendable {
                     roles: voters.contains(plan.node) ? .all : [.store, .edge])
             },
             layout: layout,
-            groupTable: GroupTable(version: 1, dealingSlotsTo: groups))
+            groupTable: GroupTable(version: 1, dividingSlotsAmong: groups))
     }
 }

@@ -3,19 +3,21 @@ import IORuntime
 import Placement
 import Primitives
 
-/// What `node.conf` says: this node's place in its cluster. `name = value` lines, each name once;
-/// lines that begin with `#` are comments.
+/// The content of `node.conf`, which describes a node's place in its cluster.
+///
+/// Each line is `name = value`, and each name appears exactly once. Lines that start with `#` are
+/// comments.
 ///
 ///     cluster = 6c1f…            32 hexadecimal digits
 ///     node = 1
 ///     zone = a
 ///     roles = meta,store,edge
-///     peer = 127.0.0.1:9201      where peers reach it
+///     peer = 127.0.0.1:9201      connections from other nodes
 ///     edge = 127.0.0.1:9001      plain HTTP
 ///     https = 127.0.0.1:9401
 ///     admin = 127.0.0.1:9101     metrics, health, status
 ///     peers = 1@127.0.0.1:9201,2@127.0.0.1:9202,…
-///     voters = 1,2,3,4,5         the meta nodes when the identity was made
+///     voters = 1,2,3,4,5         the voters when the identity was created
 ///     groups = 0,1,2
 package struct NodeConfiguration: Equatable, Sendable {
     package var cluster: ClusterID
@@ -48,14 +50,25 @@ package struct NodeConfiguration: Equatable, Sendable {
         self.groups = groups
     }
 
-    package enum Failure: Error, Equatable, Sendable {
+    package enum Failure: Error, Equatable, Sendable, CustomStringConvertible {
         case malformedLine(number: Int)
         case unknownName(String)
         case repeatedName(String)
         case missing(String)
         case invalid(name: String, value: String)
-        /// The settings contradict each other: the name that is wrong if the others are right.
+        /// The named setting is inconsistent with the others.
         case contradictory(name: String)
+
+        package var description: String {
+            switch self {
+            case .malformedLine(let number): "line \(number): expected name = value"
+            case .unknownName(let name): "unknown setting '\(name)'"
+            case .repeatedName(let name): "'\(name)' is set more than once"
+            case .missing(let name): "missing setting '\(name)'"
+            case .invalid(let name, let value): "invalid value '\(value)' for '\(name)'"
+            case .contradictory(let name): "'\(name)' is inconsistent with the other settings"
+            }
+        }
     }
 
     private static let names = [
@@ -67,9 +80,12 @@ package struct NodeConfiguration: Equatable, Sendable {
         ("meta", .meta), ("store", .store), ("edge", .edge),
     ]
 
+    /// Parses `node.conf`.
+    ///
+    /// - Throws: `Failure` if a setting is missing, repeated, unknown, invalid or inconsistent.
     package init(text: String) throws(Failure) {
         var values: [String: String] = [:]
-        // A line of a file from Windows ends in one character that is not "\n".
+        // Swift treats CRLF as one character that isn't equal to "\n".
         let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
         for (number, line) in lines.enumerated() {
             let trimmed = Self.trim(line)
@@ -101,14 +117,13 @@ package struct NodeConfiguration: Equatable, Sendable {
         try self.check()
     }
 
-    /// What the roles would trip over later.
+    /// Rejects inconsistencies that would otherwise make a role fail later.
     private func check() throws(Failure) {
         guard self.peers[self.node] == self.peer else { throw .contradictory(name: "peers") }
         guard Set(self.voters).count == self.voters.count,
             self.voters.allSatisfy({ self.peers[$0] != nil })
         else { throw .contradictory(name: "voters") }
-        // A meta node that is not among the voters has joined later: the groups' logs say when it
-        // votes.
+        // The reverse is allowed: a meta node that joined later isn't an initial voter.
         guard self.roles.contains(.meta) || !self.voters.contains(self.node) else {
             throw .contradictory(name: "roles")
         }

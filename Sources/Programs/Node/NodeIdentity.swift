@@ -4,95 +4,48 @@ import IORuntime
 import Primitives
 import Wire
 
-/// Who a node is and what proves it: what `holdfast init` writes into the node's identity directory,
-/// which lies outside its data, so that data that has gone is noticed.
+/// A node's configuration, certificates and keys, as `holdfast init` writes them to its identity
+/// directory. That directory is separate from the data, so that lost data can be detected.
 ///
-/// | file          | content                                                                    |
-/// |---------------|----------------------------------------------------------------------------|
-/// | `node.conf`   | `name = value` lines: see `NodeConfiguration`                               |
-/// | `ca.pem`      | the certificate of the cluster's authority                                 |
-/// | `node.pem`, `node.key` | by which peers know this node                                     |
-/// | `door.pem`, `door.key` | by which clients know its edge                                    |
-/// | `master.keys` | the master keys, see `MasterKeyRing`; on meta nodes only                   |
-/// | `bootstrap`   | the cluster's first facts, for the first leaders of its groups; not with   |
-/// |               | nodes that joined later                                                    |
-/// | `administrator` | the first user, beside `bootstrap`                                     |
-/// | `begun`       | made at the first start: from then on there is data that belongs to us     |
-/// | `damaged`     | made when the node's disk failed it, see `DiskFailureNote`                 |
-/// | `nodes`       | the other nodes as they were last heard of, see `KnownNodes`               |
+/// - `node.conf`: see `NodeConfiguration`.
+/// - `ca.pem`: the certificate of the cluster's certificate authority.
+/// - `node.pem`, `node.key`: authenticate the node to its peers.
+/// - `server.pem`, `server.key`: authenticate the HTTPS listener to clients.
+/// - `master.keys`: see `MasterKeyRing`. Only on meta nodes.
+/// - `bootstrap`, `administrator`: the cluster's initial state and first user. Only on the initial
+///   voters.
+///
+/// The node adds these files itself:
+///
+/// - `begun`: records that the node has data; see `DataDirectory`.
+/// - `damaged`: see `DiskFailureRecord`.
+/// - `nodes`: see `KnownNodes`.
 package struct NodeIdentity: Sendable {
     package let configuration: NodeConfiguration
     package let authority: String
     package let node: CertifiedKey
-    package let door: CertifiedKey
+    package let server: CertifiedKey
     package let masterKeys: MasterKeyRing?
     package let bootstrap: Bootstrap?
     package let administrator: CreateUser?
 
     package init(
         configuration: NodeConfiguration, authority: String, node: CertifiedKey,
-        door: CertifiedKey, masterKeys: MasterKeyRing?, bootstrap: Bootstrap?,
+        server: CertifiedKey, masterKeys: MasterKeyRing?, bootstrap: Bootstrap?,
         administrator: CreateUser? = nil
     ) {
         self.configuration = configuration
         self.authority = authority
         self.node = node
-        self.door = door
+        self.server = server
         self.masterKeys = masterKeys
         self.bootstrap = bootstrap
         self.administrator = administrator
     }
 }
 
-/// Why a node does not start. Each says what to do.
-package enum NodeError: Error, Equatable, Sendable, CustomStringConvertible {
-    case file(String)
-    /// A file of the identity cannot be read.
-    case identity(path: String, reason: String)
-    /// The data directory holds data of another cluster or node.
-    case foreignData(directory: String, found: String, expected: String)
-    /// The node has run before, and its data is gone while its vote still counts.
-    case dataGone(directory: String)
-    /// The node may have forgotten a vote; what shows it.
-    case damaged(directory: String, reason: String)
-    /// The disk failed this node again, soon after it had gone on from a failure; the last reason.
-    case diskFailing(directory: String, reason: String, note: String)
-    case cannotListen(SocketAddress, String)
-    case store(String)
-    case stopped(String)
-
-    package var description: String {
-        switch self {
-        case .file(let reason): reason
-        case .identity(let path, let reason):
-            "\(path): \(reason); make the node's identity again with `holdfast init`"
-        case .foreignData(let directory, let found, let expected):
-            "\(directory) holds data of \(found), not of \(expected): "
-                + "point --data at this node's own directory"
-        case .dataGone(let directory):
-            "\(directory) is empty, but this node has run before and votes in its groups: a voter "
-                + "that forgot its vote can lose acknowledged writes. Bring the directory back, or "
-                + "give this identity up for good: `holdfast node remove --lost`, then "
-                + "`holdfast node add` makes another"
-        case .damaged(let directory, let reason):
-            "\(directory) is damaged (\(reason)): this node may have forgotten a vote, so it must "
-                + "not come back under its id. Keep the other nodes running; where the cluster was "
-                + "made, run `holdfast node remove ID --lost`, then `holdfast node add`"
-        case .diskFailing(let directory, let reason, let note):
-            "the disk under \(directory) has failed again within an hour (\(reason)). Check the "
-                + "disk; to start once more, remove \(note); to give this node up, run "
-                + "`holdfast node remove ID --lost` where the cluster was made, then `holdfast node "
-                + "add`"
-        case .cannotListen(let address, let reason):
-            "cannot listen on \(address): \(reason); free the port or choose another"
-        case .store(let reason): "the node's store cannot be opened: \(reason)"
-        case .stopped(let reason): reason
-        }
-    }
-}
-
 extension NodeIdentity {
-    /// Writes the identity directory. Blocking.
+    /// Writes the identity directory durably. Blocks.
     package func write(
         into directory: String, _ files: any FileSystem
     ) throws(FileError) {
@@ -101,8 +54,8 @@ extension NodeIdentity {
             (File.authority, Array(self.authority.utf8)),
             (File.nodeCertificate, Array(self.node.certificatePEM.utf8)),
             (File.nodeKey, Array(self.node.keyPEM.utf8)),
-            (File.serverCertificate, Array(self.door.certificatePEM.utf8)),
-            (File.serverKey, Array(self.door.keyPEM.utf8)),
+            (File.serverCertificate, Array(self.server.certificatePEM.utf8)),
+            (File.serverKey, Array(self.server.keyPEM.utf8)),
         ]
         if let masterKeys = self.masterKeys {
             contents.append((File.masterKeys, Array(masterKeys.text.utf8)))
@@ -113,7 +66,7 @@ extension NodeIdentity {
         if let administrator = self.administrator {
             contents.append((File.administrator, administrator.encoded))
         }
-        // Last, so that a half-written identity has no configuration and is refused.
+        // Written last, so that an incomplete identity has no configuration and is rejected.
         contents.append((File.configuration, Array(self.configuration.text.utf8)))
         for (name, bytes) in contents {
             try files.replace(directory + "/" + name, with: bytes)
@@ -125,8 +78,8 @@ extension NodeIdentity {
         package static let authority = "ca.pem"
         package static let nodeCertificate = "node.pem"
         package static let nodeKey = "node.key"
-        package static let serverCertificate = "door.pem"
-        package static let serverKey = "door.key"
+        package static let serverCertificate = "server.pem"
+        package static let serverKey = "server.key"
         package static let masterKeys = "master.keys"
         package static let bootstrap = "bootstrap"
         package static let administrator = "administrator"
@@ -135,7 +88,9 @@ extension NodeIdentity {
         package static let nodes = "nodes"
     }
 
-    /// Reads an identity directory. Blocking.
+    /// Reads an identity directory without changing it. Blocks.
+    ///
+    /// - Throws: `NodeError.identity` if a required file is missing or malformed.
     package static func read(
         _ directory: String, _ files: any FileSystem
     ) throws(NodeError) -> NodeIdentity {
@@ -146,9 +101,16 @@ extension NodeIdentity {
                 throw .identity(path: path, reason: "\(error)")
             }
             guard let text = String(validating: bytes, as: UTF8.self) else {
-                throw .identity(path: path, reason: "not text")
+                throw .identity(path: path, reason: "not valid UTF-8")
             }
             return text
+        }
+        func serverText(_ name: String) throws(NodeError) -> String {
+            let found: String
+            do throws(FileError) {
+                found = try ServerCertificateFiles(directory: directory).resolve(name, files)
+            } catch { throw .identity(path: directory + "/" + name, reason: "\(error)") }
+            return try text(found)
         }
         let written = try text(File.configuration)
         let configuration: NodeConfiguration
@@ -172,8 +134,9 @@ extension NodeIdentity {
             configuration: configuration, authority: try text(File.authority),
             node: CertifiedKey(
                 certificatePEM: try text(File.nodeCertificate), keyPEM: try text(File.nodeKey)),
-            door: CertifiedKey(
-                certificatePEM: try text(File.serverCertificate), keyPEM: try text(File.serverKey)),
+            server: CertifiedKey(
+                certificatePEM: try serverText(File.serverCertificate),
+                keyPEM: try serverText(File.serverKey)),
             masterKeys: masterKeys, bootstrap: bootstrap, administrator: administrator)
     }
 

@@ -2,7 +2,7 @@ import Cryptography
 import IORuntime
 import Primitives
 
-/// Why a command of the cluster's operator could not be carried out, and what to do.
+/// An error in an administrative command.
 package enum OperatorError: Error, Equatable, Sendable, CustomStringConvertible {
     case unreadable(path: String, String)
     case notACluster(directory: String)
@@ -15,29 +15,30 @@ package enum OperatorError: Error, Equatable, Sendable, CustomStringConvertible 
         switch self {
         case .unreadable(let path, let reason): "\(path): \(reason)"
         case .notACluster(let directory):
-            "\(directory) holds no cluster: it needs authority/ca.pem and ca.key, and the identity "
-                + "of a node in node-*/identity, as `holdfast init` made them"
-        case .certificate(let error): "the authority cannot certify this process: \(error)"
-        case .cluster(let reason): "the cluster does not answer: \(reason)"
-        case .noSuchNode(let node): "there is no node \(node); see `holdfast node list`"
+            "\(directory) is not a cluster directory: expected authority/ca.pem, "
+                + "authority/ca.key and node-*/identity, as created by `holdfast init`"
+        case .certificate(let error): "cannot issue a certificate: \(error)"
+        case .cluster(let reason): "the cluster is unavailable: \(reason)"
+        case .noSuchNode(let node): "node \(node) not found; see `holdfast node list`"
         case .refused(let reason): reason
         }
     }
 }
 
-/// What lets an operator's process speak with the peers of a cluster: a certificate that the
-/// authority issues for one run, so that none lies about.
+/// The credentials with which an operator's process connects to a cluster. The certificate is
+/// issued for each run and never stored.
 package struct OperatorIdentity: Sendable {
-    /// No node has this number: they are given out from below.
+    /// The operator's node ID. Real IDs count up from 1, so none collides with it.
     package static let node = NodeID(UInt32.max)
 
-    /// Of some node of the cluster.
+    /// The configuration of any one node, used for the cluster's ID and addresses.
     package let configuration: NodeConfiguration
     package let authority: CertifiedKey
     package let certificate: CertifiedKey
 
-    /// Reads the authority and some node's configuration below a directory that `holdfast init` has
-    /// made. Blocking.
+    /// Reads a directory created by `holdfast init`, and issues a certificate. Blocks.
+    ///
+    /// - Throws: `OperatorError.notACluster`, `.unreadable` or `.certificate`.
     package init(
         clusterDirectory: String, now: Timestamp, _ files: any FileSystem
     ) throws(OperatorError) {
@@ -45,13 +46,13 @@ package struct OperatorIdentity: Sendable {
         guard var configuration = configurations.first else {
             throw .notACluster(directory: clusterDirectory)
         }
-        // The first nodes may all be gone, and later ones be known to themselves alone.
+        // The initial nodes may all be gone, and later ones appear only in later configurations.
         for other in configurations { configuration.peers[other.node] = other.peer }
         try self.init(
             configuration, authorityDirectory: clusterDirectory + "/authority", now: now, files)
     }
 
-    /// - Parameter identityDirectory: of any node; only its `node.conf` is read. Blocking.
+    /// Reads the authority and one node's `node.conf`, and issues a certificate. Blocks.
     package init(
         identityDirectory: String, authorityDirectory: String, now: Timestamp,
         _ files: any FileSystem
@@ -75,7 +76,7 @@ package struct OperatorIdentity: Sendable {
         } catch { throw .certificate(error) }
     }
 
-    /// The identities below a cluster's directory, by their nodes' numbers. Blocking.
+    /// Returns the identity directories in a cluster directory, sorted by node ID. Blocks.
     static func identityDirectories(
         in directory: String, _ files: any FileSystem
     ) throws(OperatorError) -> [String] {
@@ -94,7 +95,7 @@ package struct OperatorIdentity: Sendable {
         } catch { throw .unreadable(path: directory, "\(error)") }
     }
 
-    /// What the nodes below a cluster's directory are, by their numbers. Blocking.
+    /// Returns the node configurations in a cluster directory, sorted by node ID. Blocks.
     static func configurations(
         in directory: String, _ files: any FileSystem
     ) throws(OperatorError) -> [NodeConfiguration] {

@@ -2,23 +2,29 @@ import Catalog
 import Formats
 import Primitives
 
-/// `users.json` in a backup: everything that is saved besides the files. Has no secrets.
+/// The manifest of a backup: everything except the files. It contains no secrets.
 ///
-/// The names of members never change, and a reader ignores those that it doesn't know.
+/// The property names are the file format and must not change. Readers ignore unknown ones.
 package struct SavedUsers: Codable, Equatable, Sendable {
-    package static let fileName = "users.json"
+    package static let fileName = "people.json"  // legacy name
     private static let currentVersion = 2
 
     private let version: Int
-    /// The cluster that was saved.
+    /// The ID of the cluster that was backed up.
     package let cluster: String
-    /// When the last run began that has saved everything; nil while there was none since a change of this file.
+    /// The start time of the last backup, or `nil` if that backup didn't complete.
     package var completed: String?
     package var users: [Entry] = []
-    /// Nil in a backup of format 1.
+    /// The teams, or `nil` in format 1.
     package var teams: [TeamEntry]?
-    /// Drives that don't have their owner's name: a team's further drives, and those of removed users and teams.
+    /// Drives that aren't named after their owner: additional team drives, and those inherited from
+    /// removed users and teams.
     package var inheritedDrives: [InheritedDrive] = []
+
+    private enum CodingKeys: String, CodingKey {
+        case version, cluster, completed, teams, inheritedDrives
+        case users = "people"  // legacy name
+    }
 
     package struct Entry: Codable, Equatable, Sendable {
         package let name: String
@@ -28,7 +34,7 @@ package struct SavedUsers: Codable, Equatable, Sendable {
         package var mayCreateBuckets: Bool?
         package var displayName = ""
         package var email = ""
-        /// Of the user's own drive; nil: none.
+        /// The quota of the user's own drive, or `nil` if it is unlimited.
         package var quotaBytes: UInt64?
 
         package init(_ user: User) {
@@ -61,7 +67,7 @@ package struct SavedUsers: Codable, Equatable, Sendable {
 
     private var owners: [String] { self.users.map(\.name) + (self.teams ?? []).map(\.name) }
 
-    /// The names of all drives with their owners, in the order in which they are restored.
+    /// All drives with their owners, in the order in which they are restored.
     package var drives: [(name: UserName, owner: UserName)] {
         let own = self.owners.map { ($0, $0) }
         return (own + self.inheritedDrives.map { ($0.name, $0.owner) }).compactMap { name, owner in
@@ -75,16 +81,16 @@ package struct SavedUsers: Codable, Equatable, Sendable {
         self.cluster = cluster.description
     }
 
-    /// Why a file can't be read.
     package enum Failure: Error, Equatable, Sendable, CustomStringConvertible {
         case malformed
         case newer(version: Int)
 
         package var description: String {
             switch self {
-            case .malformed: "it is not the users.json of a backup, or was damaged"
+            case .malformed: "not a valid backup manifest"
             case .newer(let version):
-                "a newer release of holdfast wrote it (format \(version)); restore with that release"
+                "written by a newer version of holdfast (format \(version)); restore with that "
+                    + "version"
             }
         }
     }
@@ -101,7 +107,7 @@ package struct SavedUsers: Codable, Equatable, Sendable {
 
     package var bytes: [UInt8] {
         do { return try JSONValue(encoding: self).line } catch {
-            brokenInvariant("texts, flags and whole numbers can be written as JSON")
+            brokenInvariant("strings, booleans and integers can be encoded as JSON")
         }
     }
 }

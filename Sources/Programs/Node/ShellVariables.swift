@@ -1,14 +1,14 @@
 import IORuntime
 import Primitives
 
-/// What `env` in a cluster's directory says, for shells that source it: our own variables, and those
-/// of the common S3 tools. Each is a line `export NAME='VALUE'`.
+/// The `env` file in a cluster directory, which exports Holdfast's variables and those of common S3
+/// tools as `export NAME='VALUE'` lines.
 ///
-/// `holdfast init` writes the file. Which nodes there are changes later, and with it three of the
-/// variables; all else in the file is its owner's, whatever they have made of it.
+/// `holdfast init` writes the file. Adding or removing a node updates the three variables that list
+/// addresses, and preserves the operator's other edits.
 package struct ShellVariables: Equatable, Sendable {
-    /// Where a node listens.
-    package struct Doors: Equatable, Sendable {
+    /// The client-facing addresses of a node.
+    package struct Listeners: Equatable, Sendable {
         package let edge: SocketAddress
         package let https: SocketAddress
         package let admin: SocketAddress
@@ -19,14 +19,13 @@ package struct ShellVariables: Equatable, Sendable {
             self.admin = admin
         }
 
-        /// From another machine only what is not on the loopback alone can be reached.
+        /// The HTTPS URL if only that is reachable from other machines, otherwise the HTTP URL.
         var url: String {
             self.edge.isLoopback && !self.https.isLoopback
                 ? "https://\(self.https)" : "http://\(self.edge)"
         }
     }
 
-    /// A name and its value.
     private struct Variable: Equatable, Sendable {
         let name: String
         let value: String
@@ -39,9 +38,9 @@ package struct ShellVariables: Equatable, Sendable {
 
     private let variables: [Variable]
 
-    /// - Parameter doors: of all nodes, by ascending number; not empty.
+    /// - Parameter listeners: The addresses of all nodes, sorted by node ID. Must not be empty.
     package init(
-        of cluster: NewCluster, doors: [Doors], directory: String
+        of cluster: NewCluster, listeners: [Listeners], directory: String
     ) {
         let authority = directory + "/authority/ca.pem"
         let keys = [
@@ -52,21 +51,21 @@ package struct ShellVariables: Equatable, Sendable {
             Variable(name: "AWS_SECRET_ACCESS_KEY", value: cluster.secret),
             Variable(name: "AWS_DEFAULT_REGION", value: "holdfast-1"),
         ]
-        let addresses = Self.addresses(of: doors)
+        let addresses = Self.addresses(of: listeners)
         let bundle =
-            doors.first.map { $0.url.hasPrefix("https") } ?? false
+            listeners.first.map { $0.url.hasPrefix("https") } ?? false
             ? [Variable(name: "AWS_CA_BUNDLE", value: authority)] : []
         self.variables = Array(addresses.prefix(2)) + keys + addresses.dropFirst(2) + bundle
     }
 
-    /// What follows from which nodes there are.
-    private static func addresses(of doors: [Doors]) -> [Variable] {
-        let edges = doors.map(\.url)
+    /// Returns the variables that depend on the cluster's membership.
+    private static func addresses(of listeners: [Listeners]) -> [Variable] {
+        let edges = listeners.map(\.url)
         return [
             Variable(name: "HOLDFAST_EDGES", value: edges.joined(separator: ",")),
             Variable(
                 name: "HOLDFAST_ADMIN",
-                value: doors.map(\.admin.description).joined(separator: ",")),
+                value: listeners.map(\.admin.description).joined(separator: ",")),
             Variable(name: "AWS_ENDPOINT_URL", value: edges.first ?? ""),
         ]
     }
@@ -75,11 +74,10 @@ package struct ShellVariables: Equatable, Sendable {
 
     package static func path(in directory: String) -> String { "\(directory)/\(self.fileName)" }
 
-    /// The same text with the addresses of other nodes. Of each of the three variables the first
-    /// line that sets it is ours: what its owner set again behind it stays, and what they took out
-    /// stays out.
-    package static func replacingAddresses(in text: String, by doors: [Doors]) -> String {
-        var waiting = Self.addresses(of: doors)
+    /// Returns `text` with new addresses. Only the first assignment of each variable is replaced,
+    /// so the operator's overrides and deletions are preserved.
+    package static func replacingAddresses(in text: String, by listeners: [Listeners]) -> String {
+        var waiting = Self.addresses(of: listeners)
         return text.split(separator: "\n", omittingEmptySubsequences: false).map { line in
             guard let place = waiting.firstIndex(where: { line.hasPrefix($0.beginning) }) else {
                 return String(line)
@@ -88,27 +86,26 @@ package struct ShellVariables: Equatable, Sendable {
         }.joined(separator: "\n")
     }
 
-    /// Has a cluster's `env`, where there is one, name the nodes whose identities are beside it.
-    /// Blocking.
+    /// Updates a cluster's `env`, if it exists, to list the nodes in that directory. Blocks.
     ///
-    /// - Parameter removed: nodes that are none any more.
+    /// - Parameter removed: The nodes to leave out.
     package static func update(
         clusterDirectory directory: String, without removed: Set<NodeID>, _ files: any FileSystem
     ) throws(OperatorError) {
         let path = Self.path(in: directory)
         let identities = try OperatorIdentity.configurations(in: directory, files)
-        let doors = identities.filter { !removed.contains($0.node) }
-            .map { Doors(edge: $0.edge, https: $0.https, admin: $0.admin) }
-        guard !doors.isEmpty else { return }
+        let listeners = identities.filter { !removed.contains($0.node) }
+            .map { Listeners(edge: $0.edge, https: $0.https, admin: $0.admin) }
+        guard !listeners.isEmpty else { return }
         do throws(FileError) {
             guard try files.status(path) != nil else { return }
             let text = String(decoding: try files.contents(of: path), as: UTF8.self)
-            let changed = Self.replacingAddresses(in: text, by: doors)
+            let changed = Self.replacingAddresses(in: text, by: listeners)
             if changed != text { try files.replace(path, with: Array(changed.utf8)) }
         } catch { throw .unreadable(path: path, "\(error)") }
     }
 
-    /// As one word of a POSIX shell.
+    /// Quotes text as one word for a POSIX shell.
     private static func quoted(_ text: String) -> String {
         "'"
             + text.split(separator: "'", omittingEmptySubsequences: false).joined(

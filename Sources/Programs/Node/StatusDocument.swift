@@ -7,39 +7,39 @@ import MetaNode
 import Placement
 import Primitives
 
-/// What `/status` says of a node, as JSON (RFC 8259).
+/// The JSON response of `/status`. `NodeStatus` decodes it on the client.
 package struct StatusDocument: Sendable {
-    /// What the document calls this release.
+    /// The version of this release.
     package static let version = "0.1.0"
 
     package let configuration: NodeConfiguration
     /// Whether the node has joined its cluster.
     package let isReady: Bool
-    /// How many nodes the cluster may lose at any moment; nil where this one does not know the others yet.
+    /// How many node failures the cluster tolerates, or `nil` if this node hasn't joined yet.
     package let toleratedLosses: Int?
-    /// All nodes of the cluster but those that were removed, as far as this one knows.
+    /// The nodes of the cluster that this node knows, except removed ones.
     package let members: [NodeID]
     package let groups: [(group: GroupID, status: RaftStatus)]
-    /// What the last audits of references found, of the groups that this node led at the time.
-    package let audits: [(group: GroupID, figures: AuditFigures)]
-    /// How the copies of chunks stand in the groups that this node leads.
-    package let repairs: [(group: GroupID, figures: RepairFigures)]
-    /// Nil on nodes that keep no chunks.
+    /// The results of the last reference audits, for the groups that this node led at the time.
+    package let audits: [(group: GroupID, result: AuditResult)]
+    /// The repair progress of the groups that this node leads.
+    package let repairs: [(group: GroupID, result: RepairProgress)]
+    /// The chunk store's status, or `nil` without the store role.
     package let store: StoreStatus?
-    /// Nil on nodes without the meta role.
+    /// The state of the master keys, or `nil` without the meta role.
     package let masterKeys: MasterKeyReport?
-    /// The disk below the metadata; nil on nodes that keep none.
+    /// The state of the metadata disk, or `nil` without the meta role.
     package let disk: DiskSpaceRule?
-    /// How the node's clock stands to the meta nodes', and how many of those are known.
+    /// This node's clock offset from the meta nodes, and how many of their clocks are known.
     package let clock: (verdict: ClockVerdict, known: Int)?
-    /// How this node's replicas stand to the others'.
+    /// How this node's replicas compare with the other replicas of their groups.
     package let replicas: [(group: GroupID, isFenced: Bool, differing: [NodeID])]
 
     package init(
         configuration: NodeConfiguration, isReady: Bool, toleratedLosses: Int?,
         members: [NodeID] = [], groups: [(group: GroupID, status: RaftStatus)],
-        audits: [(group: GroupID, figures: AuditFigures)] = [],
-        repairs: [(group: GroupID, figures: RepairFigures)] = [], store: StoreStatus?,
+        audits: [(group: GroupID, result: AuditResult)] = [],
+        repairs: [(group: GroupID, result: RepairProgress)] = [], store: StoreStatus?,
         masterKeys: MasterKeyReport? = nil,
         disk: DiskSpaceRule? = nil, clock: (verdict: ClockVerdict, known: Int)? = nil,
         replicas: [(group: GroupID, isFenced: Bool, differing: [NodeID])] = []
@@ -69,7 +69,7 @@ package struct StatusDocument: Sendable {
             .init("roles", .array(roles.map { .text($0.0) })),
             .init("version", .text(Self.version)),
             .init("ready", .bool(self.isReady)),
-            .init("promise", .text(self.promise)),
+            .init("durability", .text(self.durability)),
             .init("members", .array(self.members.map { .number("\($0)") })),
             .init("groups", .array(self.groups.map(Self.describe))),
             .init("audits", .array(self.audits.map(Self.describe))),
@@ -94,12 +94,12 @@ package struct StatusDocument: Sendable {
             .init("applied", .number("\(status.applied)")),
             .init("commit", .number("\(status.commit)")),
         ]
-        // The log lacks entries that it had: where it ends and where it had ended, as term and index.
-        if let end = status.remembered {
+        // The log has lost entries. Report its current and previous end as term and index.
+        if let end = status.recoveryTarget {
             members.append(
                 .init(
                     "recovering",
-                    ["holds": .text("\(status.last.position)"), "held": .text("\(end)")]))
+                    ["current": .text("\(status.last.position)"), "previous": .text("\(end)")]))
         }
         return .object(members)
     }
@@ -114,12 +114,12 @@ package struct StatusDocument: Sendable {
     private static func describe(_ disk: DiskSpaceRule) -> JSONValue {
         [
             "space": .text("\(disk.space)"), "freeBytes": .integer(disk.freeBytes),
-            "markBytes": .integer(disk.settings.markBytes),
-            "recoveryBytes": .integer(disk.recoveryBytes), "holdsBallast": .bool(disk.holdsBallast),
+            "lowSpaceBytes": .integer(disk.settings.lowSpaceBytes),
+            "recoveryBytes": .integer(disk.recoveryBytes), "hasBallast": .bool(disk.holdsBallast),
         ]
     }
 
-    /// The groups in which some replica was found to differ from this node's.
+    /// The groups in which a replica has diverged from this node's.
     private var divergences: [JSONValue] {
         self.replicas.filter { $0.isFenced || !$0.differing.isEmpty }.map { replica in
             [
@@ -136,16 +136,16 @@ package struct StatusDocument: Sendable {
                 .integer($0.wholeNanoseconds / 1_000_000)
             } ?? .null,
             "known": .integer(known), "mayLead": .bool(!verdict.mustNotLead),
-            "takesSignedRequests": .bool(verdict.offset != nil && !verdict.isUnfitForEdges),
+            "acceptsSignedRequests": .bool(verdict.offset != nil && !verdict.exceedsEdgeLimit),
         ]
     }
 
-    /// Ids alone: a key's id says nothing of the key.
+    /// Reports only key IDs, which reveal nothing about the keys.
     private static func describe(_ keys: MasterKeyReport) -> JSONValue {
         func list(_ ids: [MasterKeyID]) -> JSONValue { .array(ids.map { .text("\($0)") }) }
         return [
             "held": list(keys.held),
-            "inForce": keys.system.wrapping.map { .text("\($0)") } ?? .null,
+            "active": keys.system.wrapping.map { .text("\($0)") } ?? .null,
             "former": list(keys.system.former), "retired": list(keys.system.retired),
             "waiting": .array(
                 keys.waiting.map {
@@ -154,7 +154,7 @@ package struct StatusDocument: Sendable {
         ]
     }
 
-    private static func describe(_ group: GroupID, _ audit: AuditFigures) -> JSONValue {
+    private static func describe(_ group: GroupID, _ audit: AuditResult) -> JSONValue {
         [
             "group": .number("\(group)"), "asOf": .number("\(audit.asOf)"),
             "chunks": .integer(audit.chunks), "references": .integer(audit.references),
@@ -162,16 +162,16 @@ package struct StatusDocument: Sendable {
         ]
     }
 
-    /// `isCounting`: not every chunk has been compared with the layout yet, so there may be more.
-    /// `oldestSeconds` is null if no copy is owed.
-    private static func describe(_ group: GroupID, _ repairs: RepairFigures) -> JSONValue {
+    /// While `isCounting` is true, some chunks haven't been checked against the layout, so the
+    /// counts are lower bounds. `oldestSeconds` is null if no copy is pending.
+    private static func describe(_ group: GroupID, _ repairs: RepairProgress) -> JSONValue {
         let ledger = repairs.ledger
         return [
             "group": .number("\(group)"), "layout": .number("\(ledger.layout)"),
             "isCounting": .bool(repairs.isCounting),
             "chunksUnplaced": .integer(ledger.count.chunksUnplaced),
-            "copiesOwed": .integer(ledger.count.copiesOwed),
-            "bytesOwed": .integer(ledger.count.bytesOwed),
+            "copiesPending": .integer(ledger.count.copiesPending),
+            "bytesPending": .integer(ledger.count.bytesPending),
             "chunksWithOneCopy": .integer(ledger.count.chunksWithOneCopy),
             "chunksWithoutCopy": .integer(ledger.count.chunksWithoutCopy),
             "oldestSeconds": repairs.oldest.map {
@@ -181,10 +181,10 @@ package struct StatusDocument: Sendable {
         ]
     }
 
-    /// The promise in force.
-    private var promise: String {
+    /// The current durability guarantee, in words.
+    private var durability: String {
         switch self.toleratedLosses {
-        case nil: "not known yet: the node is still joining"
+        case nil: "unknown: the node is still joining"
         case 0: "an acknowledged write survives a power cut, not the loss of a node"
         case 1: "an acknowledged write survives the loss of any one node"
         case 2: "an acknowledged write survives the loss of any two nodes"

@@ -3,21 +3,22 @@ import IORuntime
 import Primitives
 import Settings
 
-/// `holdfast audit`: what users did in a drive.
+/// `holdfast audit`: shows a drive's audit log.
 enum AuditCommand {
     static let subcommand = Subcommand(
         name: "audit", summary: UserCommand.summary,
         help: """
-            holdfast audit [DRIVE] [--last N] [--json]
+            Usage: holdfast audit [DRIVE] [--last N] [--json]
 
-            Shows what users did in your drive, or in DRIVE, in the last 90 days, the
-            latest first: time (UTC), user, action, name of the file or folder, address
-            and session. Reads of one file within an hour are shown once, with their number.
-            Only managers of a whole drive can see this.
+            Show the audit log of your drive, or of DRIVE, for the last 90 days, newest
+            first: time (UTC), user, action, file or folder, IP address and session. Reads
+            of the same file within an hour are shown once, with a count. Requires the
+            manager role on the whole drive.
 
-              --last N           only the latest N lines
+              --last N           show only the N most recent entries
               --json             print one JSON object per line; see holdfast help json
-            Edges and other settings: holdfast help connection
+
+            Connection options: holdfast help connection
 
             """,
         parser: ClientCommand.parser(
@@ -25,7 +26,9 @@ enum AuditCommand {
         run: { options, environment async throws(CommandError) in
             let drive = options.operands.first
             if let drive, drive.containsByte("/") || drive.contains(":") {
-                throw .usage("\(drive) is no name of a drive; the log is that of a whole drive")
+                throw .usage(
+                    "invalid drive name '\(drive)': the audit log covers a whole drive, not a "
+                        + "path")
             }
             let last: Int?
             do throws(SettingsError) {
@@ -46,7 +49,7 @@ enum AuditCommand {
                     return isWritten && left > 0
                 }
             } catch { throw .transfer(error) }
-            return isWritten ? ExitStatus.done : ExitStatus.failed
+            return isWritten ? ExitStatus.success : ExitStatus.failure
         })
 
     private struct Line: Encodable {

@@ -6,48 +6,48 @@ enum CatCommand {
     static let subcommand = Subcommand(
         name: "cat", summary: "write objects to standard output",
         help: """
-            holdfast cat BUCKET/KEY…
+            Usage: holdfast cat BUCKET/KEY…
 
-            Writes objects to standard output, one after the other. If an edge fails in the
-            middle, the next one continues where it stopped. The command verifies each
-            object's checksum at its end. If it fails, do not use what was written.
-
-              --version ID       read that version; see holdfast versions --help
+            Write objects to standard output. If an edge fails, the download continues from
+            the next one. Each checksum is verified at the end of its object, so discard the
+            output if the command fails. For example:
 
               holdfast cat logs/today.gz | zcat | grep error
 
+              --version ID       read an old version; see holdfast versions --help
             \(ClientCommand.optionsHelp)
+
             """,
         parser: ClientCommand.parser(
             values: ["version"], operands: 1...Int.max, operandName: "BUCKET/KEY"),
         run: { options, environment async throws(CommandError) in
             let client = try await ClientCommand.client(options, environment)
             let paths = try await ClientCommand.paths(options.operands, client)
-            // The id of a shared file is a whole path.
+            // The ID of a shared file is a complete path, although it looks like a bucket.
             if let bucket = paths.first(where: { $0.isBucket && $0.home != .sharedDrive }) {
-                throw .usage("\(bucket) is a bucket; BUCKET/KEY is wanted")
+                throw .usage("\(bucket) is a bucket; expected BUCKET/KEY")
             }
             let version = options.value("version")
             guard version == nil || paths.count == 1 else {
-                throw .usage("--version is one object's")
+                throw .usage("option '--version' requires a single object")
             }
             if let version,
                 let file = try await ClientCommand.driveFile(options.operands[0], client)
             {
                 throw CommandError.failed(
-                    "\(file.path): cat reads older versions of buckets only. To read one of a drive, "
-                        + "make it current: holdfast versions restore \(file.path) --version "
-                        + "\(version). The present one is kept")
+                    "\(file.path): --version only works in buckets. In a drive, restore the "
+                        + "version first, which keeps the current one: holdfast versions restore "
+                        + "\(file.path) --version \(version)")
             }
             do throws(FileClientError) {
                 for path in paths {
                     let isTaken = try await client.objects.stream(path, version: version) { bytes in
-                        // A pipe may be slow, and the loop must not wait for it.
+                        // A slow pipe must not block the event loop.
                         await environment.blocking(.disk) { Terminal.write(bytes, to: .output) }
                     }
-                    guard isTaken else { return ExitStatus.failed }
+                    guard isTaken else { return ExitStatus.failure }
                 }
-                return ExitStatus.done
+                return ExitStatus.success
             } catch {
                 throw CommandError.transfer(error)
             }

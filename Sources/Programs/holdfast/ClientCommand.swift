@@ -5,13 +5,13 @@ import Primitives
 import Settings
 import Synchronization
 
-/// Shared by the commands that send requests to edges.
+/// Code shared by the commands that send requests to edges.
 enum ClientCommand {
-    /// The end of each command's help.
+    /// The last lines of each client command's help.
     static let optionsHelp = """
-          --jobs N           files, or parts of large files, to transfer at once (4)
-        Edges, access key and other settings: holdfast help connection
+          --jobs N           number of parallel transfers (default 4)
 
+        Connection options: holdfast help connection
         """
 
     static let filterOptions = ["include", "exclude"]
@@ -25,7 +25,7 @@ enum ClientCommand {
             operands: operands, operandName: operandName)
     }
 
-    /// The filter of `--include` and `--exclude`, in the order of the command line.
+    /// Builds the filter from `--include` and `--exclude`, in command-line order.
     static func filter(_ options: ParsedOptions) throws(CommandError) -> PathFilter {
         var rules: [PathFilter.Rule] = []
         for (name, value) in options.repeated {
@@ -39,17 +39,17 @@ enum ClientCommand {
         return PathFilter(rules)
     }
 
-    /// Reads which files a transfer skips and verifies. The stricter option wins.
+    /// Reads the options for skipping and verifying files. The stricter option wins.
     static func readChecks(_ options: ParsedOptions, into wanted: inout TransferOptions) {
         let (same, unchanged) = (options.flag("skip-same"), options.flag("skip-unchanged"))
         wanted.verifies = options.flag("verify")
-        wanted.skipsSame = same || unchanged
+        wanted.skipsUnchanged = same || unchanged
         wanted.trustsTimes = unchanged && !same && !wanted.verifies
     }
 
-    /// A client with the settings of the command line, the environment and the settings file.
+    /// Creates a client from the command line, the environment and the settings file.
     ///
-    /// - Parameter edge: replaces the edges of the settings.
+    /// - Parameter edge: Overrides the configured edges.
     static func client(
         _ options: ParsedOptions, _ environment: RealEnvironment, edge: EdgeAddress? = nil
     ) async throws(CommandError) -> FileClient {
@@ -64,14 +64,14 @@ enum ClientCommand {
         }
         var wanted = settings.options
         if let edge { wanted.edges = [edge] }
-        if !options.isGiven("quiet") { wanted.waits = WaitingNotice(environment).tell }
+        if !options.isGiven("quiet") { wanted.onRetry = RetryNotice(environment).report }
         wanted.askForSecret = { await LoginCommand.secret($0, environment) }
         return FileClient(
             environment, loop: environment.loops[0], options: wanted,
             security: try Self.security(wanted, settings))
     }
 
-    /// The drives of the user who is signed in, for a command that needs nothing but them.
+    /// Returns the drive client of the signed-in user, or throws a usage error without a session.
     static func drives(
         _ options: ParsedOptions, _ environment: RealEnvironment, for command: String
     ) async throws(CommandError) -> DriveClient {
@@ -79,16 +79,16 @@ enum ClientCommand {
         do throws(CommandError) {
             client = try await Self.client(options, environment)
         } catch .settings(.missing) {
-            throw .usage("\(command) needs a session: holdfast login URL --username NAME")
+            throw .usage("\(command) requires a session; run holdfast login URL --username NAME")
         }
         if let drives = client.drives { return drives }
         throw .usage(
-            "\(command) needs the session of holdfast login, but the access key "
-                + "\(client.accessKey ?? "") is set and is used instead; unset HOLDFAST_KEY")
+            "\(command) requires a session, but the access key \(client.accessKey ?? "") takes "
+                + "precedence; unset HOLDFAST_KEY")
     }
 
-    /// The file or folder of a drive that a path names. Nil for a path in a bucket, and for a
-    /// client with an access key.
+    /// Looks up a path in a drive. Returns `nil` for a path in a bucket, or if the client uses an
+    /// access key.
     static func driveFile(
         _ path: String, _ client: FileClient
     ) async throws(CommandError) -> DriveFile? {
@@ -104,45 +104,38 @@ enum ClientCommand {
         return try Self.security(edge, authorities: settings.authorities)
     }
 
-    /// - Parameter authorities: in PEM; nil: the system's.
+    /// - Parameter authorities: The trusted CA certificates in PEM, or `nil` for the system's.
     static func security(
         _ edge: EdgeAddress, authorities: String?
     ) throws(CommandError) -> (any ChannelSecurity)? {
         guard edge.isSecure else { return nil }
         do throws(CertificateError) {
-            return try TLSChannelSecurity.doors(
+            return try TLSChannelSecurity.https(
                 trust: authorities.map { .authorities($0) } ?? .system)
         } catch {
-            throw .failed("HOLDFAST_CA: \(Self.sentence(error))")
-        }
-    }
-
-    private static func sentence(_ error: CertificateError) -> String {
-        switch error {
-        case .unreadable(_, let reason): "the file holds no certificate in PEM (\(reason))"
-        case .notAnAuthority: "the certificate is not that of an authority"
-        case .keyMismatch: "the key is not the certificate's"
-        case .badName(let name): "\(name) is not the name of a host"
-        case .openSSL(let call, let reason): "\(call) failed: \(reason)"
+            throw .failed("HOLDFAST_CA: \(error)")
         }
     }
 
     static func path(_ text: String) throws(CommandError) -> RemotePath {
         if let path = RemotePath(text) { return path }
-        if text.hasBytePrefix("s3://") { throw .usage("\(text): write it without s3://") }
+        if text.hasBytePrefix("s3://") {
+            throw .usage("invalid path '\(text)': omit the s3:// prefix")
+        }
         throw .usage(
-            "\(text) is not BUCKET or BUCKET/KEY: a bucket's name has 3 to 63 small letters, digits, "
-                + "dots and hyphens, and a key at most \(RemotePath.keyLimitBytes) bytes")
+            "invalid path '\(text)': expected BUCKET or BUCKET/KEY, where BUCKET has 3 to 63 "
+                + "characters from a-z, 0-9, . and -, and KEY has at most "
+                + "\(RemotePath.keyLimitBytes) bytes")
     }
 
-    /// An object, not a whole bucket.
+    /// Parses the path of an object, rejecting a bare bucket name.
     static func object(_ text: String) throws(CommandError) -> RemotePath {
         let path = try Self.path(text)
-        guard !path.isBucket else { throw .usage("\(text) is a bucket; BUCKET/KEY is wanted") }
+        guard !path.isBucket else { throw .usage("\(text) is a bucket; expected BUCKET/KEY") }
         return path
     }
 
-    /// The paths of a command that finds out first which of them lead into drives.
+    /// Parses paths, and resolves which of them are in drives.
     static func paths(
         _ texts: some Sequence<String>, _ client: FileClient
     ) async throws(CommandError) -> [RemotePath] {
@@ -151,8 +144,8 @@ enum ClientCommand {
             let path = try Self.path(text)
             guard path.home != .sharedDrive || client.drives != nil else {
                 throw .usage(
-                    "\(text) is shared with a user; it needs the session of holdfast login, and no "
-                        + "access key (HOLDFAST_KEY)")
+                    "\(text) is a shared path, which requires a session; run holdfast login and "
+                        + "unset HOLDFAST_KEY")
             }
             do throws(FileClientError) { paths.append(try await client.located(path)) } catch {
                 throw .transfer(error)
@@ -167,7 +160,7 @@ enum ClientCommand {
         try await Self.paths([text], client)[0]
     }
 
-    /// The first line of the file that an option names; nil without the option.
+    /// Returns the first line of the file that an option names, or `nil` if the option is absent.
     static func firstLine(
         ofFile option: String, _ options: ParsedOptions, _ environment: RealEnvironment
     ) async throws(CommandError) -> String? {
@@ -191,10 +184,11 @@ enum ClientCommand {
         } catch { throw .transfer(.file(error)) }
     }
 
-    /// On SIGINT or SIGTERM, cleans up and ends the program. The caller closes the stream when nothing is left to clean.
+    /// Runs `cleanUp` and exits on SIGINT or SIGTERM. The caller closes the returned stream once
+    /// there is nothing left to clean up.
     ///
-    /// - Parameter result: what the user should know about the work that was done.
-    static func endingOnSignal(
+    /// - Parameter result: Describes the state of the work, for the exit message.
+    static func exitOnSignal(
         _ environment: RealEnvironment, result: @escaping @Sendable () -> String,
         _ cleanUp: @escaping @Sendable () async -> Void
     ) async throws(CommandError) -> SignalStream {
@@ -202,7 +196,7 @@ enum ClientCommand {
         do throws(StreamError) {
             signals = try await environment.catchSignals([.interrupt, .terminate])
         } catch {
-            throw .failed("signals cannot be caught: \(error)")
+            throw .failed("cannot install signal handlers: \(error)")
         }
         environment.loops[0].spawn {
             guard let signal = await signals.next() else { return }
@@ -211,7 +205,7 @@ enum ClientCommand {
                     status: 128 + signal.rawValue, reason: "interrupted; \(result())")
             }
             environment.loops[0].spawn {
-                // An edge that does not answer must not delay the end.
+                // An unresponsive edge must not delay the exit.
                 do { try await environment.loops[0].sleep(for: .seconds(3)) } catch {}
                 end()
             }
@@ -221,18 +215,18 @@ enum ClientCommand {
         return signals
     }
 
-    /// Runs a transfer and shows its progress. On SIGINT or SIGTERM, removes the temporary files
-    /// and ends the program.
-    static func running(
+    /// Runs a transfer and shows its progress. On SIGINT or SIGTERM, deletes partial files and
+    /// exits.
+    static func runTransfer(
         _ client: FileClient, _ environment: RealEnvironment, _ display: ProgressDisplay,
         _ work: () async throws(FileClientError) -> Void
     ) async throws(CommandError) {
-        let signals = try await Self.endingOnSignal(
-            environment, result: { display.standing ?? "what was done stays done" }
+        let signals = try await Self.exitOnSignal(
+            environment, result: { display.resumeHint ?? "completed transfers are kept" }
         ) {
             await client.removePartialFiles()
-            display.end(saysStanding: false)
-            await client.abandonStreams()
+            display.end(showsResumeHint: false)
+            await client.abortStreams()
         }
         display.begin()
         defer {
@@ -240,13 +234,13 @@ enum ClientCommand {
             signals.close()
         }
         do throws(FileClientError) { try await work() } catch { throw .transfer(error) }
-        display.sayWhetherIdle()
+        display.warnIfNoFiles()
     }
 }
 
-/// Reports now and then that requests fail and are retried, so that the program does not seem to
+/// Periodically reports that requests are being retried, so that the program doesn't appear to
 /// hang.
-final class WaitingNotice: Sendable {
+final class RetryNotice: Sendable {
     private static let firstPause: Duration = .seconds(1)
     private static let interval: Duration = .seconds(15)
 
@@ -255,7 +249,7 @@ final class WaitingNotice: Sendable {
 
     init(_ environment: RealEnvironment) { self.environment = environment }
 
-    func tell(_ trouble: EdgeTrouble) {
+    func report(_ attempt: FailedAttempt) {
         let now = self.environment.now
         let isDue = self.next.withLock { next in
             let due = next ?? now + Self.firstPause
@@ -263,9 +257,9 @@ final class WaitingNotice: Sendable {
             return now >= due
         }
         guard isDue else { return }
-        // Clears the progress bar, which is drawn again.
+        // Clear the progress bar; it is redrawn on its next update.
         let clearing = Terminal.isTerminal(.errors) ? "\r\u{1B}[K" : ""
-        let text = TransferText.printable("waiting: the edge \(trouble); asking again")
+        let text = TransferText.printable("retrying: \(attempt)")
         Terminal.write("\(clearing)\(text)\n", to: .errors)
     }
 }

@@ -3,25 +3,26 @@ import Settings
 
 enum CompletionCommand {
     static let subcommand = Subcommand(
-        name: "completion", summary: "print a completion script for your shell",
+        name: "completion", summary: "generate a shell completion script",
         help: """
-            holdfast completion bash|zsh|fish
+            Usage: holdfast completion bash|zsh|fish
 
-            Prints a script that completes commands, verbs and options in your shell.
+            Print a shell completion script. To enable it, add one line to a startup file:
 
-              bash   source <(holdfast completion bash)             in ~/.bashrc
-              zsh    source <(holdfast completion zsh)              in ~/.zshrc
-              fish   holdfast completion fish | source              in config.fish
+              ~/.bashrc     source <(holdfast completion bash)
+              ~/.zshrc      source <(holdfast completion zsh)
+              config.fish   holdfast completion fish | source
 
             """,
         verbs: CompletionScript.Shell.allCases.map(\.rawValue),
         parser: OptionParser(operands: 1...1, operandName: "bash|zsh|fish"),
         run: { options, _ async throws(CommandError) in
             guard let shell = CompletionScript.Shell(rawValue: options.operands[0]) else {
-                throw .usage("completion \(options.operands[0]): there are bash, zsh and fish")
+                throw .usage(
+                    "unsupported shell '\(options.operands[0])'; expected bash, zsh or fish")
             }
             let help = CompletionScript.Command(
-                name: "help", summary: "explain a command or a topic", parser: OptionParser(),
+                name: "help", summary: "show help for a command or topic", parser: OptionParser(),
                 verbs: HelpTopic.all.map(\.name) + Subcommand.all.map(\.name))
             let script = CompletionScript(
                 program: "holdfast",

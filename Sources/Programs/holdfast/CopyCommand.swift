@@ -7,17 +7,18 @@ enum CopyCommand {
     static let copy = Subcommand(
         name: "cp", summary: "copy, move and rename objects and folders",
         help: """
-            holdfast cp SRC… DST         SRC: BUCKET[/PREFIX]   DST: BUCKET[/PREFIX]
+            Usage: holdfast cp SRC… DST         (both are BUCKET[/PREFIX])
 
-            Copies the object SRC and everything in the folder SRC/, within a bucket or to
-            another, which is created if necessary. The cluster copies the data by itself;
-            within a bucket a copy uses no space. An object becomes DST, or DST/NAME if DST
-            is a bucket or ends in /. Objects in SRC/ keep their paths below DST.
+            Copy the object SRC and everything in the folder SRC/, within a bucket or to
+            another one, which is created if necessary. The copy is done on the server, and
+            within a bucket it uses no extra space. An object becomes DST, or DST/NAME if
+            DST is a bucket or ends in /. Objects in SRC/ keep their paths below DST.
 
-              --include PATTERN  only objects that match; see holdfast help patterns
-              --exclude PATTERN  skip objects that match
+              --include PATTERN  copy only matching objects; see holdfast help patterns
+              --exclude PATTERN  skip matching objects
               --quiet            print only errors
             \(ClientCommand.optionsHelp)
+
             """,
         parser: ClientCommand.parser(
             flags: ["quiet"], lists: ClientCommand.filterOptions, operands: 2...Int.max,
@@ -29,20 +30,21 @@ enum CopyCommand {
     static let move = Subcommand(
         name: "mv", summary: "copy, move and rename objects and folders",
         help: """
-            holdfast mv SRC… DST         SRC: BUCKET[/PREFIX]   DST: BUCKET[/PREFIX]
+            Usage: holdfast mv SRC… DST         (both are BUCKET[/PREFIX])
 
-            Renames in a drive. In and between buckets it copies like holdfast cp, then
-            deletes each source, but only if it is still the version that was copied, so
-            concurrent writes are not lost. After an interruption, each object is in one of
-            the two places or in both. Repeat the command to continue.
+            Move or rename files and folders. Within a drive, this is a rename. In buckets,
+            each object is copied as by holdfast cp and then deleted, unless it has changed
+            in the meantime, so concurrent writes aren't lost. After an interruption, each
+            object is in at least one of the two places; run the command again to resume.
 
-            A file that is moved over another becomes its new version. In a move to another
-            drive, old versions travel along; links are revoked and shares stay behind.
+            A file that is moved over another becomes its new version. A file that is moved
+            to another drive keeps its versions, but loses its links and shares.
 
-              --include PATTERN  only objects that match; see holdfast help patterns
-              --exclude PATTERN  skip objects that match
+              --include PATTERN  move only matching objects; see holdfast help patterns
+              --exclude PATTERN  skip matching objects
               --quiet            print only errors
             \(ClientCommand.optionsHelp)
+
             """,
         parser: ClientCommand.parser(
             flags: ["quiet"], lists: ClientCommand.filterOptions, operands: 2...Int.max,
@@ -51,15 +53,17 @@ enum CopyCommand {
             try await CopyCommand.run(options, environment, verb: "moved", removing: true)
         })
 
-    /// Copies or moves files and folders of drives as a whole. A move in a drive moves no bytes, and keeps versions
-    /// and shares. Nil for anything else, which must be copied object by object.
+    /// Copies or moves whole files and folders in drives. A move within a drive copies no data, and
+    /// keeps versions and shares.
+    ///
+    /// - Returns: The exit status, or `nil` if the request must be carried out object by object.
     private static func transferInDrives(
         _ options: ParsedOptions, _ sources: [RemotePath], to destination: RemotePath,
         _ client: FileClient, verb: String, removing: Bool
     ) async throws(CommandError) -> Int32? {
         guard let drives = client.drives, destination.home != .bucket,
             sources.allSatisfy({ $0.home != .bucket }),
-            // The contents of a folder, not the folder.
+            // A trailing slash means the folder's contents, not the folder.
             !sources.contains(where: \.isFolder)
         else { return nil }
         let path = destination.description
@@ -70,9 +74,9 @@ enum CopyCommand {
             do throws(FileClientError) { present = try await drives.find(folder) } catch .refused {}
             var files: [DriveFile] = []
             for source in sources { files.append(try await drives.existing(source.description)) }
-            // Only the letters of the name change.
+            // A rename that only changes case finds the file itself.
             if removing, files.count == 1, files.first?.id == present?.id { present = nil }
-            // What a folder has goes to those that are there already.
+            // Merging a folder into an existing one is done object by object.
             let hasFolder = files.contains(where: \.isFolder)
             guard !hasFolder || files.count == 1 && present == nil else { return nil }
             let isInside = !hasFolder && (present?.isFolder == true || isPlace)
@@ -92,7 +96,7 @@ enum CopyCommand {
                 Terminal.write("\(verb) \(TransferText.counted(files.count, what))\n", to: .errors)
             }
         } catch { throw .transfer(error) }
-        return ExitStatus.done
+        return ExitStatus.success
     }
 
     static func run(
@@ -115,7 +119,7 @@ enum CopyCommand {
         }
         let progress = TransferProgress(searches: plans.count)
         let display = ProgressDisplay(verb, progress, isQuiet: options.flag("quiet"), environment)
-        try await ClientCommand.running(client, environment, display) {
+        try await ClientCommand.runTransfer(client, environment, display) {
             () async throws(FileClientError) in
             for plan in plans {
                 try await client.copy(

@@ -2,9 +2,9 @@ import FileClient
 import IORuntime
 import Settings
 
-/// `holdfast link` with the session of `holdfast login`: links into drives.
+/// `holdfast link` with a session: manages public links to files and folders in drives.
 struct DriveLinkCommand {
-    /// Options that links into buckets don't have.
+    /// The options that links to buckets don't have.
     static let ownOptions = ["password-file", "label", "revoke", "change", "downloads"]
     static let ownFlags = ["upload"]
     private static let termOptions = [
@@ -12,7 +12,7 @@ struct DriveLinkCommand {
     ]
 
     private enum Action {
-        case make
+        case create
         case list
         case change(String)
         case revoke(String)
@@ -25,11 +25,12 @@ struct DriveLinkCommand {
         var words = options.operands[...]
         if words.first == "create", words.count > 1 { words.removeFirst() }
         guard words.count == 1, let path = words.first else {
-            throw .usage("\(options.operands.last ?? "") is one word too many")
+            throw .usage("unexpected argument '\(options.operands.last ?? "")'")
         }
         for name in LinkOptions.names
         where options.isGiven(name) && !["list", "expires"].contains(name) {
-            throw .usage("--\(name) is for links into buckets, which need an access key")
+            throw .usage(
+                "option '--\(name)' is only for links to buckets, which require an access key")
         }
         self.path = path
         if options.flag("list") {
@@ -39,18 +40,18 @@ struct DriveLinkCommand {
         } else if let id = options.value("change") {
             self.action = .change(id)
         } else {
-            self.action = .make
+            self.action = .create
         }
         let allowed: [String] =
             switch self.action {
-            case .make: Self.termOptions
+            case .create: Self.termOptions
             case .list: ["list", "json"]
             case .change: ["change"] + Self.termOptions
             case .revoke: ["revoke"]
             }
         for name in ["list", "revoke", "change", "json", "all"] + Self.termOptions
         where options.isGiven(name) && !allowed.contains(name) {
-            throw .usage("--\(name) does not belong to this use of link")
+            throw .usage("option '--\(name)' cannot be used with this form of link")
         }
     }
 
@@ -64,15 +65,15 @@ struct DriveLinkCommand {
         }
         guard let file = found else {
             throw .usage(
-                "\(self.path) is in no drive that you can see; a link into a bucket needs an access "
-                    + "key (HOLDFAST_KEY)")
+                "\(self.path) is not in a drive that you can access; links to buckets require an "
+                    + "access key (HOLDFAST_KEY)")
         }
         guard file.isFolder || !terms.collectsFiles else {
-            throw .usage("--upload: \(file.path) is a file, and only a folder can collect files")
+            throw .usage("option '--upload' requires a folder, but \(file.path) is a file")
         }
         do throws(FileClientError) {
             switch self.action {
-            case .make: return Self.write(try await drives.link(to: file, terms) + "\n")
+            case .create: return Self.write(try await drives.link(to: file, terms) + "\n")
             case .list:
                 let links = try await drives.links(to: file)
                 return Self.write(options.flag("json") ? Self.json(links) : Self.text(links))
@@ -80,45 +81,45 @@ struct DriveLinkCommand {
                 guard try await drives.change(link: id, to: file, terms) else {
                     return Self.notFound(id, file)
                 }
-                return Self.write("changed: the URL stays the same\n")
+                return Self.write("link updated; the URL is unchanged\n")
             case .revoke(let id):
                 guard try await drives.revoke(link: id, to: file) else {
                     return Self.notFound(id, file)
                 }
-                return Self.write("revoked: no edge accepts the link from now on\n")
+                return Self.write("link revoked\n")
             }
         } catch { throw .transfer(error) }
     }
 
     private static func notFound(_ id: String, _ file: DriveFile) -> Int32 {
         ErrorLine.write(
-            "\(file.path) has no link \(id); holdfast link \(file.path) --list shows those it has")
+            "link \(id) not found; see holdfast link \(file.path) --list")
         return ExitStatus.notFound
     }
 
     private static func terms(
         _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws(CommandError) -> DriveLinkTerms {
-        var terms = DriveLinkTerms()
+    ) async throws(CommandError) -> SharedLinkOptions {
+        var terms = SharedLinkOptions()
         do throws(SettingsError) {
             let sources = SettingSources(options: options)
             terms.expiresInSeconds = try sources.seconds(
-                "expires", in: DriveLinkTerms.expiresRange)
+                "expires", in: SharedLinkOptions.expiresRange)
             terms.maxDownloads = try sources.number(
-                "downloads", in: DriveLinkTerms.downloadsRange)
+                "downloads", in: SharedLinkOptions.downloadsRange)
         } catch { throw .settings(error) }
         terms.password = try await ClientCommand.firstLine(
             ofFile: "password-file", options, environment)
         terms.label = options.value("label")
         terms.collectsFiles = options.flag("upload")
         guard !terms.collectsFiles || terms.maxDownloads == nil else {
-            throw .usage("--upload and --downloads do not belong together")
+            throw .usage("options '--upload' and '--downloads' cannot be used together")
         }
         return terms
     }
 
     private static func write(_ text: String) -> Int32 {
-        Terminal.write(text, to: .output) ? ExitStatus.done : ExitStatus.failed
+        Terminal.write(text, to: .output) ? ExitStatus.success : ExitStatus.failure
     }
 
     private struct Line: Encodable {
@@ -134,7 +135,7 @@ struct DriveLinkCommand {
         let problem: String?
     }
 
-    private static func json(_ links: [DriveLink]) -> String {
+    private static func json(_ links: [SharedLink]) -> String {
         links.map {
             JSONLine.text(
                 Line(
@@ -144,21 +145,21 @@ struct DriveLinkCommand {
         }.joined()
     }
 
-    private static func text(_ links: [DriveLink]) -> String {
+    private static func text(_ links: [SharedLink]) -> String {
         ListedRows.text(
             links.map { link in
                 [
                     link.id, ListTime.text(link.created), link.createdBy,
-                    link.expires.map { "until \(ListTime.text($0))" } ?? "until revoked",
+                    link.expires.map { "expires \(ListTime.text($0))" } ?? "no expiry",
                     link.hasPassword ? "password" : "", Self.use(of: link), link.label,
-                    link.problem.map { "doesn't work: \($0)" } ?? "",
+                    link.problem.map { "inactive: \($0)" } ?? "",
                 ]
             })
     }
 
-    private static func use(of link: DriveLink) -> String {
-        guard link.role != ShareRole.uploader.rawValue else { return "collects files" }
-        guard let most = link.maxDownloads else { return "" }
-        return "\(link.downloads) of \(most) downloads"
+    private static func use(of link: SharedLink) -> String {
+        guard link.role != ShareRole.uploader.rawValue else { return "upload only" }
+        guard let limit = link.maxDownloads else { return "" }
+        return "\(link.downloads) of \(limit) downloads"
     }
 }

@@ -6,23 +6,26 @@ enum GetCommand {
     static let subcommand = Subcommand(
         name: "get", summary: "download objects into a directory",
         help: """
-            holdfast get BUCKET[/PREFIX] DIR
+            Usage: holdfast get BUCKET[/PREFIX] DIR
 
-            Downloads the object PREFIX and everything in the folder PREFIX/ into DIR, and
-            verifies each checksum. PREFIX/a/b becomes DIR/a/b; nothing is written outside
-            DIR. A file appears under its name when it is complete, and replaces an older
-            one. To resume an interrupted download, repeat the command: holdfast help resume
-            If DIR is empty, many small files of a drive come as one archive, without
-            checksums unless you add --verify.
+            Download the object PREFIX and everything in the folder PREFIX/ into DIR, and
+            verify the checksums. PREFIX/a/b becomes DIR/a/b; nothing is written outside
+            DIR. Each file is renamed into place when complete, replacing an existing one.
+            To resume an interrupted download, run it again; see holdfast help resume.
 
-              --include PATTERN  only objects that match; see holdfast help patterns
-              --exclude PATTERN  skip objects that match
-              --skip-same        skip files that already have the object's content
-              --skip-unchanged   the same, but keep modification times and trust them
+            If DIR is empty, a drive's small files are downloaded as one archive, without
+            checksums unless you pass --verify.
+
+              --include PATTERN  download only matching objects; see holdfast help patterns
+              --exclude PATTERN  skip matching objects
+              --skip-same        skip files whose content is identical
+              --skip-unchanged   skip files with the same size and modification time, and
+                                 preserve modification times
               --verify           read each file back; fail if there is no checksum
-              --sync             make each file durable before the next one begins
+              --sync             flush each file to disk before starting the next
               --quiet            print only errors
             \(ClientCommand.optionsHelp)
+
             """,
         parser: ClientCommand.parser(
             flags: ["quiet", "sync", "skip-same", "skip-unchanged", "verify"],
@@ -38,14 +41,16 @@ enum GetCommand {
             wanted.keepsTimes = options.flag("skip-unchanged")
             wanted.syncs = options.flag("sync")
             let transfer = wanted
-            guard !directory.isEmpty else { throw .usage("DIR is empty") }
+            guard !directory.isEmpty else { throw .usage("DIR must not be empty") }
             guard directory != "-" else {
-                throw .usage("- is no DIR: holdfast cat writes to standard output (or give ./-)")
+                throw .usage(
+                    "cannot download to '-'; use holdfast cat for standard output, or ./- for a "
+                        + "directory of that name")
             }
             let progress = TransferProgress()
             let display = ProgressDisplay(
-                "fetched", progress, isQuiet: options.flag("quiet"), environment)
-            try await ClientCommand.running(client, environment, display) {
+                "downloaded", progress, isQuiet: options.flag("quiet"), environment)
+            try await ClientCommand.runTransfer(client, environment, display) {
                 () async throws(FileClientError) in
                 try await client.get(
                     path, into: directory, options: transfer, progress: progress,

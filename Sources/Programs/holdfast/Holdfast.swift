@@ -1,3 +1,8 @@
+// holdfast is the one binary: it runs a node, administers a cluster, and transfers files. Start
+// with `Subcommand.all`, the table of commands; each has a file with its help, options and code.
+// `ClientCommand` has what the commands that talk to edges share, and `HelpTopic` has the help
+// pages that belong to no single command.
+
 import CThumbnail
 import FileClient
 import IORuntime
@@ -5,32 +10,31 @@ import Node
 import Primitives
 import Settings
 
-/// The program: finds the subcommand, reads its options, runs it, and exits with its status (see
-/// `ExitStatus`).
+/// Finds the subcommand, parses its options, runs it, and exits with an `ExitStatus`.
 @main
 enum Holdfast {
     static func main() {
         var words = ProgramEnvironment.arguments[...]
-        // Edges start this. It must give up its rights before there are threads.
-        if words == ["picture"] { holdfast_thumbnail_process() }
-        guard let name = words.popFirst() else { Self.leave(usage: "a command is missing") }
+        // Edges run this hidden command. It must enter its sandbox before any thread starts.
+        if words == ["thumbnail"] { holdfast_thumbnail_process() }
+        guard let name = words.popFirst() else { Self.exit(usage: "missing command") }
         if ["version", "--version"].contains(name) {
-            Self.leave(help: "holdfast \(StatusDocument.version)\n")
+            Self.exit(help: "holdfast \(StatusDocument.version)\n")
         }
         if ["help", "--help", "-h"].contains(name) {
-            guard let topic = words.first else { Self.leave(help: Self.help) }
+            guard let topic = words.first else { Self.exit(help: Self.help) }
             guard let text = Self.help(of: topic) else {
-                Self.leave(usage: "there is no command and no topic \(topic)")
+                Self.exit(usage: "unknown command or help topic '\(topic)'")
             }
-            Self.leave(help: text)
+            Self.exit(help: text)
         }
         guard let command = Subcommand.all.first(where: { $0.name == name }) else {
-            Self.leave(usage: "there is no command \(name)")
+            Self.exit(usage: "unknown command '\(name)'")
         }
         let options: ParsedOptions
         do throws(OptionError) { options = try command.parser.parse(Array(words)) } catch {
-            guard error != .helpWanted else { Self.leave(help: command.help) }
-            Self.leave(usage: "\(name): \(error)", seeAlso: "holdfast \(name) --help")
+            guard error != .helpRequested else { Self.exit(help: command.help) }
+            Self.exit(usage: "\(name): \(error)", seeAlso: "holdfast \(name) --help")
         }
         ResourceLimits.keepLargeBuffers()
         RealEnvironment.run(loopCount: command.loopCount(options)) { environment in
@@ -44,16 +48,17 @@ enum Holdfast {
     }
 
     private static var help: String {
-        """
-        holdfast COMMAND …: a self-hosted file store
-        \(TextTable.lines(Self.summaries).map { "  " + $0 }.joined(separator: "\n"))
-        \(Self.filled(["More:", "holdfast", "help", "COMMAND,", "or"] + Self.topics))
+        let topics = HelpTopic.all.map(\.name).joined(separator: " ")
+        return """
+            Usage: holdfast COMMAND [OPTIONS]     (details: holdfast help COMMAND)
+            \(TextTable.lines(Self.summaries).map { "  " + $0 }.joined(separator: "\n"))
+            \(HelpText.wrap("Help topics: " + topics).joined(separator: "\n"))
 
-        """
+            """
     }
 
-    /// Names and summaries. Neighbours with the same summary share a row, so that the page fits a
-    /// screen.
+    /// The rows of the command list. Adjacent commands with the same summary share a row, so that
+    /// the page fits on one screen.
     private static var summaries: [[String]] {
         var rows: [[String]] = []
         for command in Subcommand.all {
@@ -66,39 +71,21 @@ enum Holdfast {
         return rows
     }
 
-    private static var topics: [String] { HelpTopic.all.map(\.name) }
-
-    /// Words in lines of 80 columns at most.
-    private static func filled(_ words: [String]) -> String {
-        var lines = [""]
-        for word in words {
-            let line = lines[lines.count - 1]
-            if line.isEmpty {
-                lines[lines.count - 1] = word
-            } else if line.count + 1 + word.count <= 80 {
-                lines[lines.count - 1] += " " + word
-            } else {
-                lines.append(word)
-            }
-        }
-        return lines.joined(separator: "\n")
-    }
-
     private static func help(of name: String) -> String? {
         Subcommand.all.first { $0.name == name }?.help
             ?? HelpTopic.all.first { $0.name == name }?.text
     }
 
-    private static func leave(help: String) -> Never {
-        Self.leave(Terminal.write(help, to: .output) ? 0 : 1)
+    private static func exit(help: String) -> Never {
+        Self.exit(Terminal.write(help, to: .output) ? 0 : 1)
     }
 
-    private static func leave(usage text: String, seeAlso: String = "holdfast --help") -> Never {
+    private static func exit(usage text: String, seeAlso: String = "holdfast --help") -> Never {
         ErrorLine.write("\(text) (see \(seeAlso))")
-        Self.leave(2)
+        Self.exit(2)
     }
 
-    private static func leave(_ status: Int32) -> Never {
+    private static func exit(_ status: Int32) -> Never {
         RealEnvironment.run(loopCount: 1) { _ in status }
     }
 }

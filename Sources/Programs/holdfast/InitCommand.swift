@@ -6,46 +6,42 @@ import Node
 import Primitives
 import Settings
 
-/// `holdfast init`: makes the files that a new cluster needs before its first node starts.
+/// `holdfast init`: creates the cluster directory that is needed before the first node starts.
 ///
-/// | below DIR             | content                                                          |
-/// |-----------------------|------------------------------------------------------------------|
-/// | `node-I/identity/`    | the identity of node I, which the operator copies to its machine |
-/// | `authority/ca.pem`    | the certificate that clients of HTTPS trust                      |
-/// | `authority/ca.key`    | signs certificates for more nodes; must stay with the operator   |
-/// | `admin-password`      | of the first user, admin, who manages the others               |
-/// | `env`                 | variables for a shell: edges, access key, secret; written last   |
+/// - `node-I/identity/`: the identity of node I, which the operator copies to its machine.
+/// - `authority/ca.pem`: the CA certificate that HTTPS clients trust.
+/// - `authority/ca.key`: signs the certificates of new nodes; must stay with the operator.
+/// - `admin-password`: the password of the first user, admin.
+/// - `env`: shell variables with the edges and the first access key.
 struct InitCommand {
     static let subcommand = Subcommand(
-        name: "init", summary: "create the identities of a new cluster's nodes",
+        name: "init", summary: "create a new cluster's identities and keys",
         help: """
-            holdfast init --dir DIR --nodes N [--data-groups G] [--base-port P]
-                          [--host ADDRESS,…] [--zones ZONE,…] [--plain-http] [--open-admin]
+            Usage: holdfast init --dir DIR --nodes N [OPTIONS]
 
-            Creates the identities of a new cluster's nodes, its certificate authority, its
-            first access key and its first user in DIR. Starts nothing. DIR must be new or
-            empty. The user is admin, and may manage others; DIR/admin-password has the
-            password.
+            Create a cluster's node identities, certificate authority, first access key and
+            first user in DIR, which must be new or empty. No node is started. The user is
+            the administrator admin, whose password is written to DIR/admin-password.
 
-              --dir DIR          the directory to create
-              --nodes N          1, or 3 to 99; five tolerate the loss of any two
-              --data-groups G    Raft groups that share the metadata, 1 to 64 (4: with the
-                                 system group, each of five nodes leads one)
+              --dir DIR          the cluster directory to create
+              --nodes N          1, or 3 to 99; five nodes tolerate the loss of any two
+              --data-groups G    Raft groups that share the metadata, 1 to 64 (default 4;
+                                 with the system group, each of five nodes leads one)
               --base-port P      node I listens on P+I (HTTP), P+400+I (HTTPS), P+100+I
-                                 (admin) and P+200+I (nodes) (9000)
-              --host ADDRESS,…   the numeric address of each node, or one for all of them
-                                 (127.0.0.1). HTTP and admin still listen on 127.0.0.1 only
-              --zones ZONE,…     what fails together with each node: a rack, a site. Copies
-                                 go to different zones. Each of three zones holds a copy of
-                                 everything, so keep them equal (each node its own zone)
-              --plain-http       also serve HTTP without TLS on that address: anyone on the
-                                 network path can read signatures and bodies
-              --open-admin       also serve admin on that address: anyone who reaches it can
-                                 read metrics, health and status without a key
+                                 (admin) and P+200+I (peers) (default 9000)
+              --host ADDRESS,…   the IP address of each node, or one for all (default
+                                 127.0.0.1). HTTP and admin still listen on loopback only
+              --zones ZONE,…     the failure domain of each node, such as a rack or a site
+                                 (default: one per node). With three zones, each stores a
+                                 copy of everything, so give them equal capacity
+              --plain-http       also serve unencrypted HTTP on --host; anyone on the
+                                 network path can read signatures and data
+              --expose-admin     also serve the admin port on --host; anyone who can reach
+                                 it can read metrics, health and status
 
             """,
         parser: OptionParser(
-            flags: ["plain-http", "open-admin"],
+            flags: ["plain-http", "expose-admin"],
             values: ["dir", "nodes", "data-groups", "base-port", "host", "zones"]),
         run: { options, environment async throws(CommandError) in
             try await InitCommand(options).run(in: environment)
@@ -71,24 +67,25 @@ struct InitCommand {
             dataGroups = try sources.number("data-groups", in: NewCluster.dataGroupsRange)
             basePort = try sources.number("base-port", in: Self.basePortRange)
         } catch { throw .settings(error) }
-        guard let count else { throw .usage("--nodes is missing: 1, or 3 to 99") }
+        guard let count else { throw .usage("missing option '--nodes': expected 1, or 3 to 99") }
         guard count != 2 else {
             throw .usage(
-                "two nodes cannot go on without each other: neither alone is a majority, so a "
-                    + "cluster of two fails twice as often as one node; take 1, or 3 and more")
+                "a cluster can't have two nodes: a quorum needs both, so it would fail twice as "
+                    + "often as one node. Use 1, or 3 or more")
         }
         let hosts = SettingSources.list(options.value("host") ?? Self.defaultHost)
         guard hosts.count == 1 || hosts.count == count else {
             throw .usage(
-                "--host names \(hosts.count) addresses for \(count) nodes: give one for each, or one"
+                "--host has \(hosts.count) addresses for \(count) nodes; pass one per node, or "
+                    + "one for all"
             )
         }
         for host in hosts where !SocketAddress(host: host, port: 1).isNumeric {
-            throw .usage("--host: \(host) is not a numeric address")
+            throw .usage("--host: '\(host)' is not an IP address")
         }
         let zones = options.value("zones").map { SettingSources.list($0) }
         if let zones, zones.count != count {
-            throw .usage("--zones names \(zones.count) zones for \(count) nodes: give one for each")
+            throw .usage("--zones has \(zones.count) zones for \(count) nodes; pass one per node")
         }
         for zone in zones ?? [] where zone.utf8.count > NewCluster.zoneLimitBytes {
             throw .usage("--zones: \(zone) is longer than \(NewCluster.zoneLimitBytes) bytes")
@@ -98,11 +95,11 @@ struct InitCommand {
         self.plans = Self.plans(
             count, basePort: basePort ?? Self.defaultBasePort,
             hosts: hosts, zones: zones,
-            isPlainAnywhere: options.flag("plain-http"),
-            isAdminAnywhere: options.flag("open-admin"))
+            exposesHTTP: options.flag("plain-http"),
+            exposesAdmin: options.flag("expose-admin"))
     }
 
-    /// Makes the files. Changes no existing file.
+    /// Creates the files. Never changes an existing file.
     func run(in environment: any Environment) async throws(CommandError) {
         ProgramEnvironment.keepNewFilesPrivate()
         let files = environment.files
@@ -111,31 +108,31 @@ struct InitCommand {
             try Self.checkIsNew(directory, files)
         }
         let passwords = PasswordHashing(environment)
-        let password = passwords.makePassword()
+        let password = passwords.generatePassword()
         guard let record = await passwords.record(of: password, from: nil) else {
-            throw .failed("there is no memory to hash a password")
+            throw .failed("not enough memory to hash the password")
         }
         let cluster: NewCluster
         do throws(NewCluster.Failure) {
             cluster = try NewCluster(
                 nodes: self.plans, dataGroups: self.dataGroups, now: environment.wallClock,
                 password: record, randomness: environment.randomBytes)
-        } catch { throw .failed("the cluster cannot be made: \(error)") }
-        let doors = self.plans.map {
-            ShellVariables.Doors(edge: $0.edge, https: $0.https, admin: $0.admin)
+        } catch { throw .failed("cannot create the cluster: \(error)") }
+        let listeners = self.plans.map {
+            ShellVariables.Listeners(edge: $0.edge, https: $0.https, admin: $0.admin)
         }
-        let variables = ShellVariables(of: cluster, doors: doors, directory: directory).text
+        let variables = ShellVariables(of: cluster, listeners: listeners, directory: directory).text
         do throws(FileError) {
             try await environment.blocking(.disk) { () throws(FileError) in
                 try Self.write(
                     cluster, password: password, variables: variables, into: directory, files)
             }
-        } catch { throw .failed("\(error); remove \(directory) before the next try") }
+        } catch { throw .failed("\(error); remove \(directory) before trying again") }
         let count = self.plans.count
         Terminal.write(
-            "made cluster \(cluster.cluster) of \(count) \(count == 1 ? "node" : "nodes") in "
-                + "\(directory)\nthe first user is \(NewCluster.administrator), with the password in "
-                + "\(directory)/admin-password\n", to: .output)
+            "created cluster \(cluster.cluster) with \(count) \(count == 1 ? "node" : "nodes") "
+                + "in \(directory)\nthe first user is \(NewCluster.administrator); the password "
+                + "is in \(directory)/admin-password\n", to: .output)
     }
 
     private static func checkIsNew(
@@ -144,18 +141,18 @@ struct InitCommand {
         let (isCluster, isEmpty): (Bool, Bool)
         do throws(FileError) {
             isCluster = try files.status(directory + "/env") != nil
-            let isThere = try files.status(directory) != nil
-            isEmpty = isThere ? try files.list(directory).isEmpty : true
+            let exists = try files.status(directory) != nil
+            isEmpty = exists ? try files.list(directory).isEmpty : true
         } catch { throw .failed("\(error)") }
         guard !isCluster else {
             throw .failed(
-                "\(directory) holds a cluster already, and making another would destroy its keys: "
-                    + "choose another --dir, or remove this one with its data first")
+                "\(directory) already contains a cluster, whose keys would be overwritten; "
+                    + "choose another --dir, or remove the cluster and its data first")
         }
         guard isEmpty else {
             throw .failed(
-                "\(directory) is not empty and holds no whole cluster (an earlier init may have "
-                    + "stopped half-way): remove it or choose another --dir")
+                "\(directory) is not empty (an earlier init may have been interrupted); remove "
+                    + "it or choose another --dir")
         }
     }
 
@@ -181,15 +178,15 @@ struct InitCommand {
 
 extension InitCommand {
     static func plans(
-        _ count: Int, basePort: Int, hosts: [String], zones: [String]?, isPlainAnywhere: Bool,
-        isAdminAnywhere: Bool
+        _ count: Int, basePort: Int, hosts: [String], zones: [String]?, exposesHTTP: Bool,
+        exposesAdmin: Bool
     ) -> [NewCluster.NodePlan] {
         (1...count).map { number in
             NewCluster.NodePlan(
                 node: NodeID(UInt32(number)), zone: zones?[number - 1],
                 host: hosts[(number - 1) % hosts.count], base: basePort,
-                isPlainAnywhere: isPlainAnywhere,
-                isAdminAnywhere: isAdminAnywhere)
+                exposesHTTP: exposesHTTP,
+                exposesAdmin: exposesAdmin)
         }
     }
 

@@ -1,6 +1,6 @@
 import Formats
 
-/// One value as a line of JSON, its members in the order of their names.
+/// Encodes a value as one line of JSON, with sorted keys.
 enum JSONLine {
     struct Bucket: Encodable {
         let bucket: String
@@ -11,7 +11,7 @@ enum JSONLine {
         do {
             return String(decoding: try JSONValue(encoding: value).line, as: UTF8.self)
         } catch {
-            // Cannot happen: the values have only texts and whole numbers.
+            // Unreachable: the values contain only strings, Booleans and integers.
             return "{}\n"
         }
     }

@@ -5,30 +5,32 @@ import Node
 import Primitives
 import Settings
 
-/// `holdfast key`: access keys and keys of links. Needs the cluster's authority.
+/// `holdfast key`: manages access keys and link keys. Needs the cluster's certificate authority.
 struct KeyCommand {
     static let subcommand = Subcommand(
         name: "key", summary: "create, list, disable and revoke keys",
         help: """
-            holdfast key list --dir DIR [--json]
-            holdfast key create OWNER --dir DIR [--json]
-            holdfast key disable|enable|revoke ID --dir DIR
-            holdfast key rotate-links --dir DIR
-            holdfast key add-signer FILE --owner OWNER --dir DIR  (holdfast help signers)
-            holdfast key list-master|rotate-master|drop-master … (holdfast help master-keys)
+            Usage: holdfast key list [--json]
+                   holdfast key create OWNER [--json]
+                   holdfast key disable|enable|revoke ID
+                   holdfast key rotate-links
 
-            Manages the keys of a running cluster. DIR, or HOLDFAST_DIR, is the directory
-            that holdfast init made.
+            Manage the keys of a running cluster. Requires --dir DIR or HOLDFAST_DIR, the
+            cluster directory created by holdfast init.
 
-            list          shows every key with its owner and state
-            create        makes an access key for OWNER. It gives full access to the buckets
-                          of that owner and to no others. The secret is shown only once
-            disable       makes every edge refuse an access key within a second; enable
-                          allows it again
-            revoke        removes a key permanently. If it signs links, they stop working
-                          within 5 s
-            rotate-links  makes a new key pair for signing links. Older links keep working
-                          until their key is revoked
+              list          list all keys with their owner and state
+              create        create an access key with full access to OWNER's buckets and no
+                            others. The secret is shown only once
+              disable       suspend an access key; takes effect within a second
+              enable        reactivate a disabled access key
+              revoke        delete a key permanently. Links that it has signed stop working
+                            within 5 seconds
+              rotate-links  create a new link signing key. Existing links keep working until
+                            their key is revoked
+
+            See also:
+              holdfast help signers      add-signer, for CloudFront-style signed URLs
+              holdfast help master-keys  list-master, rotate-master and drop-master
 
             """,
         verbs: KeyCommand.verbs + MasterKeyCommand.verbs,
@@ -39,12 +41,12 @@ struct KeyCommand {
             if MasterKeyCommand.verbs.contains(options.operands[0]) {
                 for name in KeyCommand.flags + KeyCommand.values + KeyCommand.lists
                 where options.isGiven(name) {
-                    throw .usage("--\(name) does not belong to \(options.operands[0])")
+                    throw .usage("option '--\(name)' cannot be used with \(options.operands[0])")
                 }
                 try await MasterKeyCommand(options).run(in: environment)
             } else {
                 for name in MasterKeyCommand.values where options.isGiven(name) {
-                    throw .usage("--\(name) belongs to drop-master")
+                    throw .option(name, requires: "drop-master")
                 }
                 try await KeyCommand(options).run(in: environment)
             }
@@ -52,26 +54,25 @@ struct KeyCommand {
         })
 
     static let signerHelp = """
-        holdfast key add-signer FILE --owner OWNER --dir DIR [--id ID] [--prefix NAME/]…
-                                     [--sha256]
+        Usage: holdfast key add-signer FILE --owner OWNER --dir DIR [OPTIONS]
 
-        Lets your application sign URLs and cookies for /BUCKET/KEY as it does for
-        Amazon CloudFront. FILE contains the public key in PEM, RSA of 2048 to 4096 bits
-        or ECDSA on P-256:
+        Let your application sign URLs and cookies for /BUCKET/KEY as it would for
+        Amazon CloudFront. FILE is the public key in PEM: RSA with 2048 to 4096 bits, or
+        ECDSA on P-256. To create one:
 
           openssl genrsa -out private.pem 2048
           openssl pkey -in private.pem -pubout -out public.pem
 
-        To sign, the application needs the private key, the ID that this command prints,
-        and the URL that the client will open, host included. Signed URLs allow GET and
-        HEAD in the buckets of OWNER. holdfast link revoke URL revokes one of them,
-        holdfast key revoke ID all.
+        To sign, the application needs the private key, the key pair ID that this
+        command prints, and the full URL, including the host. Signed URLs allow GET and
+        HEAD in OWNER's buckets. Revoke one with holdfast link revoke URL, or all with
+        holdfast key revoke ID.
 
           --owner OWNER   the owner of the buckets, as shown by holdfast key list
-          --id ID         an ID that you use already, such as K2JCJMDEHXQW5F
-          --prefix NAME/  allow only names that begin with NAME/, such as photos/ or
+          --id ID         use an existing key pair ID, such as K2JCJMDEHXQW5F
+          --prefix NAME/  allow only paths that start with NAME/, such as photos/ or
                           photos/2026/; can be repeated
-          --sha256        refuse signatures with SHA-1, the default of most signers
+          --sha256        reject SHA-1 signatures, which most signers use by default
 
         """
     static let verbs = [
@@ -97,8 +98,7 @@ struct KeyCommand {
     init(_ options: ParsedOptions) throws(CommandError) {
         let name = options.operands[0]
         guard Self.verbs.contains(name) else {
-            let verbs = (Self.verbs + MasterKeyCommand.verbs).joined(separator: ", ")
-            throw .usage("key \(name): there are \(verbs)")
+            throw .unknownCommand(name, of: "key", Self.verbs + MasterKeyCommand.verbs)
         }
         do throws(SettingsError) {
             let sources = SettingSources(
@@ -107,11 +107,11 @@ struct KeyCommand {
         } catch { throw .settings(error) }
         self.isJSON = options.flag("json")
         if self.isJSON, name != "list", name != "create" {
-            throw .usage("--json belongs to list and create")
+            throw .option("json", requires: "list or create")
         }
         if name != "add-signer" {
             for option in ["owner", "id", "prefix", "sha256"] where options.isGiven(option) {
-                throw .usage("--\(option) belongs to add-signer")
+                throw .option(option, requires: "add-signer")
             }
         }
         self.verb = try Self.verb(name, options)
@@ -122,69 +122,68 @@ struct KeyCommand {
     ) throws(CommandError) -> Verb {
         let words = options.operands.dropFirst()
         if name == "list" || name == "rotate-links" {
-            guard words.isEmpty else { throw .usage("key \(name) takes no more words") }
+            guard words.isEmpty else { throw .usage("key \(name) takes no arguments") }
             return name == "list" ? .list : .rotateLinks
         }
         guard let word = words.first, words.count == 1 else {
             let wanted = ["create": "OWNER", "add-signer": "FILE"][name] ?? "ID"
-            throw .usage("key \(name) takes one \(wanted)")
+            throw .usage("key \(name) requires exactly one \(wanted)")
         }
         switch name {
         case "create": return .create(try Self.owner(word))
         case "revoke": return .revoke(word)
         case "add-signer":
             guard let owner = options.value("owner") else {
-                throw .usage("add-signer needs --owner: whose buckets the signer opens")
+                throw .usage("missing option '--owner'")
             }
             let grant = LinkKeyGrant(
                 owner: try Self.owner(owner), prefixes: options.repeated.map(\.value),
                 onlySHA256: options.flag("sha256"))
             guard let grant else {
                 throw .usage(
-                    "--prefix is a bucket and a slash, or a folder in one: photos/2026/; at most "
-                        + "\(CatalogLimits.linkKeyPrefixes) of them")
+                    "invalid --prefix: expected a bucket or folder with a trailing slash, such "
+                        + "as photos/2026/, at most \(CatalogLimits.linkKeyPrefixes) times")
             }
             return .addSigner(file: word, id: options.value("id"), grant)
         default:
-            guard let id = AccessKeyID(word) else { throw .usage("\(word) is no access key") }
+            guard let id = AccessKeyID(word) else {
+                throw .usage("invalid access key ID '\(word)'")
+            }
             return .set(name == "disable" ? .disabled : .active, id)
         }
     }
 
     private static func owner(_ text: String) throws(CommandError) -> OwnerID {
         guard let owner = OwnerID(text) else {
-            throw .usage("an owner's name is 1 to 64 visible ASCII characters, without blanks")
+            throw .usage(
+                "invalid owner name: expected 1 to 64 printable ASCII characters without spaces")
         }
         return owner
     }
 
     func run(in environment: RealEnvironment) async throws(CommandError) {
-        let (directory, files, now) = (self.directory, environment.files, environment.wallClock)
-        do throws(OperatorError) {
-            let identity = try await environment.blocking(.disk) {
-                () throws(OperatorError) -> OperatorIdentity in
-                try OperatorIdentity(clusterDirectory: directory, now: now, files)
-            }
-            let cluster = try ClusterOperator(identity, in: environment)
+        try await ClusterOperator.run(clusterDirectory: self.directory, in: environment) {
+            cluster, _ throws(OperatorError) in
             switch self.verb {
-            case .list: self.tell(try await cluster.keys())
-            case .create(let owner): self.tell(try await cluster.createAccessKey(for: owner), owner)
+            case .list: self.report(try await cluster.keys())
+            case .create(let owner):
+                self.report(try await cluster.createAccessKey(for: owner), owner)
             case .set(let state, let id):
                 try await cluster.set(state, of: id)
-                Self.say(
+                OutputLine.write(
                     state == .active
-                        ? "access key \(id) may be used again"
-                        : "access key \(id) is disabled; a second later no edge honours it")
-            case .revoke(let id): Self.tell(try await cluster.revokeKey(id), id)
+                        ? "enabled access key \(id)"
+                        : "disabled access key \(id); takes effect within a second")
+            case .revoke(let id): Self.report(try await cluster.revokeKey(id), id)
             case .rotateLinks:
                 let key = try await cluster.rotateLinkKey()
-                Self.say("key \(key.id) signs links from now on; those of older keys still hold")
+                OutputLine.write("created link signing key \(key.id); existing links remain valid")
             case .addSigner(let file, let id, let grant):
                 let key = try await self.publicKey(in: file, environment)
                 let added = try await cluster.addSigner(key, id: id, grant: grant)
-                Self.say("key pair \(added.id) opens \(Self.extent(of: grant))")
+                OutputLine.write("added key pair \(added.id) for \(Self.scope(of: grant))")
             }
-        } catch { throw .failed("\(error)") }
+        }
     }
 
     private func publicKey(
@@ -201,10 +200,11 @@ struct KeyCommand {
             let reason =
                 switch error {
                 case .isPrivate:
-                    "this is a private key, which the cluster must not have; its public half comes "
-                        + "from openssl pkey -in \(file) -pubout"
-                case .unreadable: "there is no public key in PEM in it"
-                case .unfitKind: "it is neither RSA of 2048 to 4096 bits nor ECDSA on P-256"
+                    "expected a public key, but found a private key; extract the public key with "
+                        + "openssl pkey -in \(file) -pubout"
+                case .unreadable: "no PEM public key found"
+                case .unsupportedType:
+                    "unsupported key type: expected RSA with 2048 to 4096 bits, or ECDSA on P-256"
                 }
             throw .unreadable(path: file, reason)
         }
@@ -223,8 +223,8 @@ extension KeyCommand {
         var secret: String?
     }
 
-    private func tell(_ keys: ClusterOperator.Keys) {
-        // The newest key, which has the greatest number, signs links.
+    private func report(_ keys: ClusterOperator.Keys) {
+        // The key with the highest number is the newest, and signs new links.
         let signing = keys.linkKeys.compactMap { UInt32($0.id) }.max().map(String.init)
         if self.isJSON {
             let lines =
@@ -236,59 +236,59 @@ extension KeyCommand {
                     guard let grant = key.grant else {
                         return Line(
                             key: key.id, kind: "links",
-                            state: key.id == signing ? "signing" : "honoured")
+                            state: key.id == signing ? "signing" : "verifying")
                     }
                     return Line(
-                        key: key.id, kind: "signer", owner: grant.owner.text, state: "honoured",
+                        key: key.id, kind: "signer", owner: grant.owner.text, state: "active",
                         prefixes: grant.prefixes)
                 }
             Terminal.write(lines.map(JSONLine.text).joined(), to: .output)
             return
         }
         for key in keys.accessKeys {
-            Self.say("\(key.id)  access key of \(key.owner), \(key.state)")
+            OutputLine.write("\(key.id)  access key of \(key.owner), \(key.state)")
         }
         for key in keys.linkKeys {
             if let grant = key.grant {
-                let hash = grant.onlySHA256 ? ", by SHA-256 alone" : ""
-                Self.say("\(key.id)  signer for CloudFront, opens \(Self.extent(of: grant))\(hash)")
+                let hash = grant.onlySHA256 ? ", SHA-256 only" : ""
+                OutputLine.write("\(key.id)  CloudFront signer for \(Self.scope(of: grant))\(hash)")
             } else {
-                Self.say(
-                    "\(key.id)  key of links, "
-                        + (key.id == signing ? "signs them now" : "its links still hold"))
+                OutputLine.write(
+                    "\(key.id)  link signing key, "
+                        + (key.id == signing ? "current" : "verification only"))
             }
         }
     }
 
-    private func tell(_ made: (id: AccessKeyID, secret: String), _ owner: OwnerID) {
+    private func report(_ made: (id: AccessKeyID, secret: String), _ owner: OwnerID) {
         if self.isJSON {
             let line = Line(
                 key: made.id.text, kind: "access", owner: owner.text, secret: made.secret)
             Terminal.write(JSONLine.text(line), to: .output)
         } else {
-            Self.say(
+            OutputLine.write(
                 "export HOLDFAST_KEY='\(made.id)' HOLDFAST_SECRET='\(made.secret)'\n"
                     + "export AWS_ACCESS_KEY_ID='\(made.id)' AWS_SECRET_ACCESS_KEY='\(made.secret)'"
             )
         }
     }
 
-    private static func tell(_ revoked: ClusterOperator.Revoked, _ id: String) {
+    private static func report(_ revoked: ClusterOperator.Revoked, _ id: String) {
         switch revoked {
         case .accessKey(let owner):
-            Self.say("access key \(id) of \(owner) is gone; a second later no edge honours it")
+            OutputLine.write("revoked access key \(id) of \(owner); takes effect within a second")
         case .linkKey:
-            Self.say("key \(id) is gone; 5 s later no edge honours a link that it has signed")
+            OutputLine.write(
+                "revoked link signing key \(id); its links stop working within 5 seconds")
         case .signer(let owner):
-            Self.say("key pair \(id) opens nothing of \(owner) any more")
+            OutputLine.write("revoked key pair \(id) of \(owner)")
         }
     }
 
-    private static func extent(of grant: LinkKeyGrant) -> String {
+    private static func scope(of grant: LinkKeyGrant) -> String {
         grant.prefixes.isEmpty
             ? "all buckets of \(grant.owner)"
             : "\(grant.prefixes.joined(separator: " ")) of \(grant.owner)"
     }
 
-    private static func say(_ text: String) { Terminal.write(text + "\n", to: .output) }
 }

@@ -4,28 +4,24 @@ import Node
 import Primitives
 import Settings
 
-/// `holdfast layout`: shows and changes which stores hold which chunks.
+/// `holdfast layout`: shows and changes how chunks are assigned to stores.
 struct LayoutCommand {
     static let subcommand = Subcommand(
-        name: "layout", summary: "show which stores hold the chunks, and change it",
+        name: "layout", summary: "show and change how chunks are assigned to stores",
         help: """
-            holdfast layout show --dir DIR
-            holdfast layout plan --dir DIR
-            holdfast layout apply --dir DIR
+            Usage: holdfast layout show|plan|apply --dir DIR
 
-            The layout says which stores hold which chunks. It follows the nodes by itself:
-            a new node gets a share by the size of its disk, and a node that is drained,
-            removed or unreachable for ten minutes loses its share. One change follows the
-            other. Run this command where the cluster's authority is.
+            The layout assigns chunks to stores. It is updated automatically, one change at
+            a time: a new node gets a share in proportion to its disk size, and a node that
+            is drained, removed or unreachable for ten minutes loses its share.
 
-            show   shows each store with its share, the odds of losing data, and how many
-                   copies are still missing
-            plan   shows what the next layout would move, and changes nothing
-            apply  applies the next layout now, even if the previous change is not finished,
-                   and waits up to an hour for all copies. If you interrupt it, the copies
-                   are still made
+              show   show each store's share, the risk of data loss, and missing copies
+              plan   show what the next layout would move, without applying it
+              apply  apply the next layout now, even if the previous change is unfinished,
+                     and wait up to an hour for replication. Replication continues if you
+                     interrupt the command
 
-              --dir DIR      the directory that holdfast init made
+              --dir DIR  the cluster directory created by holdfast init
 
             """,
         verbs: ["show", "plan", "apply"],
@@ -36,7 +32,7 @@ struct LayoutCommand {
             return 0
         })
 
-    /// How long the command waits for copies. The cluster makes them even after that.
+    /// How long the command waits for replication, which continues afterwards.
     private static let timeout: Duration = .seconds(3_600)
 
     private enum Verb: String {
@@ -54,36 +50,31 @@ struct LayoutCommand {
             self.directory = try sources.require("dir").value
         } catch { throw .settings(error) }
         guard let verb = Verb(rawValue: options.operands[0]) else {
-            throw .usage("layout \(options.operands[0]): there are show, plan and apply")
+            throw .unknownCommand(options.operands[0], of: "layout", Self.subcommand.verbs)
         }
         self.verb = verb
     }
 
     func run(in environment: RealEnvironment) async throws(CommandError) {
-        let (directory, files) = (self.directory, environment.files)
-        let now = environment.wallClock
-        do throws(OperatorError) {
-            let identity = try await environment.blocking(.disk) { () throws(OperatorError) in
-                try OperatorIdentity(clusterDirectory: directory, now: now, files)
-            }
-            let cluster = try ClusterOperator(identity, in: environment)
-            if self.verb == .show { return Self.say(try await cluster.layout()) }
+        try await ClusterOperator.run(clusterDirectory: self.directory, in: environment) {
+            cluster, _ throws(OperatorError) in
+            if self.verb == .show { return Self.write(try await cluster.layout()) }
             guard let (next, lines) = try await cluster.plannedLayout() else {
-                return Self.say(["the layout is what the nodes want"])
+                return Self.write(["the layout is up to date"])
             }
-            Self.say(lines)
+            Self.write(lines)
             guard self.verb == .apply else { return }
             let isDone = try await cluster.apply(next, by: environment.now + Self.timeout) {
-                Self.say([$0])
+                Self.write([$0])
             }
             guard isDone else {
-                throw .refused("copies are still being made: see `holdfast layout show`")
+                throw .refused("timed out; replication continues, see `holdfast layout show`")
             }
-            Self.say(["every chunk has all its copies"])
-        } catch { throw .failed("\(error)") }
+            Self.write(["all chunks are fully replicated"])
+        }
     }
 
-    private static func say(_ lines: [String]) {
+    private static func write(_ lines: [String]) {
         Terminal.write(lines.map { $0 + "\n" }.joined(), to: .output)
     }
 }

@@ -5,27 +5,28 @@ import Settings
 
 enum LinkCommand {
     static let subcommand = Subcommand(
-        name: "link", summary: "share files with users, or with all who have a URL",
+        name: "link", summary: "share files with users and teams, or by link",
         help: """
-            holdfast link [create] BUCKET/KEY    prints a URL that needs no access key
-            holdfast link show URL [--json]      shows what it allows, and if it is valid
-            holdfast link revoke URL             revokes it at every edge within a second
-            holdfast link revoke --all BUCKET    revokes every link into a bucket
+            Usage: holdfast link [create] BUCKET/KEY  create a signed URL
+                   holdfast link show URL [--json]    show its terms and whether it is valid
+                   holdfast link revoke URL           revoke it, effective within a second
+                   holdfast link revoke --all BUCKET  revoke all links to a bucket
 
             Anyone who has the URL can use it, at any edge, until it expires or is revoked.
-            Links into drives have other options: holdfast help drives
+            Links to drives have different options; see holdfast help drives.
 
-              --expires SPAN     how long it is valid: 90s, 15m, 1h, 7d (1h; at most 7d)
-              --starts SPAN      when it becomes valid, counted from now
-              --method LIST      what it allows, comma-separated: GET, PUT, DELETE (GET)
-              --prefix           for everything in the folder KEY/: insert the name of the
-                                 object before the ?
-              --network NET      only for clients in 203.0.113.7 or 203.0.113.0/24
-              --current          only for the current version, not for one that replaces it
-              --max-mib N        the largest upload, for --method PUT
-              --count N          print N links, for KEY00000000 and so on. Only paths
-                                 and queries: holdfast link --list KEY N --bucket BUCKET
+              --expires DURATION lifetime, such as 90s, 15m or 1h (default 1h, at most 7d)
+              --starts DURATION  delay until the link becomes valid
+              --method LIST      allowed methods: GET, PUT, DELETE (default GET)
+              --prefix           allow everything in the folder KEY/; insert an object's
+                                 name before the ? of the URL
+              --network CIDR     allow only clients in 203.0.113.7 or 203.0.113.0/24
+              --current          allow only the object's current version
+              --max-mib N        the maximum upload size, for --method PUT
+              --count N          create N links, for KEY00000000 and so on. To omit the
+                                 host: holdfast link --list KEY N --bucket BUCKET
             \(ClientCommand.optionsHelp)
+
             """,
         verbs: ["create", "show", "revoke"],
         parser: ClientCommand.parser(
@@ -55,11 +56,11 @@ enum LinkCommand {
         for name in DriveLinkCommand.ownOptions + DriveLinkCommand.ownFlags
         where options.isGiven(name) {
             throw .usage(
-                "--\(name) is for links into drives, which need the session of holdfast login and no "
-                    + "access key (HOLDFAST_KEY)")
+                "option '--\(name)' is only for links to drives; run holdfast login and unset "
+                    + "HOLDFAST_KEY")
         }
         for name in ["all", "json"] where options.isGiven(name) {
-            throw .usage("--\(name) belongs to \(name == "all" ? "revoke" : "show")")
+            throw .option(name, requires: name == "all" ? "revoke" : "show")
         }
         let (wanted, count) = try LinkOptions.read(options)
         do throws(FileClientError) {
@@ -78,49 +79,51 @@ enum LinkCommand {
         } catch { throw .transfer(error) }
     }
 
-    /// Tells the user if a new link opens nothing.
+    /// Warns if a new link doesn't lead to an object.
     private static func checkTarget(
         of link: SignedLink, _ path: RemotePath, _ client: FileClient
     ) async throws(FileClientError) {
-        guard try await client.objects.facts(path) != nil else {
-            // A link may be made before its object, but a mistyped name is more likely.
-            return ErrorLine.note("there is no \(path) yet; the link opens it once there is")
+        guard try await client.objects.metadata(path) != nil else {
+            // Linking to a future object is allowed, but a typo is more likely.
+            return ErrorLine.note("\(path) doesn't exist yet; the link will work once it does")
         }
         guard try await !client.links.hasTarget(link) else { return }
         ErrorLine.note(
-            "the link does not open \(path). If \(path.bucket) is a drive, make the link with the "
-                + "session of holdfast login, without an access key (HOLDFAST_KEY)")
+            "the link can't access \(path). If \(path.bucket) is a drive, run holdfast login, "
+                + "unset HOLDFAST_KEY and create the link again")
     }
 
-    /// A link that the cluster signed, or a URL that an application signed for CloudFront.
+    /// A link signed by the cluster, or a CloudFront-style URL signed by an application.
     enum GivenURL {
         case own(LinkURL)
         case signed(CloudFrontURL)
     }
 
-    /// The URL after the verb.
+    /// Parses the URL operand of `show` or `revoke`.
     static func url(_ options: ParsedOptions) throws(CommandError) -> GivenURL {
         let verb = options.operands[0]
-        guard options.operands.count == 2 else { throw .usage("link \(verb) takes one URL") }
+        guard options.operands.count == 2 else {
+            throw .usage("link \(verb) requires exactly one URL")
+        }
         for name in LinkOptions.names + DriveLinkCommand.ownOptions
             + DriveLinkCommand.ownFlags
         where options.isGiven(name) {
-            throw .usage("--\(name) does not belong to \(verb)")
+            throw .usage("option '--\(name)' cannot be used with \(verb)")
         }
         let text = options.operands[1]
         if let signed = CloudFrontURL(text) { return .signed(signed) }
         do throws(LinkURL.Failure) { return .own(try LinkURL(text)) } catch {
             guard text.contains("/s/") else { throw .usage("\(error)") }
             throw .usage(
-                "this link leads into a drive: holdfast link PATH --list shows the links of a file or "
-                    + "folder, and --revoke ID revokes one")
+                "this is a link to a drive; use holdfast link PATH --list to find it, and "
+                    + "--revoke ID to revoke it")
         }
     }
 
     static func revoke(
         _ options: ParsedOptions, _ environment: RealEnvironment
     ) async throws(CommandError) {
-        if options.isGiven("json") { throw .usage("--json belongs to show") }
+        if options.isGiven("json") { throw .option("json", requires: "show") }
         guard options.flag("all") else {
             let url = try Self.url(options)
             let links = try await Self.ownedLinks(options, environment)
@@ -130,76 +133,78 @@ enum LinkCommand {
                 case .signed(let url): try await links.revoke(url)
                 }
             } catch { throw .transfer(error) }
-            Terminal.write("revoked: no edge honours it a second from now\n", to: .output)
+            Terminal.write("link revoked; takes effect within a second\n", to: .output)
             return
         }
-        guard options.operands.count == 2 else { throw .usage("revoke --all takes one BUCKET") }
+        guard options.operands.count == 2 else {
+            throw .usage("link revoke --all requires exactly one BUCKET")
+        }
         let path = try ClientCommand.path(options.operands[1])
         guard path.isBucket else {
-            throw .usage("\(path) is no bucket; all links are those of one")
+            throw .usage("\(path) is not a bucket; --all applies to a whole bucket")
         }
         let links = try await Self.ownedLinks(options, environment)
         do throws(FileClientError) { try await links.revokeAll(into: path.bucket) } catch {
             throw .transfer(error)
         }
         Terminal.write(
-            "revoked: a second from now no edge honours a link into \(path.bucket) that was made "
-                + "before; what others sign ends with their key (holdfast help signers)\n",
+            "revoked all links to \(path.bucket); takes effect within a second. URLs from "
+                + "external signers stay valid until their key is revoked (holdfast help "
+                + "signers)\n",
             to: .output)
     }
 
-    /// For changes to links into buckets, which edges accept only from an access key.
+    /// Returns the client for revoking links to buckets, which requires an access key.
     private static func ownedLinks(
         _ options: ParsedOptions, _ environment: RealEnvironment
     ) async throws(CommandError) -> LinkClient {
         let client = try await ClientCommand.client(options, environment)
         guard client.drives == nil else {
             throw .usage(
-                "links into buckets are revoked with an access key (HOLDFAST_KEY), not with the "
-                    + "session of holdfast login")
+                "revoking links to buckets requires an access key (HOLDFAST_KEY)")
         }
         return client.links
     }
 
     // MARK: - Show
 
-    private struct Shown: Encodable {
-        let link: LinkFacts
-        let holds: Bool
+    private struct LinkReport: Encodable {
+        let link: LinkDetails
+        let valid: Bool
         let reason: String?
     }
 
-    /// Returns exit status 5 if the link is not valid.
+    /// Prints a link's terms. The exit status is 5 if the link isn't valid.
     static func show(
         _ url: GivenURL, _ options: ParsedOptions, _ environment: RealEnvironment
     ) async throws(CommandError) -> Int32 {
-        if options.isGiven("all") { throw .usage("--all belongs to revoke") }
+        if options.isGiven("all") { throw .option("all", requires: "revoke") }
         let now = environment.wallClock
         var edge: EdgeAddress?
-        // Only the edge that the URL names can check it, because the signature covers the host.
+        // The signature covers the host, so only the edge in the URL can verify it.
         if case .signed(let url) = url { edge = url.edge }
         let client = try await ClientCommand.client(options, environment, edge: edge)
-        let facts: LinkFacts
-        let standing: LinkStanding
+        let details: LinkDetails
+        let validity: LinkValidity
         do throws(FileClientError) {
             switch url {
             case .own(let url):
-                facts = LinkFacts(url, now: now)
-                standing = try await client.links.standing(of: url)
+                details = LinkDetails(url, now: now)
+                validity = try await client.links.validity(of: url)
             case .signed(let url):
-                facts = LinkFacts(url)
-                standing = try await client.links.standing(of: url)
+                details = LinkDetails(url)
+                validity = try await client.links.validity(of: url)
             }
         } catch { throw .transfer(error) }
         var reason: String?
-        if case .refused(let text) = standing { reason = text }
-        let shown = Shown(link: facts, holds: reason == nil, reason: reason)
-        let text = options.flag("json") ? JSONLine.text(shown) : Self.words(shown, now)
-        guard Terminal.write(text, to: .output) else { return ExitStatus.failed }
-        return reason == nil ? ExitStatus.done : ExitStatus.refused
+        if case .refused(let text) = validity { reason = text }
+        let shown = LinkReport(link: details, valid: reason == nil, reason: reason)
+        let text = options.flag("json") ? JSONLine.text(shown) : Self.text(shown, now)
+        guard Terminal.write(text, to: .output) else { return ExitStatus.failure }
+        return reason == nil ? ExitStatus.success : ExitStatus.denied
     }
 
-    private static func words(_ shown: Shown, _ now: Timestamp) -> String {
+    private static func text(_ shown: LinkReport, _ now: Timestamp) -> String {
         let link = shown.link
         let verbs = link.methods.map {
             ["GET": "read", "PUT": "write", "DELETE": "delete"][$0] ?? $0
@@ -208,22 +213,24 @@ enum LinkCommand {
             switch link.scope {
             case .exact: link.target
             case .prefix: "everything in \(link.target)"
-            case .pattern: "whatever \(link.target) matches"
+            case .pattern: "paths matching \(link.target)"
             }
         let left = link.expirySeconds - now.seconds
         var lines = [
-            "opens", TransferText.printable(place), "allows", verbs.joined(separator: ", "),
+            "target", TransferText.printable(place), "allows", verbs.joined(separator: ", "),
         ]
-        if let starts = link.starts { lines += ["from", starts] }
+        if let starts = link.starts { lines += ["starts", starts] }
         lines += [
-            "until",
+            "expires",
             left > 0
                 ? "\(link.expires), in \(TransferText.span(seconds: UInt64(left)))" : link.expires,
         ]
-        if let network = link.network { lines += ["only to", network] }
-        if let limit = link.bodyLimitBytes { lines += ["at most", "\(limit) bytes an upload"] }
-        if link.version != nil { lines += ["only", "the object as it was when the link was made"] }
-        lines += ["holds", shown.reason.map { "no: \(TransferText.printable($0))" } ?? "yes"]
+        if let network = link.network { lines += ["network", network] }
+        if let limit = link.bodyLimitBytes { lines += ["limit", "\(limit) bytes per upload"] }
+        if link.version != nil {
+            lines += ["version", "only the one that was current when the link was created"]
+        }
+        lines += ["valid", shown.reason.map { "no: \(TransferText.printable($0))" } ?? "yes"]
         return stride(from: 0, to: lines.count, by: 2).map { place in
             let name = lines[place]
             return name + String(repeating: " ", count: 9 - name.count) + lines[place + 1] + "\n"
@@ -232,19 +239,19 @@ enum LinkCommand {
 }
 
 enum LinkOptions {
-    private static let standardExpirySeconds: Int64 = 3600
+    private static let defaultExpirySeconds: Int64 = 3600
     private static let methods = ["GET", "HEAD", "PUT", "DELETE"]
-    private static let largestBodyMebibytes = 1...4_194_304
+    private static let bodyMebibytesRange = 1...4_194_304
     /// The options of `create`.
     static let names = [
         "list", "prefix", "current", "expires", "starts", "method", "network", "max-mib", "count",
         "bucket",
     ]
 
-    /// The terms of the link, and the number of links if there are several.
+    /// Returns the link's terms, and the number of links if more than one was requested.
     static func read(_ options: ParsedOptions) throws(CommandError) -> (LinkTerms, Int?) {
         let (path, count) = try Self.target(options)
-        var wanted = LinkTerms(path, expiresInSeconds: Self.standardExpirySeconds)
+        var wanted = LinkTerms(path, expiresInSeconds: Self.defaultExpirySeconds)
         do throws(SettingsError) {
             let sources = SettingSources(options: options)
             if let seconds = try sources.seconds("expires", in: LinkTerms.expiresRange) {
@@ -252,7 +259,7 @@ enum LinkOptions {
             }
             wanted.startsInSeconds =
                 try sources.seconds("starts", in: LinkTerms.expiresRange) ?? 0
-            if let mebibytes = try sources.number("max-mib", in: Self.largestBodyMebibytes) {
+            if let mebibytes = try sources.number("max-mib", in: Self.bodyMebibytesRange) {
                 wanted.bodyLimitBytes = UInt64(mebibytes) << 20
             }
         } catch {
@@ -269,7 +276,7 @@ enum LinkOptions {
         wanted.isForCurrentVersion = options.flag("current")
         if options.flag("prefix") { wanted.scope = .prefix }
         guard !wanted.path.key.isEmpty || wanted.scope == .prefix || count != nil else {
-            throw .usage("\(wanted.path) has no key; give --prefix for the whole bucket")
+            throw .usage("\(wanted.path) is a bucket; pass --prefix to link to all of it")
         }
         return (wanted, count)
     }
@@ -281,19 +288,19 @@ enum LinkOptions {
         if words.first == "create", words.count > 1 { words.removeFirst() }
         guard options.flag("list") else {
             guard words.count == 1, let word = words.first else {
-                throw .usage("\(options.operands.last ?? "") is one word too many")
+                throw .usage("unexpected argument '\(options.operands.last ?? "")'")
             }
-            guard !options.isGiven("bucket") else { throw .usage("--bucket belongs to --list") }
+            guard !options.isGiven("bucket") else { throw .option("bucket", requires: "--list") }
             let count = try options.value("count").map { text throws(CommandError) in
                 try Self.count(text)
             }
             return (try ClientCommand.path(word), count)
         }
         guard words.count == 2, let prefix = words.first, let number = words.last else {
-            throw .usage("--list needs PREFIX and COUNT")
+            throw .usage("option '--list' requires PREFIX and COUNT")
         }
         guard let bucket = options.value("bucket") else {
-            throw .usage("--list needs --bucket BUCKET")
+            throw .usage("option '--list' requires --bucket")
         }
         let path = try ClientCommand.path("\(bucket)/\(prefix)")
         return (path, try Self.count(number))
@@ -301,7 +308,8 @@ enum LinkOptions {
 
     private static func count(_ text: String) throws(CommandError) -> Int {
         guard let count = Int(text), (1...LinkTerms.maxLinks).contains(count) else {
-            throw .usage("\(text) is not a number of links from 1 to \(LinkTerms.maxLinks)")
+            throw .usage(
+                "invalid count '\(text)': expected an integer from 1 to \(LinkTerms.maxLinks)")
         }
         return count
     }

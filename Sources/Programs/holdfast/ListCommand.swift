@@ -7,17 +7,18 @@ enum ListCommand {
     static let subcommand = Subcommand(
         name: "ls", summary: "list buckets or objects",
         help: """
-            holdfast ls [BUCKET[/PREFIX]]
+            Usage: holdfast ls [BUCKET[/PREFIX]]
 
-            Without BUCKET, lists the buckets, and after holdfast login also the drives and
-            what others share with you. With BUCKET, lists the objects whose keys begin with
-            PREFIX: time (UTC), size in bytes and key. Keys that continue after another /
-            are shown as one folder.
+            Without BUCKET, list buckets and, after holdfast login, drives and what is
+            shared with you. With BUCKET, list the objects whose keys start with PREFIX:
+            time (UTC), size in bytes and key. Keys that contain a further / are grouped
+            into folders.
 
-              --recursive        list every object, and no folders
-              --human            print sizes as 1.2 MB, not in bytes
+              --recursive        list all objects instead of grouping them into folders
+              --human            print human-readable sizes, such as 1.2 MB
               --json             print one JSON object per line; see holdfast help json
             \(ClientCommand.optionsHelp)
+
             """,
         parser: ClientCommand.parser(
             flags: ["recursive", "human", "json"], operands: 0...1,
@@ -33,20 +34,20 @@ enum ListCommand {
                         path, client, delimiter: options.flag("recursive") ? nil : "/")
                 } else {
                     let buckets = try await client.objects.buckets()
-                    // Drives that the user has inherited are among their buckets.
-                    let places = try await (client.drives?.sharedPlaces() ?? []).filter { place in
+                    // Inherited drives are already listed as buckets.
+                    let places = try await (client.drives?.sharedItems() ?? []).filter { place in
                         !buckets.contains { $0.name == place.path }
                     }
                     isWritten = list.show(buckets) && list.show(places)
                 }
-                return isWritten ? ExitStatus.done : ExitStatus.failed
+                return isWritten ? ExitStatus.success : ExitStatus.failure
             } catch {
                 throw CommandError.transfer(error)
             }
         })
 }
 
-/// Shows `2026-01-31T12:00:00.000Z` as `2026-01-31 12:00:00`.
+/// Formats `2026-01-31T12:00:00.000Z` as `2026-01-31 12:00:00`.
 enum ListTime {
     static let columns = 19
 
@@ -90,8 +91,8 @@ private struct ObjectList {
         let sharedBy: String?
     }
 
-    /// The path comes first, as other commands take it.
-    func show(_ places: [SharedPlace]) -> Bool {
+    /// Prints the path first, in the form that other commands accept.
+    func show(_ places: [SharedItem]) -> Bool {
         let lines = places.map { place in
             guard !self.isJSON else {
                 return JSONLine.text(
@@ -131,7 +132,7 @@ private struct ObjectList {
             : Self.line(date: "", size: "folder", key: folder)
     }
 
-    private func line(_ object: ListedObject) -> String {
+    private func line(_ object: RemoteObject) -> String {
         guard !self.isJSON else {
             return JSONLine.text(
                 Object(

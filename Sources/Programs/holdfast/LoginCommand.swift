@@ -4,30 +4,30 @@ import IORuntime
 import Primitives
 import Settings
 
-/// `holdfast login`: signs a user in on this machine.
+/// `holdfast login` and `holdfast logout`: manage the session saved on this machine.
 enum LoginCommand {
     static let subcommand = Subcommand(
-        name: "login", summary: "sign in and out, to use your drive",
+        name: "login", summary: "sign in to your drive, or sign out",
         help: """
-            holdfast login URL[,URL…] --username NAME [--password-file FILE] [--ca FILE]
+            Usage: holdfast login URL[,URL…] --username NAME [OPTIONS]
 
-            Signs in at an edge, such as https://files.example.com. Afterwards put, get, ls,
-            cat, cp, mv, rm, stat and du work on your drive: NAME is its first name, as in
-            holdfast put photos NAME/photos. See also holdfast help drives. An access key
-            (HOLDFAST_KEY) is used instead if there is one.
+            Sign in at an edge, such as https://files.example.com. put, get, ls, cat, cp,
+            mv, rm, stat and du then work on your drive, whose paths start with NAME:
 
-            If you name several edges, all commands use the next one when one fails. Without
-            URL, the command takes those in HOLDFAST_EDGES.
+              holdfast put photos NAME/photos
 
-            Ten minutes after you sign in, sensitive commands such as team delete ask for
-            the password again. Scripts can pass it on standard input.
+            With several URLs, commands fail over from one edge to the next. Without a URL,
+            HOLDFAST_EDGES is used. An access key (HOLDFAST_KEY) takes precedence over the
+            session. See also holdfast help drives.
 
-              --username NAME       who signs in
-              --password-file FILE  the first line of FILE is the password. Without it the
-                                    command asks for the password
-              --code CODE           of your second factor. Without it the command asks for
-                                    the code if you have one
-              --ca FILE             certificate authorities for https, in PEM (the system's)
+            Sensitive commands such as team delete prompt for the password again if you
+            signed in more than ten minutes ago. Scripts can pass it on standard input.
+
+              --username NAME       your username
+              --password-file FILE  read the password from the first line of FILE instead
+                                    of prompting
+              --code CODE           your two-factor authentication code, instead of a prompt
+              --ca FILE             CA certificates for HTTPS, in PEM (default: system CAs)
 
             """,
         parser: OptionParser(
@@ -36,11 +36,11 @@ enum LoginCommand {
         run: { options, environment async throws(CommandError) in
             let edges = try Self.edges(options)
             guard let username = options.value("username") else {
-                throw .usage("--username is missing")
+                throw .usage("missing option '--username'")
             }
             let variables = ProgramEnvironment.variables
             guard let file = ClientSettings.sessionFile(variables) else {
-                throw .failed("HOME is not set, so there is no place for the session")
+                throw .failed("cannot save the session: HOME is not set")
             }
             let password = try await Self.password(options, environment)
             var authorities: String?
@@ -69,15 +69,15 @@ enum LoginCommand {
             if let ca = options.value("ca") { lines.append("ca = \(ca)") }
             try await Self.write(lines, to: file, environment)
             Terminal.write("signed in as \(username)\n", to: .output)
-            return ExitStatus.done
+            return ExitStatus.success
         })
 
-    static let signingOut = Subcommand(
-        name: "logout", summary: "sign in and out, to use your drive",
+    static let logout = Subcommand(
+        name: "logout", summary: "sign in to your drive, or sign out",
         help: """
-            holdfast logout
+            Usage: holdfast logout
 
-            Ends the session of holdfast login, and removes it from this machine.
+            Sign out, and delete the saved session from this machine.
 
             """,
         parser: ClientCommand.parser(operands: 0...0, operandName: ""),
@@ -88,36 +88,37 @@ enum LoginCommand {
                 throw .transfer(error)
             }
             guard let file = ClientSettings.sessionFile(ProgramEnvironment.variables) else {
-                return ExitStatus.done
+                return ExitStatus.success
             }
             do throws(FileError) {
                 try await environment.blocking(.disk) { () throws(FileError) in
                     if try files.status(file) != nil { try files.remove(file) }
                 }
             } catch { throw .failed("\(error)") }
-            return ExitStatus.done
+            return ExitStatus.success
         })
 
-    /// The edges on the command line, or those of the environment.
+    /// Returns the edges from the command line, or else from the environment.
     private static func edges(_ options: ParsedOptions) throws(CommandError) -> [EdgeAddress] {
         let variable = SettingSources.variable(for: "edges")
         guard let text = options.operands.first ?? ProgramEnvironment.variables[variable],
             !text.isEmpty
-        else { throw .usage("URL is missing, and \(variable) is not set") }
+        else { throw .usage("missing argument URL, and \(variable) is not set") }
         var edges: [EdgeAddress] = []
         for item in SettingSources.list(text) {
             guard let edge = EdgeAddress(item) else {
-                throw .usage("\(item) is no edge: https://host, or http://host:port")
+                throw .usage(
+                    "invalid edge URL '\(item)': expected https://host or http://host:port")
             }
             if !edges.contains(edge) { edges.append(edge) }
         }
         guard (1...FileClientOptions.maxEdges).contains(edges.count) else {
-            throw .usage("give 1 to \(FileClientOptions.maxEdges) edges")
+            throw .usage("expected 1 to \(FileClientOptions.maxEdges) edges")
         }
         return edges
     }
 
-    /// What a user types at the terminal; nil without one.
+    /// Prompts for a secret without echoing it. Returns `nil` if there is no input.
     static func secret(_ prompt: String, _ environment: RealEnvironment) async -> String? {
         let typed = await environment.blocking(.disk) { Terminal.readSecret(prompt: prompt) }
         return typed?.split(whereSeparator: \.isNewline).first.map(String.init)
@@ -130,12 +131,12 @@ enum LoginCommand {
             ofFile: "password-file", options, environment)
         if let inFile { return inFile }
         guard let typed = await Self.secret("password: ", environment) else {
-            throw .failed("there is no password")
+            throw .failed("no password was entered")
         }
         return typed
     }
 
-    /// The file can be read by its owner alone.
+    /// Writes the session file, readable only by its owner.
     private static func write(
         _ lines: [String], to path: String, _ environment: RealEnvironment
     ) async throws(CommandError) {

@@ -9,26 +9,24 @@ import Settings
 /// directories of meta nodes.
 struct MasterKeyCommand {
     static let help = """
-        holdfast key list-master IDENTITY…
-        holdfast key rotate-master IDENTITY…
-        holdfast key drop-master --key ID --admin HOST:PORT,… IDENTITY…
+        Usage: holdfast key list-master IDENTITY…
+               holdfast key rotate-master IDENTITY…
+               holdfast key drop-master --key ID --admin HOST:PORT,… IDENTITY…
 
-        Changes master.keys in the identity directories of meta nodes, and skips nodes
-        without the meta role. Running nodes read the file every few seconds, so nothing
-        is restarted. Only the keys in metadata are encrypted again, never the chunks.
+        Manage master.keys in the given identity directories. Nodes without the meta
+        role are skipped. Running nodes reload the file within seconds. A rotation
+        re-encrypts only the keys in the metadata, never the chunks.
 
-        list-master    shows the IDs of the keys, oldest first, but never a key
-        rotate-master  adds a new key to every file; if the files differ, only makes
-                       them equal. Name the identities of all meta nodes. On separate
-                       machines, copy the file to each. The new key is used once every
-                       meta node has it. holdfast status shows how many secrets still
-                       have to be encrypted again
-        drop-master    removes an old key from the files. Refused until the cluster has
-                       logged that nothing needs the key. Older backups still need it,
-                       so keep a copy as long as you keep them
+          list-master    list the key IDs, oldest first
+          rotate-master  add a new key to every file or, if the files differ, only
+                         synchronize them. Pass the identities of all meta nodes, or
+                         copy the file to each machine. The new key becomes active once
+                         all meta nodes have it. holdfast status shows the progress
+          drop-master    remove an old key, once the cluster has retired it. Older
+                         backups still need the key, so keep a copy with them
 
           --key ID       the key to drop, 32 hexadecimal digits
-          --admin LIST   admin ports of the nodes, comma-separated (or HOLDFAST_ADMIN)
+          --admin LIST   comma-separated admin addresses (or HOLDFAST_ADMIN)
 
         """
     static let verbs = ["list-master", "rotate-master", "drop-master"]
@@ -46,11 +44,10 @@ struct MasterKeyCommand {
 
     init(_ options: ParsedOptions) throws(CommandError) {
         guard let verb = Verb(rawValue: options.operands[0]) else {
-            throw .usage(
-                "key \(options.operands[0]): there are list-master, rotate-master and drop-master")
+            throw .unknownCommand(options.operands[0], of: "key", Self.verbs)
         }
         guard options.operands.count > 1 else {
-            throw .usage("key \(verb.rawValue): the identity directories are missing")
+            throw .usage("key \(verb.rawValue): missing argument IDENTITY")
         }
         self.verb = verb
         self.directories = Array(options.operands.dropFirst())
@@ -60,10 +57,10 @@ struct MasterKeyCommand {
         switch verb {
         case .dropMaster:
             guard self.key != nil else {
-                throw .usage("--key is missing, or not 32 hexadecimal digits")
+                throw .usage("drop-master requires --key with 32 hexadecimal digits")
             }
         case .list, .rotateMaster:
-            guard text == nil else { throw .usage("--key belongs to drop-master") }
+            guard text == nil else { throw .option("key", requires: "drop-master") }
         }
     }
 
@@ -83,19 +80,19 @@ struct MasterKeyCommand {
             }
             switch rotation {
             case .added(let id):
-                Terminal.write("made key \(id), in \(count) files\n", to: .output)
+                Terminal.write("added master key \(id) to \(count) files\n", to: .output)
             case .completed(let id):
                 Terminal.write(
-                    "the \(count) files differed and are the same now; their youngest key is "
-                        + "\(id)\n", to: .output)
+                    "synchronized \(count) files that differed; the newest key is \(id)\n",
+                    to: .output)
             }
         case .dropMaster:
-            guard let key = self.key else { brokenInvariant("drop-master comes with a key") }
+            guard let key = self.key else { brokenInvariant("init requires --key for drop-master") }
             try await self.checkIsRetired(key, environment)
             try await self.change(in: environment) { files, system throws(MasterKeyFilesError) in
                 try files.drop(key, system)
             }
-            Terminal.write("dropped key \(key)\n", to: .output)
+            Terminal.write("dropped master key \(key)\n", to: .output)
         }
     }
 
@@ -114,8 +111,8 @@ struct MasterKeyCommand {
         } catch { throw .failed("\(error)") }
     }
 
-    /// Throws unless a node reports the key as retired. One report is enough, even from a node that
-    /// lags, because group 0 retires a key permanently.
+    /// Throws unless a node reports the key as retired. One report is enough, even from a lagging
+    /// node, because retirement is permanent.
     private func checkIsRetired(
         _ key: MasterKeyID, _ environment: RealEnvironment
     ) async throws(CommandError) {
@@ -127,18 +124,18 @@ struct MasterKeyCommand {
                     options, variables: ProgramEnvironment.variables, files: files)
             }
         } catch { throw .settings(error) }
-        let asked = await StatusClient(environment, loop: environment.loops[0]).ask(addresses)
+        let asked = await StatusClient(environment, loop: environment.loops[0]).query(addresses)
         let reports = asked.compactMap(\.masterKeys)
         guard !reports.isEmpty else {
-            throw .failed("no meta node answers, so nobody knows whether \(key) is still needed")
+            throw .failed("cannot check whether \(key) is still needed: no meta node responded")
         }
         guard !reports.contains(where: { $0.retired.contains(key.description) }) else { return }
         let waiting = reports.flatMap(\.waiting).map(\.secrets).max() ?? 0
-        if reports.contains(where: { $0.inForce == key.description }) {
-            throw .failed("\(key) is in force; rotate-master brings another")
+        if reports.contains(where: { $0.active == key.description }) {
+            throw .failed("\(key) is the active master key; run rotate-master first")
         }
         throw .failed(
-            "\(key) may still be needed: the cluster has not retired it (secrets that wait in one "
-                + "group: \(waiting)); see holdfast status")
+            "\(key) is not retired yet (up to \(waiting) secrets per group still need to be "
+                + "re-encrypted); see holdfast status")
     }
 }

@@ -4,38 +4,35 @@ import Node
 import Primitives
 import Settings
 
-/// `holdfast node add|drain|undrain|remove|list`: changes the nodes of a running cluster. Needs the
-/// cluster's authority.
+/// `holdfast node add`, `drain`, `undrain`, `remove` and `list`: manage the nodes of a running
+/// cluster. They need the cluster's certificate authority.
 struct MembershipCommand {
     static let help = """
-        holdfast node list    --dir DIR
-        holdfast node add     --dir DIR [--zone ZONE] [--host ADDRESS] [--base-port P]
-        holdfast node drain   --dir DIR ID [--below-three]
-        holdfast node undrain --dir DIR ID
-        holdfast node remove  --dir DIR ID [--lost] [--accept-loss N]
+        Usage: holdfast node list|add --dir DIR [OPTIONS]
+               holdfast node drain|undrain|remove --dir DIR ID [OPTIONS]
 
-        Changes the nodes of the running cluster in DIR, and updates DIR/env.
+        Manage the nodes of the running cluster in DIR, and update DIR/env.
 
-        list     shows every node, its state, and the groups in which it votes
-        add      makes an identity with a new number, which you copy to the new machine.
-                 The node becomes a voter if one is missing
-        drain    moves the node's votes and chunks to others, and waits until that is
-                 done. The node keeps serving requests
-        undrain  cancels a drain
-        remove   removes a node permanently and revokes its certificate
+          list     list the nodes, their states, and the groups in which they vote
+          add      create an identity with a new ID, to be copied to the new machine.
+                   The node becomes a voter if a group needs one
+          drain    move the node's votes and chunks to other nodes, and wait until that
+                   is done. The node keeps serving requests
+          undrain  cancel a drain
+          remove   remove a node permanently and revoke its certificate
 
-          --zone ZONE      what fails together with the node (the zone with the fewest
-                           nodes, or its own if all zones have the same number)
-          --host ADDRESS   its numeric address (that of the others)
-          --base-port P    ports P+ID, P+400+ID, P+100+ID and P+200+ID, as with init
-                           (the base of the others)
-          --below-three    drain though fewer than three nodes remain: no more may fail
-          --lost           remove a node without a drain: it will never start again
-          --accept-loss N  remove it though it holds the last copy of exactly N chunks
+          --zone ZONE      add: the failure domain (default: the zone with the fewest
+                           nodes, or a new one if every node has its own)
+          --host ADDRESS   add: the IP address (default: that of an existing node)
+          --base-port P    add: listen on P+ID, P+100+ID, P+200+ID and P+400+ID
+                           (default: the base port of an existing node)
+          --force          drain: proceed even if fewer than three nodes would remain
+          --lost           remove: skip the drain, because the node is permanently gone
+          --accept-loss N  remove: accept losing the last copy of exactly N chunks
 
         """
     static let verbs = ["list", "add", "drain", "undrain", "remove"]
-    static let flags = ["lost", "below-three"]
+    static let flags = ["lost", "force"]
     static let values = ["dir", "zone", "host", "base-port", "accept-loss"]
     private static let basePortRange = 1024...65_000
     /// How long the command waits for a drain. The drain continues after that.
@@ -52,41 +49,40 @@ struct MembershipCommand {
     private let verb: Verb
     private let directory: String
     private let node: NodeID?
-    private let wish: JoiningNode.Wish
+    private let preferences: JoiningNode.Preferences
     private let isLost: Bool
     private let acceptedLoss: Int
-    private let mayLeaveTwo: Bool
+    private let force: Bool
 
     init(_ options: ParsedOptions) throws(CommandError) {
         guard let verb = Verb(rawValue: options.operands[0]) else {
-            throw .usage(
-                "node \(options.operands[0]): there are add, drain, undrain, remove and list")
+            throw .unknownCommand(options.operands[0], of: "node", Self.verbs)
         }
         self.verb = verb
         let sources = SettingSources(options: options)
         do throws(SettingsError) {
             self.directory = try sources.require("dir").value
-            self.wish = JoiningNode.Wish(
+            self.preferences = JoiningNode.Preferences(
                 zone: options.value("zone"), host: options.value("host"),
                 basePort: try sources.number("base-port", in: Self.basePortRange))
             self.acceptedLoss = try sources.number("accept-loss", in: 0...Int.max) ?? 0
         } catch { throw .settings(error) }
         self.isLost = options.isGiven("lost")
         for option in ["lost", "accept-loss"] where options.isGiven(option) && verb != .remove {
-            throw .usage("--\(option) belongs to remove")
+            throw .option(option, requires: "remove")
         }
-        self.mayLeaveTwo = options.isGiven("below-three")
-        if self.mayLeaveTwo, verb != .drain { throw .usage("--below-three belongs to drain") }
+        self.force = options.isGiven("force")
+        if self.force, verb != .drain { throw .option("force", requires: "drain") }
         let number = options.operands.dropFirst().first
         switch verb {
         case .drain, .undrain, .remove:
             guard let id = number.flatMap({ UInt32($0) }), id > 0 else {
-                throw .usage("node \(verb.rawValue): the number of a node is missing")
+                throw .usage("node \(verb.rawValue) requires a node ID")
             }
             self.node = NodeID(id)
         case .list, .add:
             guard number == nil else {
-                throw .usage("node \(verb.rawValue) takes no number: the cluster gives it")
+                throw .usage("node \(verb.rawValue) takes no arguments")
             }
             self.node = nil
         }
@@ -94,36 +90,31 @@ struct MembershipCommand {
 
     func run(in environment: RealEnvironment) async throws(CommandError) {
         ProgramEnvironment.keepNewFilesPrivate()
-        let (directory, files, now) = (self.directory, environment.files, environment.wallClock)
-        do throws(OperatorError) {
-            let identity = try await environment.blocking(.disk) {
-                () throws(OperatorError) -> OperatorIdentity in
-                try OperatorIdentity(clusterDirectory: directory, now: now, files)
-            }
-            let cluster = try ClusterOperator(identity, in: environment)
+        try await ClusterOperator.run(clusterDirectory: self.directory, in: environment) {
+            cluster, identity throws(OperatorError) in
             switch (self.verb, self.node) {
             case (.add, _): try await self.add(to: cluster, identity, environment)
             case (.drain, let node?): try await self.drain(node, cluster, environment)
             case (.undrain, let node?):
                 try await cluster.undrain(node)
-                Self.say("node \(node) may vote again")
+                OutputLine.write("node \(node) is active again")
             case (.remove, let node?):
                 try await cluster.remove(node, isLost: self.isLost, acceptedLoss: self.acceptedLoss)
-                Self.say("node \(node) is removed; its certificate is refused from now on")
-                try await self.nameNodes(
+                OutputLine.write("removed node \(node) and revoked its certificate")
+                try await self.updateShellVariables(
                     removed: cluster.removedNodes.union([node]), environment)
             case (.list, _), (_, nil): try await self.list(cluster)
             }
-        } catch { throw .failed("\(error)") }
+        }
     }
 
     private func add(
         to cluster: ClusterOperator, _ identity: OperatorIdentity, _ environment: RealEnvironment
     ) async throws(OperatorError) {
-        let (directory, files, wish) = (self.directory, environment.files, self.wish)
+        let (directory, files, preferences) = (self.directory, environment.files, self.preferences)
         let joining = try await environment.blocking(.disk) {
             () throws(OperatorError) -> JoiningNode in
-            try JoiningNode(identity, clusterDirectory: directory, wish: wish, files)
+            try JoiningNode(identity, clusterDirectory: directory, preferences: preferences, files)
         }
         let made = try await cluster.add(joining)
         let node = made.configuration.node
@@ -134,17 +125,17 @@ struct MembershipCommand {
             }
         } catch {
             throw .refused(
-                "node \(node) is registered and its identity could not be written: \(error); "
-                    + "`holdfast node remove --lost` it, then add again")
+                "registered node \(node), but cannot write its identity: \(error). Run `holdfast "
+                    + "node remove \(node) --lost`, then add it again")
         }
-        Self.say(
-            "made node \(node) in zone \(made.configuration.zone): \(target)\n"
-                + "edge \(made.configuration.edge) admin \(made.configuration.admin)")
-        try await self.nameNodes(removed: cluster.removedNodes, environment)
+        OutputLine.write(
+            "added node \(node) in zone \(made.configuration.zone): \(target)\nedge "
+                + "\(made.configuration.edge) admin \(made.configuration.admin)")
+        try await self.updateShellVariables(removed: cluster.removedNodes, environment)
     }
 
-    /// Updates the list of nodes in the file that shells source.
-    private func nameNodes(
+    /// Updates the node addresses in the cluster's `env` file.
+    private func updateShellVariables(
         removed: Set<NodeID>, _ environment: RealEnvironment
     ) async throws(OperatorError) {
         let (directory, files) = (self.directory, environment.files)
@@ -156,21 +147,20 @@ struct MembershipCommand {
     private func drain(
         _ node: NodeID, _ cluster: ClusterOperator, _ environment: RealEnvironment
     ) async throws(OperatorError) {
-        try await cluster.beginDrain(of: node, mayLeaveTwo: self.mayLeaveTwo)
+        try await cluster.beginDrain(of: node, force: self.force)
         let isDone = try await cluster.awaitDrain(
             of: node, by: environment.now + Self.drainTimeout
-        ) { Self.say("node \(node) \($0)") }
+        ) { OutputLine.write("node \(node) \($0)") }
         guard isDone else {
             throw .refused(
-                "node \(node) is still needed; the drain goes on: see `holdfast node list` and "
+                "timed out; node \(node) is still draining, see `holdfast node list` and "
                     + "`holdfast layout show`")
         }
-        Self.say("node \(node) is drained: it votes nowhere, and others hold its chunks")
+        OutputLine.write("node \(node) is drained and can be removed")
     }
 
     private func list(_ cluster: ClusterOperator) async throws(OperatorError) {
-        for standing in try await cluster.standings() { Self.say(standing.description) }
+        for member in try await cluster.memberships() { OutputLine.write(member.description) }
     }
 
-    private static func say(_ text: String) { Terminal.write(text + "\n", to: .output) }
 }

@@ -3,8 +3,8 @@ import IORuntime
 import Primitives
 import Synchronization
 
-/// Shows the progress of a transfer on standard error: as a bar on a terminal, otherwise as a line
-/// every few seconds. Also shows events about single files.
+/// Shows a transfer's progress and per-file events on standard error: as a bar on a terminal,
+/// otherwise as a line every few seconds.
 final class ProgressDisplay: Sendable {
     private let environment: RealEnvironment
     private let progress: TransferProgress
@@ -16,7 +16,7 @@ final class ProgressDisplay: Sendable {
         var text: TransferText
         var isBarShown = false
         var isEnded = false
-        /// The first fault that was reported.
+        /// The first error that was reported.
         var error: FileClientError?
     }
 
@@ -50,40 +50,39 @@ final class ProgressDisplay: Sendable {
             self.state.withLock { $0.error = $0.error ?? error }
             self.say("error: \(error)")
         case .skipped(let path, let kind):
-            let what = kind == .symbolicLink ? "a symbolic link" : "not a file"
+            let what = kind == .symbolicLink ? "a symbolic link" : "not a regular file"
             if !self.isQuiet { self.say("skipped \(path): \(what)") }
         }
     }
 
-    /// Removes the bar and shows the result.
+    /// Clears the bar and prints the summary.
     ///
-    /// - Parameter saysStanding: whether to show also what the next run can continue.
-    func end(saysStanding: Bool = true) {
+    /// - Parameter showsResumeHint: Whether to also say what the next run can resume.
+    func end(showsResumeHint: Bool = true) {
         let counts = self.progress.counts
         let summary = self.state.withLock { state in
             state.isEnded = true
             return state.text.summary(counts, at: self.environment.now)
         }
-        // If no file was found, the error is enough.
+        // If no file was found, the error message is enough.
         self.say(self.isQuiet || counts.files == 0 ? nil : summary)
-        if saysStanding, !self.isQuiet, let standing = self.standing { self.say(standing) }
+        if showsResumeHint, !self.isQuiet, let hint = self.resumeHint { self.say(hint) }
     }
 
-    /// Warns if the transfer found no files, which may be a mistake in the command line.
-    func sayWhetherIdle() {
+    /// Warns if the transfer found no files, which may be a mistake in the arguments.
+    func warnIfNoFiles() {
         guard !self.isQuiet, self.progress.counts.files == 0 else { return }
-        self.say("nothing to do: there is no such file, or --include and --exclude want none")
+        self.say("nothing to do: no files were found, or all were excluded")
     }
 
-    /// What the next run can continue; nil if there is nothing.
-    var standing: String? { TransferText.standing(self.progress.counts) }
+    /// Describes what the next run can resume, or `nil` if there is nothing.
+    var resumeHint: String? { TransferText.resumeHint(self.progress.counts) }
 
-    /// The exit status of the program.
     var exitStatus: Int32 {
         ExitStatus.of(self.progress.counts, first: self.state.withLock { $0.error })
     }
 
-    /// Returns false after the end.
+    /// Updates the display. Returns `false` once the transfer has ended.
     private func show() -> Bool {
         let counts = self.progress.counts
         let columns = Terminal.width(.errors) ?? 80

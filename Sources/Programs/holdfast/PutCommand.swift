@@ -6,22 +6,23 @@ enum PutCommand {
     static let subcommand = Subcommand(
         name: "put", summary: "upload files and folders",
         help: """
-            holdfast put SRC… BUCKET[/PREFIX]
-            holdfast put - BUCKET/KEY                  uploads standard input
+            Usage: holdfast put SRC… BUCKET[/PREFIX]
+                   holdfast put - BUCKET/KEY            upload standard input
 
-            Uploads files and the content of folders, and creates the bucket if necessary.
-            The files in a folder go to PREFIX/…, without the folder's own name. A file goes
-            to PREFIX/NAME, or to PREFIX itself if it is the only SRC and PREFIX does not
-            end in /. Symbolic links, special files and empty folders are skipped.
-            To resume an interrupted upload, repeat the command: holdfast help resume
+            Upload files and the contents of folders, creating the bucket if necessary. A
+            folder's files go to PREFIX/…, without the folder's own name. A file goes to
+            PREFIX/NAME, or to PREFIX itself if it is the only SRC and PREFIX doesn't end
+            in /. Symbolic links, special files and empty folders are skipped. To resume an
+            interrupted upload, run it again; see holdfast help resume.
 
-              --include PATTERN  only files that match; see holdfast help patterns
-              --exclude PATTERN  skip files that match
-              --skip-same        skip objects that already have the file's content
-              --skip-unchanged   the same, but trust equal size and modification time
+              --include PATTERN  upload only matching files; see holdfast help patterns
+              --exclude PATTERN  skip matching files
+              --skip-same        skip files whose content is identical
+              --skip-unchanged   skip files with the same size and modification time
               --verify           read each object back and compare it with the file
               --quiet            print only errors
             \(ClientCommand.optionsHelp)
+
             """,
         parser: ClientCommand.parser(
             flags: ["quiet", "skip-same", "skip-unchanged", "verify"],
@@ -41,8 +42,8 @@ enum PutCommand {
             let transfer = wanted
             let progress = TransferProgress()
             let display = ProgressDisplay(
-                "stored", progress, isQuiet: options.flag("quiet"), environment)
-            try await ClientCommand.running(client, environment, display) {
+                "uploaded", progress, isQuiet: options.flag("quiet"), environment)
+            try await ClientCommand.runTransfer(client, environment, display) {
                 () async throws(FileClientError) in
                 try await client.put(
                     sources, to: destination, options: transfer, progress: progress,
@@ -56,16 +57,16 @@ enum PutCommand {
         _ environment: RealEnvironment
     ) async throws(CommandError) -> Int32 {
         guard !object.isBucket, !object.isFolder else {
-            throw .usage("\(object): standard input has no name; give the whole BUCKET/KEY")
+            throw .usage("\(object): uploading standard input requires a full BUCKET/KEY")
         }
         for name in ["skip-same", "skip-unchanged", "verify"] + ClientCommand.filterOptions
         where options.isGiven(name) {
-            throw .usage("--\(name) is for files, not for standard input")
+            throw .usage("option '--\(name)' cannot be used with standard input")
         }
         let progress = TransferProgress()
         let display = ProgressDisplay(
-            "stored", progress, isQuiet: options.flag("quiet"), environment)
-        try await ClientCommand.running(client, environment, display) {
+            "uploaded", progress, isQuiet: options.flag("quiet"), environment)
+        try await ClientCommand.runTransfer(client, environment, display) {
             () async throws(FileClientError) in
             try await client.objects.ensureBucket(of: object)
             try await client.put(

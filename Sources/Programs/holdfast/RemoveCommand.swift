@@ -4,19 +4,20 @@ import Settings
 
 enum RemoveCommand {
     static let subcommand = Subcommand(
-        name: "rm", summary: "delete objects, folders, buckets",
+        name: "rm", summary: "delete objects, folders and buckets",
         help: """
-            holdfast rm BUCKET/KEY… [--recursive] [--versions]
+            Usage: holdfast rm BUCKET/KEY… [--recursive] [--versions]
 
-            Deletes objects without asking. A missing object is not an error. BUCKET alone
-            deletes an empty bucket. Deleted objects can only be restored if the bucket
-            keeps versions: see holdfast versions --help
+            Delete objects without prompting. A missing object is not an error. BUCKET alone
+            deletes an empty bucket. Deleted objects can only be restored if versioning is
+            enabled; see holdfast versions --help.
 
               --recursive        also delete everything in the folder KEY/; with BUCKET
-                                 alone, everything in the bucket and the bucket itself
-              --versions         with --recursive: also delete all older versions
+                                 alone, delete the bucket and everything in it
+              --versions         with --recursive, also delete all old versions
               --quiet            print only errors
             \(ClientCommand.optionsHelp)
+
             """,
         parser: ClientCommand.parser(
             flags: ["recursive", "versions", "quiet"], operands: 1...Int.max,
@@ -27,10 +28,13 @@ enum RemoveCommand {
             let progress = TransferProgress(searches: paths.count)
             let removesVersions = options.flag("versions")
             if removesVersions, let drive = paths.first(where: { $0.home == .sharedDrive }) {
-                throw .usage("\(drive): --versions is for buckets; see holdfast trash --help")
+                throw .usage(
+                    "\(drive): --versions only works in buckets; see holdfast trash --help")
             }
             guard options.flag("recursive") else {
-                guard !removesVersions else { throw .usage("--versions wants --recursive") }
+                guard !removesVersions else {
+                    throw .usage("option '--versions' requires --recursive")
+                }
                 do throws(FileClientError) {
                     for path in paths { try await client.objects.removeOne(path) }
                 } catch {
@@ -40,7 +44,7 @@ enum RemoveCommand {
             }
             let display = ProgressDisplay(
                 "removed", progress, isQuiet: options.flag("quiet"), environment)
-            try await ClientCommand.running(client, environment, display) {
+            try await ClientCommand.runTransfer(client, environment, display) {
                 () async throws(FileClientError) in
                 for path in paths {
                     if removesVersions {

@@ -4,28 +4,28 @@ import Settings
 
 struct ShareCommand {
     static let subcommand = Subcommand(
-        name: "share", summary: "share files with users, or with all who have a URL",
+        name: "share", summary: "share files with users and teams, or by link",
         help: """
-            holdfast share PATH [--json]
-            holdfast share PATH --with NAME [--role viewer|uploader|editor|manager]
-            holdfast share PATH --revoke NAME
-            holdfast share --with-me|--by-me [--json]
+            Usage: holdfast share PATH [--json]
+                   holdfast share PATH --with NAME [--role viewer|uploader|editor|manager]
+                   holdfast share PATH --revoke NAME
+                   holdfast share --with-me|--by-me [--json]
 
-            Without options, shows who has access to a file or folder of your drive: user,
-            role, since when (UTC), and the folder through which they have it. A role is
-            valid for everything in a folder. To share with users who have no account, see
-            holdfast link --help
+            Without options, list who has access to a file or folder: user, role, time of
+            the grant (UTC), and the folder that grants it. A role on a folder applies to
+            everything in it. To share without an account, see holdfast link --help.
 
-              --with NAME        give a user or a team a role, or another one:
-                                 viewer    reads (the default)
-                                 uploader  adds files to a folder, and sees nothing
-                                 editor    reads, writes, deletes and restores
-                                 manager   also shares and deletes permanently
-              --revoke NAME      take the role of a user or a team away
-              --with-me          show what others share with you
-              --by-me            show what you share with others
+              --with NAME        grant a role to a user or team, or change their role:
+                                   viewer    can read (default)
+                                   uploader  can add files to a folder, but not see it
+                                   editor    can read, write, delete and restore
+                                   manager   can also share and delete permanently
+              --revoke NAME      remove the role of a user or team
+              --with-me          list what is shared with you
+              --by-me            list what you have shared
               --json             print one JSON object per line; see holdfast help json
-            Edges and other settings: holdfast help connection
+
+            Connection options: holdfast help connection
 
             """,
         parser: ClientCommand.parser(
@@ -52,10 +52,10 @@ struct ShareCommand {
         self.isJSON = options.flag("json")
         let given = ["with", "revoke", "with-me", "by-me"].filter { options.isGiven($0) }
         guard given.count < 2 else {
-            throw .usage("--\(given[0]) and --\(given[1]) do not belong together")
+            throw .usage("options '--\(given[0])' and '--\(given[1])' cannot be used together")
         }
         guard !options.isGiven("role") || options.isGiven("with") else {
-            throw .usage("--role belongs to --with NAME")
+            throw .option("role", requires: "--with")
         }
         if let list = given.first, list.hasSuffix("-me") {
             guard options.operands.isEmpty else { throw .usage("--\(list) takes no PATH") }
@@ -63,13 +63,13 @@ struct ShareCommand {
             return
         }
         guard let path = options.operands.first else {
-            throw .usage("PATH is missing, or --with-me or --by-me")
+            throw .usage("missing argument PATH; or pass --with-me or --by-me")
         }
         if self.isJSON, let option = given.first {
-            throw .usage("--json does not belong to --\(option)")
+            throw .usage("option '--json' cannot be used with --\(option)")
         }
         if let user = options.value("with") {
-            self.action = .share(path, with: user, try Self.role(options, usual: .viewer))
+            self.action = .share(path, with: user, try Self.role(options, default: .viewer))
         } else if let user = options.value("revoke") {
             self.action = .revoke(path, from: user)
         } else {
@@ -77,13 +77,14 @@ struct ShareCommand {
         }
     }
 
-    /// - Parameter usual: without the option.
+    /// Parses `--role`, or returns `fallback` if the option is absent.
     static func role(
-        _ options: ParsedOptions, usual: ShareRole
+        _ options: ParsedOptions, default fallback: ShareRole
     ) throws(CommandError) -> ShareRole {
-        guard let text = options.value("role") else { return usual }
+        guard let text = options.value("role") else { return fallback }
         guard let role = ShareRole(rawValue: text) else {
-            throw .usage("--role: \(text) is not viewer, uploader, editor or manager")
+            throw .usage(
+                "--role: invalid value '\(text)': expected viewer, uploader, editor or manager")
         }
         return role
     }
@@ -110,14 +111,14 @@ struct ShareCommand {
                     "\(user) still has access to \(file.path) as \(other.role) of "
                         + "\(other.shared.path): holdfast share \(other.shared.path) --revoke "
                         + user)
-                return ExitStatus.failed
+                return ExitStatus.failure
             }
         } catch { throw .transfer(error) }
     }
 
     static func say(_ text: String) -> Int32 {
         Terminal.write(TransferText.printable(text) + "\n", to: .output)
-            ? ExitStatus.done : ExitStatus.failed
+            ? ExitStatus.success : ExitStatus.failure
     }
 
     // MARK: - Lists
@@ -130,7 +131,7 @@ struct ShareCommand {
         let grantedBy: String?
     }
 
-    /// - Parameter owner: shown first.
+    /// - Parameter owner: The owner to list before the grants, if any.
     private func write(_ grants: [FileGrant], owner: String?) -> Int32 {
         var lines =
             owner.map {
@@ -182,6 +183,6 @@ struct ShareCommand {
         let text =
             self.isJSON
             ? lines.map { JSONLine.text($0) }.joined() : ListedRows.text(lines.map(cells))
-        return Terminal.write(text, to: .output) ? ExitStatus.done : ExitStatus.failed
+        return Terminal.write(text, to: .output) ? ExitStatus.success : ExitStatus.failure
     }
 }

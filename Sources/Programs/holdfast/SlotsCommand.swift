@@ -7,24 +7,23 @@ import Settings
 /// `holdfast slots`: shows which group owns which slots, and moves them.
 struct SlotsCommand {
     static let subcommand = Subcommand(
-        name: "slots", summary: "show which group owns which slots, and move them",
+        name: "slots", summary: "show and move the slots of metadata groups",
         help: """
-            holdfast slots show --dir DIR
-            holdfast slots move --dir DIR --from FIRST --to LAST --group G
+            Usage: holdfast slots show --dir DIR
+                   holdfast slots move --dir DIR --from FIRST --to LAST --group G
 
-            The name of each bucket and access key decides in which of 65,536 slots it is,
-            and each slot belongs to one data group. Run this command where the cluster's
-            authority is.
+            Each bucket and access key is hashed by name to one of 65,536 slots, and each
+            slot belongs to one data group.
 
-            show   shows which group owns which slots, and the moves in progress
-            move   moves slots with all of their metadata to another group, while requests
-                   continue, and waits up to an hour. If you interrupt it, the move
-                   continues; repeat the command to wait for it again
+              show   show which group owns which slots, and the moves in progress
+              move   move slots and their metadata to another group without downtime, and
+                     wait up to an hour. The move continues if you interrupt the command;
+                     run it again to keep waiting
 
-              --dir DIR      the directory that holdfast init made
+              --dir DIR      the cluster directory created by holdfast init
               --from FIRST   the first slot, 0 to 65535
               --to LAST      the last slot, inclusive
-              --group G      the data group that receives them
+              --group G      the destination data group
 
             """,
         verbs: ["show", "move"],
@@ -59,44 +58,40 @@ struct SlotsCommand {
         switch options.operands[0] {
         case "show":
             guard first == nil, last == nil, group == nil else {
-                throw .usage("--from, --to and --group belong to move")
+                throw .usage("options '--from', '--to' and '--group' can only be used with move")
             }
             self.verb = .show
         case "move":
             guard let first, let last, let group, first <= last else {
-                throw .usage("move needs --from, --to (not below it) and --group")
+                throw .usage(
+                    "slots move requires --from, --to and --group, with --from at most --to")
             }
             self.verb = .move(
                 first: Slot(rawValue: UInt16(first)), last: Slot(rawValue: UInt16(last)),
                 group: GroupID(UInt32(group)))
-        case let other: throw .usage("slots \(other): there are show and move")
+        case let other: throw .unknownCommand(other, of: "slots", Self.subcommand.verbs)
         }
     }
 
     func run(in environment: RealEnvironment) async throws(CommandError) {
-        let (directory, files) = (self.directory, environment.files)
-        let now = environment.wallClock
-        do throws(OperatorError) {
-            let identity = try await environment.blocking(.disk) { () throws(OperatorError) in
-                try OperatorIdentity(clusterDirectory: directory, now: now, files)
-            }
-            let cluster = try ClusterOperator(identity, in: environment)
+        try await ClusterOperator.run(clusterDirectory: self.directory, in: environment) {
+            cluster, _ throws(OperatorError) in
             switch self.verb {
             case .show:
                 let lines = try await cluster.slots()
                 Terminal.write(lines.map { $0 + "\n" }.joined(), to: .output)
             case .move(let first, let last, let group):
-                let areThere = try await cluster.moveSlots(
+                let isDone = try await cluster.moveSlots(
                     from: first, through: last, to: group,
                     by: environment.now + Self.moveTimeout
                 ) { Terminal.write($0 + "\n", to: .output) }
-                guard areThere else {
+                guard isDone else {
                     throw .refused(
-                        "slots \(first)-\(last) are still on their way; the move goes on: see "
-                            + "`holdfast slots show`")
+                        "timed out; slots \(first)-\(last) are still moving, see `holdfast slots "
+                            + "show`")
                 }
-                Terminal.write("slots \(first)-\(last) are group \(group)'s\n", to: .output)
+                Terminal.write("slots \(first)-\(last) now belong to group \(group)\n", to: .output)
             }
-        } catch { throw .failed("\(error)") }
+        }
     }
 }

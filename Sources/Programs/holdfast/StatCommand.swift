@@ -6,27 +6,28 @@ enum StatCommand {
     static let subcommand = Subcommand(
         name: "stat", summary: "show details of objects and buckets",
         help: """
-            holdfast stat BUCKET[/KEY]…
+            Usage: holdfast stat BUCKET[/KEY]…
 
-            Shows size, time, entity tag, type, checksums and fields of each object, or when
-            a bucket was created. Exit status 4 if one does not exist; the others are still
-            shown.
+            Show the size, modification time, ETag, content type, checksums and headers of
+            each object, or the creation time of a bucket. If a path doesn't exist, the
+            others are still shown and the exit status is 4.
 
               --json             print one JSON object per line; see holdfast help json
             \(ClientCommand.optionsHelp)
+
             """,
         parser: ClientCommand.parser(
             flags: ["json"], operands: 1...Int.max, operandName: "BUCKET[/KEY]"),
         run: { options, environment async throws(CommandError) in
             let client = try await ClientCommand.client(options, environment)
             let paths = try await ClientCommand.paths(options.operands, client)
-            var status = ExitStatus.done
+            var status = ExitStatus.success
             for (number, path) in paths.enumerated() {
                 do throws(FileClientError) {
                     let isJSON = options.flag("json")
                     let shown = try await StatText.of(path, client, isJSON: isJSON)
                     let text = number > 0 && !isJSON ? "\n" + shown : shown
-                    guard Terminal.write(text, to: .output) else { return ExitStatus.failed }
+                    guard Terminal.write(text, to: .output) else { return ExitStatus.failure }
                 } catch {
                     guard ExitStatus.of(error) == ExitStatus.notFound else {
                         throw CommandError.transfer(error)
@@ -63,7 +64,7 @@ private enum StatText {
         let lastModified: String
     }
 
-    /// A folder or a drive that others share.
+    /// Describes a shared folder or drive.
     private static func text(of folder: DriveFile, isJSON: Bool) -> String {
         guard isJSON else {
             return Self.table([
@@ -88,21 +89,21 @@ private enum StatText {
         {
             return Self.text(of: folder, isJSON: isJSON)
         }
-        // The id of a shared file is a whole path.
+        // The ID of a shared file is a complete path, although it looks like a bucket.
         guard !path.isBucket || path.home == .sharedDrive else {
             return try await Self.bucket(path, client, isJSON: isJSON)
         }
-        guard let facts = try await client.objects.facts(path) else {
-            throw try await client.objects.isFolder(path) ? .isFolder(path) : .nothingThere(path)
+        guard let object = try await client.objects.metadata(path) else {
+            throw try await client.objects.isFolder(path) ? .isFolder(path) : .noSuchObject(path)
         }
-        guard isJSON else { return Self.lines(of: facts) }
+        guard isJSON else { return Self.lines(of: object) }
         return JSONLine.text(
             Object(
-                bucket: path.bucket, key: path.key, sizeBytes: facts.sizeBytes,
-                lastModified: facts.lastModified, etag: facts.etag,
-                contentType: facts.contentType, sha256: facts.sha256,
-                checksums: Dictionary(facts.checksums.map { ($0.algorithm, $0.value) }) { $1 },
-                headers: Dictionary(facts.headers.map { ($0.name, $0.value) }) { $1 }))
+                bucket: path.bucket, key: path.key, sizeBytes: object.sizeBytes,
+                lastModified: object.lastModified, etag: object.etag,
+                contentType: object.contentType, sha256: object.sha256,
+                checksums: Dictionary(object.checksums.map { ($0.algorithm, $0.value) }) { $1 },
+                headers: Dictionary(object.headers.map { ($0.name, $0.value) }) { $1 }))
     }
 
     private static func bucket(
@@ -110,7 +111,7 @@ private enum StatText {
     ) async throws(FileClientError) -> String {
         guard
             let found = try await client.objects.buckets().first(where: { $0.name == path.bucket })
-        else { throw .nothingThere(path) }
+        else { throw .noSuchObject(path) }
         guard isJSON else {
             return Self.table([
                 ("bucket", found.name), ("created", ListTime.text(found.created) + " UTC"),
@@ -119,19 +120,19 @@ private enum StatText {
         return JSONLine.text(JSONLine.Bucket(bucket: found.name, created: found.created))
     }
 
-    private static func lines(of facts: ObjectFacts) -> String {
+    private static func lines(of object: ObjectMetadata) -> String {
         var rows = [
-            ("bucket", facts.path.bucket), ("key", facts.path.key),
-            ("size", "\(facts.sizeBytes) bytes (\(TransferText.size(facts.sizeBytes)))"),
-            ("modified", ListTime.text(facts.lastModified) + " UTC"), ("etag", facts.etag),
+            ("bucket", object.path.bucket), ("key", object.path.key),
+            ("size", "\(object.sizeBytes) bytes (\(TransferText.size(object.sizeBytes)))"),
+            ("modified", ListTime.text(object.lastModified) + " UTC"), ("etag", object.etag),
         ]
-        if let type = facts.contentType { rows.append(("type", type)) }
-        if let sha256 = facts.sha256 { rows.append(("sha256", sha256)) }
-        for checksum in facts.checksums {
-            // S3 writes checksums in Base64; the one above is hexadecimal.
+        if let type = object.contentType { rows.append(("type", type)) }
+        if let sha256 = object.sha256 { rows.append(("sha256", sha256)) }
+        for checksum in object.checksums {
+            // S3 checksums are Base64, unlike the hexadecimal SHA-256 above.
             rows.append(("\(checksum.algorithm) (base64)", checksum.value))
         }
-        return Self.table(rows + facts.headers.map { ($0.name, $0.value) })
+        return Self.table(rows + object.headers.map { ($0.name, $0.value) })
     }
 
     private static func table(_ rows: [(name: String, value: String)]) -> String {

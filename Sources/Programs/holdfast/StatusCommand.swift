@@ -6,17 +6,15 @@ enum StatusCommand {
     static let subcommand = Subcommand(
         name: "status", summary: "show the state of every node",
         help: """
-            holdfast status --admin HOST:PORT,…
+            Usage: holdfast status --admin HOST:PORT,…
 
-            Asks every node on its admin port. Shows its zone and roles, the groups it
-            leads, their terms, the log entries it has applied and how many it lacks, its
-            chunks and disk, and how many failures the cluster can tolerate. Exit status 1
-            if a node does not answer.
+            Query the admin port of each node. Show its zone and roles, the groups that it
+            leads, Raft terms, applied entries and lag, chunks and disk space, and how many
+            failures the cluster can tolerate. Exits with 1 if a node doesn't respond.
 
+              --admin LIST       comma-separated admin addresses (or HOLDFAST_ADMIN)
+              --config FILE      read settings from FILE (or HOLDFAST_CONFIG)
               --json             print one JSON object per line; see holdfast help json
-              --admin LIST       admin ports of the nodes, comma-separated (or
-                                 HOLDFAST_ADMIN)
-              --config FILE      settings, one per line: name = value (or HOLDFAST_CONFIG)
 
             """,
         parser: OptionParser(flags: ["json"], values: ["admin", "config"]),
@@ -29,7 +27,7 @@ enum StatusCommand {
                         options, variables: ProgramEnvironment.variables, files: files)
                 }
                 let client = StatusClient(environment, loop: environment.loops[0])
-                let asked = await client.ask(addresses)
+                let asked = await client.query(addresses)
                 let table = StatusTable(asked)
                 let text =
                     options.flag("json")
@@ -43,15 +41,15 @@ enum StatusCommand {
         })
 }
 
-/// The answer of one node, for JSON.
+/// One node's status or error, for `--json`.
 private struct StatusLine: Encodable {
     let address: String
     private(set) var node: NodeStatus?
     private(set) var error: String?
 
-    init(_ asked: AskedNode) {
+    init(_ asked: NodeStatusResult) {
         self.address = asked.address.description
-        switch asked.answer {
+        switch asked.result {
         case .success(let status): self.node = status
         case .failure(let error): self.error = "\(error)"
         }

@@ -2,22 +2,22 @@ import FileClient
 import IORuntime
 import Settings
 
-/// A command of the program. A new one is a file and a line in `all`.
+/// A subcommand of `holdfast`. To add one, write a file and add a line to `all`.
 struct Subcommand: Sendable {
     let name: String
-    /// Half a line, for the list of commands.
+    /// A short description for the command list.
     let summary: String
-    /// Fits a screen of 24 lines of 80 columns.
+    /// The help page, at most 24 lines of 80 columns.
     let help: String
-    /// The words that may follow the name; empty if there is no choice.
+    /// The subcommands that can follow the name, if any.
     var verbs: [String] = []
     let parser: OptionParser
-    /// The number of event loops, each with its thread.
+    /// The number of event loops, each with its own thread.
     var loopCount: @Sendable (ParsedOptions) -> Int = { _ in 1 }
-    /// Returns the exit status.
+    /// Runs the command and returns its exit status.
     let run: @Sendable (ParsedOptions, RealEnvironment) async throws(CommandError) -> Int32
 
-    /// In the order of the list that `holdfast help` prints.
+    /// All commands, in the order in which `holdfast help` lists them.
     static let all: [Subcommand] = [
         PutCommand.subcommand,
         GetCommand.subcommand,
@@ -29,11 +29,11 @@ struct Subcommand: Sendable {
         VersionsCommand.subcommand,
         TrashCommand.subcommand,
         StatCommand.subcommand,
-        UsageCommand.subcommand,
+        DiskUsageCommand.subcommand,
         ShareCommand.subcommand,
         LinkCommand.subcommand,
         LoginCommand.subcommand,
-        LoginCommand.signingOut,
+        LoginCommand.logout,
         StatusCommand.subcommand,
         VerifyCommand.subcommand,
         InitCommand.subcommand,
@@ -49,53 +49,63 @@ struct Subcommand: Sendable {
     ]
 }
 
-/// How a command ends, for scripts. The numbers are a promise.
+/// The exit statuses. Scripts depend on them, so they must not change.
 enum ExitStatus {
-    static let done: Int32 = 0
-    static let failed: Int32 = 1
-    static let notUnderstood: Int32 = 2
-    /// Some of many files failed. Each has a line on standard error.
-    static let someFailed: Int32 = 3
+    static let success: Int32 = 0
+    static let failure: Int32 = 1
+    static let usage: Int32 = 2
+    /// Some files failed. Each is reported on standard error.
+    static let partialFailure: Int32 = 3
     static let notFound: Int32 = 4
-    static let refused: Int32 = 5
-    /// The command may succeed later.
-    static let noEdge: Int32 = 6
+    static let denied: Int32 = 5
+    /// No edge is reachable. The command may succeed later.
+    static let unavailable: Int32 = 6
 
-    /// The status after a transfer of many files.
+    /// Returns the status after a transfer of many files.
     ///
-    /// - Parameter first: the first fault that was reported.
+    /// - Parameter first: The first error that was reported.
     static func of(_ counts: TransferProgress.Counts, first: FileClientError?) -> Int32 {
-        guard counts.filesFailed > 0 else { return Self.done }
-        if counts.filesDone + counts.filesSame > 0 { return Self.someFailed }
-        return first.map(Self.of) ?? Self.failed
+        guard counts.filesFailed > 0 else { return Self.success }
+        if counts.filesDone + counts.filesUnchanged > 0 { return Self.partialFailure }
+        return first.map(Self.of) ?? Self.failure
     }
 
     static func of(_ error: FileClientError) -> Int32 {
-        if case .noEdgeAnswered = error { return Self.noEdge }
-        if case .nothingThere = error { return Self.notFound }
+        if case .retriesExhausted = error { return Self.unavailable }
+        if case .noSuchObject = error { return Self.notFound }
         if case .isFolder = error { return Self.notFound }
         if case .noSuchVersion = error { return Self.notFound }
-        if case .nothingKept = error { return Self.notFound }
+        if case .noVersionToRestore = error { return Self.notFound }
         if case .noSuchFile = error { return Self.notFound }
         if case .noSuchDrive = error { return Self.notFound }
         if case .notInTrash = error { return Self.notFound }
-        if case .sessionEnded = error { return Self.refused }
+        if case .sessionExpired = error { return Self.denied }
         if case .refused(let refusal, _) = error {
             if refusal.status == 404 { return Self.notFound }
-            if refusal.status == 403 { return Self.refused }
+            if refusal.status == 403 { return Self.denied }
         }
-        return Self.failed
+        return Self.failure
     }
 }
 
-/// Why a command has failed.
 enum CommandError: Error, CustomStringConvertible {
-    /// The command line is wrong.
+    /// The arguments are invalid.
     case usage(String)
     case settings(SettingsError)
     case transfer(FileClientError)
-    /// Anything else, in words.
+    /// Any other failure, with its message.
     case failed(String)
+
+    static func unknownCommand(_ word: String, of command: String, _ verbs: [String]) -> Self {
+        .usage(
+            "unknown command '\(word)' for 'holdfast \(command)'; expected one of: "
+                + verbs.joined(separator: ", "))
+    }
+
+    /// Reports an option that was passed to a command that doesn't use it.
+    static func option(_ name: String, requires use: String) -> Self {
+        .usage("option '--\(name)' can only be used with \(use)")
+    }
 
     var description: String {
         switch self {
@@ -107,20 +117,25 @@ enum CommandError: Error, CustomStringConvertible {
 
     var exitStatus: Int32 {
         switch self {
-        case .usage, .settings: ExitStatus.notUnderstood
+        case .usage, .settings: ExitStatus.usage
         case .transfer(let error): ExitStatus.of(error)
-        case .failed: ExitStatus.failed
+        case .failed: ExitStatus.failure
         }
     }
 }
 
+enum OutputLine {
+    /// Writes a line to standard output unchanged. The caller escapes text that users control.
+    static func write(_ text: String) { Terminal.write(text + "\n", to: .output) }
+}
+
 enum ErrorLine {
-    /// Writes a line to standard error that reports no failure.
+    /// Writes a notice to standard error.
     static func note(_ text: String) {
         Terminal.write("holdfast: \(TransferText.printable(text))\n", to: .errors)
     }
 
-    /// Writes one line to standard error, also if the text has several.
+    /// Writes an error to standard error as a single line, escaping control characters.
     static func write(_ text: String) {
         Terminal.write("error: \(TransferText.printable(text))\n", to: .errors)
     }

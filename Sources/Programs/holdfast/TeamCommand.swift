@@ -2,31 +2,32 @@ import FileClient
 import IORuntime
 import Settings
 
-/// `holdfast team`: users who share drives.
+/// `holdfast team`: manages teams and their drives.
 struct TeamCommand {
     static let subcommand = Subcommand(
         name: "team", summary: UserCommand.summary,
         help: """
-            holdfast team list [--json]
-            holdfast team members TEAM [--json]
-            holdfast team add TEAM USER [--role viewer|uploader|editor|manager]
-            holdfast team remove TEAM USER
-            holdfast team create TEAM [--quota BYTES]
-            holdfast team drive TEAM NAME [--quota BYTES]
-            holdfast team delete TEAM --heir NAME | --heir nobody --yes
+            Usage: holdfast team list [--json]
+                   holdfast team members TEAM [--json]
+                   holdfast team add TEAM USER [--role viewer|uploader|editor|manager]
+                   holdfast team remove TEAM USER
+                   holdfast team create TEAM [--quota BYTES]
+                   holdfast team drive TEAM NAME [--quota BYTES]
+                   holdfast team delete TEAM --heir NAME | --heir nobody --yes
 
-            A team has a drive of its name, which all members see in holdfast ls. Managers
-            of the team choose the members. Only administrators create and delete teams.
+            A team has a drive of the same name, which its members see in holdfast ls. Team
+            managers manage the members. Only administrators can create and delete teams.
 
-            add      gives a user a role in the team, or another one (editor)
-            remove   takes a user out of the team. Everybody may leave
-            drive    gives the team another drive
-            delete   deletes the team for good. Its drives go to NAME, or are deleted
+              add      add a member, or change their role (default: editor)
+              remove   remove a member. Anyone can remove themselves
+              drive    create an additional drive for the team
+              delete   delete the team permanently; its drives go to NAME, or are deleted
 
-              --quota BYTES      how much the files of the drive may take
+              --quota BYTES      the drive's storage quota
               --json             print one JSON object per line; see holdfast help json
+
             To share a folder with a team: holdfast share PATH --with TEAM
-            Edges and other settings: holdfast help connection
+            Connection options: holdfast help connection
 
             """,
         verbs: TeamCommand.verbs,
@@ -50,7 +51,7 @@ struct TeamCommand {
         case remove(String, from: String)
         case create(String, quotaBytes: UInt64?)
         case drive(String, of: String, quotaBytes: UInt64?)
-        /// - `heir`: nil: the drives are deleted.
+        /// If `heir` is `nil`, the drives are deleted.
         case delete(String, heir: String?)
     }
 
@@ -61,13 +62,13 @@ struct TeamCommand {
         let name = options.operands[0]
         let names = options.operands.dropFirst()
         guard Self.verbs.contains(name) else {
-            throw .usage("team \(name): there are \(Self.verbs.joined(separator: ", "))")
+            throw .unknownCommand(name, of: "team", Self.verbs)
         }
         for (option, verbs) in [
             ("json", ["list", "members"]), ("role", ["add"]), ("quota", ["create", "drive"]),
             ("heir", ["delete"]), ("yes", ["delete"]),
         ] where options.isGiven(option) && !verbs.contains(name) {
-            throw .usage("--\(option) belongs to team \(verbs.joined(separator: " and "))")
+            throw .option(option, requires: verbs.joined(separator: " or "))
         }
         let wanted =
             switch name {
@@ -77,7 +78,7 @@ struct TeamCommand {
             default: "TEAM"
             }
         guard names.count == wanted.split(separator: " ").count else {
-            throw .usage("team \(name) takes \(wanted.isEmpty ? "no name" : wanted)")
+            throw .usage("usage: holdfast team \(name) \(wanted)")
         }
         let team = names.first ?? ""
         let other = names.last ?? ""
@@ -85,7 +86,7 @@ struct TeamCommand {
         switch name {
         case "members": self.verb = .members(of: team)
         case "add":
-            self.verb = .add(other, to: team, try ShareCommand.role(options, usual: .editor))
+            self.verb = .add(other, to: team, try ShareCommand.role(options, default: .editor))
         case "remove": self.verb = .remove(other, from: team)
         case "create": self.verb = .create(team, quotaBytes: try UserCommand.quota(options))
         case "drive":
@@ -105,20 +106,20 @@ struct TeamCommand {
             return ShareCommand.say("\(user) is now \(role) in \(team)")
         case .remove(let user, let team):
             try await drives.removeMember(user, ofTeam: team)
-            return ShareCommand.say("\(user) is not in \(team)")
+            return ShareCommand.say("\(user) is no longer a member of \(team)")
         case .create(let team, let quota):
             try await drives.createTeam(team, quotaBytes: quota)
             return ShareCommand.say(
-                "created the team \(team) and its drive; holdfast team add \(team) USER adds "
-                    + "members")
+                "created team \(team) and its drive; add members with holdfast team add \(team) "
+                    + "USER")
         case .drive(let name, let team, let quota):
             try await drives.createDrive(name, ofTeam: team, quotaBytes: quota)
-            return ShareCommand.say("created the drive \(name) of \(team)")
+            return ShareCommand.say("created drive \(name) for team \(team)")
         case .delete(let team, let heir):
             try await drives.removeTeam(team, heir: heir)
             return ShareCommand.say(
-                "deleted the team \(team); "
-                    + (heir.map { "\($0) has its drives" } ?? "its drives too"))
+                "deleted team \(team) and "
+                    + (heir.map { "transferred its drives to \($0)" } ?? "its drives"))
         }
     }
 
@@ -135,7 +136,7 @@ struct TeamCommand {
         let role: String
     }
 
-    private func write(_ teams: [Team]) -> Int32 {
+    private func write(_ teams: [TeamDetails]) -> Int32 {
         let text =
             self.isJSON
             ? teams.map {
@@ -144,14 +145,14 @@ struct TeamCommand {
             }.joined()
             : ListedRows.text(
                 teams.map { [$0.name, $0.members.map(\.user).joined(separator: ", ")] })
-        return Terminal.write(text, to: .output) ? ExitStatus.done : ExitStatus.failed
+        return Terminal.write(text, to: .output) ? ExitStatus.success : ExitStatus.failure
     }
 
-    private func write(_ members: [Team.Member]) -> Int32 {
+    private func write(_ members: [TeamDetails.Member]) -> Int32 {
         let text =
             self.isJSON
             ? members.map { JSONLine.text(MemberLine(user: $0.user, role: $0.role)) }.joined()
             : ListedRows.text(members.map { [$0.user, $0.role] })
-        return Terminal.write(text, to: .output) ? ExitStatus.done : ExitStatus.failed
+        return Terminal.write(text, to: .output) ? ExitStatus.success : ExitStatus.failure
     }
 }

@@ -4,26 +4,27 @@ import Settings
 
 enum TrashCommand {
     static let subcommand = Subcommand(
-        name: "trash", summary: "show and restore what was deleted or overwritten",
+        name: "trash", summary: "list and restore old versions and deleted files",
         help: """
-            holdfast trash [PATH] [--json]
-            holdfast trash restore PATH|ID [--name NAME]
-            holdfast trash purge PATH|ID --yes
-            holdfast trash empty --yes
+            Usage: holdfast trash [PATH] [--json]
+                   holdfast trash restore PATH|ID [--name NAME]
+                   holdfast trash purge PATH|ID --yes
+                   holdfast trash empty --yes
 
-            Shows what was deleted in your drive, or below PATH, in the last 30 days, the
-            latest first: time (UTC), user, size in bytes, ID and path.
+            List what was deleted from your drive, or from PATH, in the last 30 days, newest
+            first: time (UTC), user, size in bytes, ID and path.
 
-            restore  moves a file or folder back to where it was. PATH names the latest
-                     deleted one that had this path, also one in a deleted folder. For an
-                     older one, give its ID
-            purge    deletes it permanently, which gives its space back to the drive
-            empty    deletes everything in the trash permanently
+              restore  restore a file or folder to its original location. PATH selects the
+                       most recent deletion at that path, even inside a deleted folder; use
+                       the ID for an earlier one
+              purge    delete a file or folder permanently, freeing its space
+              empty    delete everything in the trash permanently
 
-              --name NAME        restore it under another name
-              --yes              do delete it permanently
+              --name NAME        restore under a different name
+              --yes              confirm permanent deletion
               --json             print one JSON object per line; see holdfast help json
-            Edges and other settings: holdfast help connection
+
+            Connection options: holdfast help connection
 
             """,
         verbs: ["restore", "purge", "empty"],
@@ -40,19 +41,19 @@ enum TrashCommand {
                     let file = try await drives.restore(
                         try await drives.deleted(name), name: options.value("name"))
                     Terminal.write("restored \(TransferText.printable(file.path))\n", to: .output)
-                    return ExitStatus.done
+                    return ExitStatus.success
                 case .purge(let name):
                     return try await TrashCommand.purge(
-                        try await drives.deleted(name), drives, isCertain: options.flag("yes"))
+                        try await drives.deleted(name), drives, isConfirmed: options.flag("yes"))
                 case .empty:
                     guard options.flag("yes") else {
                         ErrorLine.write(
-                            "everything in the trash would be deleted permanently, and nobody could "
-                                + "restore it; add --yes to do that")
-                        return ExitStatus.notUnderstood
+                            "this would permanently delete everything in the trash; add --yes to "
+                                + "confirm")
+                        return ExitStatus.usage
                     }
                     try await drives.emptyTrash()
-                    return ExitStatus.done
+                    return ExitStatus.success
                 }
             } catch { throw .transfer(error) }
         })
@@ -69,7 +70,7 @@ enum TrashCommand {
             switch words.first {
             case "restore", "purge":
                 guard words.count == 2 else {
-                    throw .usage("trash \(words[0]) needs the PATH or ID of what was deleted")
+                    throw .usage("trash \(words[0]) requires a PATH or ID")
                 }
                 let isPurge = words[0] == "purge"
                 self = isPurge ? .purge(words[1]) : .restore(words[1])
@@ -79,12 +80,12 @@ enum TrashCommand {
                 self = .empty
                 option = "yes"
             case let path:
-                guard words.count < 2 else { throw .usage("\(words[1]) is one word too many") }
+                guard words.count < 2 else { throw .usage("unexpected argument '\(words[1])'") }
                 self = .list(path.map { DrivePath($0) })
                 option = "json"
             }
             for name in ["json", "name", "yes"] where options.isGiven(name) && name != option {
-                throw .usage("--\(name) does not belong to this use of trash")
+                throw .usage("option '--\(name)' cannot be used with this form of trash")
             }
         }
     }
@@ -107,7 +108,7 @@ enum TrashCommand {
                 isJSON ? Self.json(trashed) : Self.text(trashed), to: .output)
             return isWritten
         }
-        return isWritten ? ExitStatus.done : ExitStatus.failed
+        return isWritten ? ExitStatus.success : ExitStatus.failure
     }
 
     private static func json(_ trashed: [TrashedFile]) -> String {
@@ -130,22 +131,22 @@ enum TrashCommand {
     }
 
     private static func purge(
-        _ file: DriveFile, _ drives: DriveClient, isCertain: Bool
+        _ file: DriveFile, _ drives: DriveClient, isConfirmed: Bool
     ) async throws(FileClientError) -> Int32 {
         let path = TransferText.printable(file.path)
-        guard isCertain else {
+        guard isConfirmed else {
             ErrorLine.write(
-                "\(path) (\(TransferText.size(file.sizeBytes))) would be deleted permanently, and "
-                    + "nobody could restore it; add --yes to do that")
-            return ExitStatus.notUnderstood
+                "this would permanently delete \(path) (\(TransferText.size(file.sizeBytes))); "
+                    + "add --yes to confirm")
+            return ExitStatus.usage
         }
         try await drives.purge(file)
         Terminal.write("deleted \(path) permanently\n", to: .output)
-        return ExitStatus.done
+        return ExitStatus.success
     }
 }
 
-/// Rows of a listing with aligned columns.
+/// Formats a listing with aligned columns.
 enum ListedRows {
     static func text(_ rows: [[String]]) -> String {
         TextTable.lines(rows.map { $0.map(TransferText.printable) }).map { $0 + "\n" }.joined()

@@ -6,34 +6,33 @@ import Node
 import Primitives
 import Settings
 
-/// `holdfast user`: users and their drives. Needs the cluster's authority.
+/// `holdfast user`: manages users. Needs the cluster's certificate authority.
 struct UserCommand {
     static let subcommand = Subcommand(
         name: "user", summary: UserCommand.summary,
         help: """
-            holdfast user add NAME [--administrator] [--quota BYTES] [--adopt]
-            holdfast user list [--json]
-            holdfast user promote|demote|disable|enable|invite|reset NAME
-            holdfast user allow-buckets|deny-buckets NAME    (may create S3 buckets)
-            holdfast user quota NAME --quota BYTES|none
-            holdfast user remove NAME --heir OTHER | --heir nobody --yes
+            Usage: holdfast user add NAME [--administrator] [--quota BYTES] [--adopt]
+                   holdfast user list [--json]
+                   holdfast user promote|demote|disable|enable|invite|reset NAME
+                   holdfast user allow-buckets|deny-buckets NAME   (creation of S3 buckets)
+                   holdfast user quota NAME --quota BYTES|none
+                   holdfast user remove NAME --heir OTHER | --heir nobody --yes
 
-            Manages the users of a running cluster. Each needs --dir DIR, or HOLDFAST_DIR.
+            Manage the users of a running cluster. Requires --dir DIR or HOLDFAST_DIR.
 
-            add      creates a user and a drive of the same name: 3 to 40 of a-z, 0-9, -
-            promote  makes a user an administrator, who may manage other users
-            demote   takes that away again. The last administrator stays one
-            disable  suspends a user's sign-in, sessions, access keys and links until enable
-            invite   is like reset, but prints a link at which the user chooses the password
-            reset    sets a new password, and revokes all sessions and access keys
-            remove   removes a user for good. The drive goes to OTHER, or is deleted
+              add      create a user and their drive; NAME is 3 to 40 of a-z, 0-9 and -
+              promote  make a user an administrator, who can manage other users
+              demote   remove the administrator role, except from the last administrator
+              disable  suspend a user's sign-in, sessions, access keys and links
+              reset    set a new password, and revoke all sessions and access keys
+              invite   like reset, but print a link where the user sets their own password
+              remove   delete a user permanently; their drive goes to OTHER, or is deleted
 
-              --password-file FILE  the first line of FILE is the password. Without it the
-                                    command makes a password and prints it
-              --administrator       the user may manage other users
-              --quota BYTES         the limit for files, buckets and unfinished uploads
-              --adopt               NAME owns access keys already; the user gets them, and
-                                    the buckets that they open
+              --password-file FILE  read the password from the first line of FILE (default:
+                                    generate a password and print it)
+              --administrator       make the user an administrator
+              --quota BYTES         storage quota for files, buckets and unfinished uploads
+              --adopt               take over the existing access keys and buckets of NAME
 
             """,
         verbs: UserCommand.verbs,
@@ -46,8 +45,8 @@ struct UserCommand {
             return 0
         })
 
-    /// Shared by the commands that are one row in the list of commands.
-    static let summary = "manage users and teams, and show what they did"
+    /// The summary of `user`, `team` and `audit`, which share a row in the command list.
+    static let summary = "manage users and teams, and show the audit log"
 
     static let verbs = [
         "add", "list", "promote", "demote", "disable", "enable", "invite", "reset", "quota",
@@ -83,11 +82,11 @@ struct UserCommand {
             ("quota", ["add", "quota"]),
             ("password-file", ["add", "reset"]), ("heir", ["remove"]), ("yes", ["remove"]),
         ] where options.isGiven(option) && !verbs.contains(name) {
-            throw .usage("--\(option) belongs to user \(verbs.joined(separator: " and "))")
+            throw .option(option, requires: verbs.joined(separator: " or "))
         }
         switch name {
         case "list":
-            guard options.operands.count == 1 else { throw .usage("user list takes no name") }
+            guard options.operands.count == 1 else { throw .usage("user list takes no arguments") }
             self.verb = .list
         case "add":
             var user = Accounts.NewUser(try Self.user(options))
@@ -110,22 +109,21 @@ struct UserCommand {
         case "invite": self.verb = .invite(try Self.user(options))
         case "reset": self.verb = .reset(try Self.user(options))
         case "quota":
-            guard options.isGiven("quota") else { throw .usage("user quota needs --quota") }
+            guard options.isGiven("quota") else { throw .usage("missing option '--quota'") }
             self.verb = .quota(try Self.user(options), bytes: try Self.quota(options))
         case "remove":
             let user = try Self.user(options)
             let heir = try Self.heir(options, of: "user remove")
             guard heir.map({ UserName($0) != nil }) ?? true else { throw Self.badName }
             self.verb = .remove(user, heir: heir.flatMap { UserName($0) })
-        default:
-            throw .usage("user \(name): there are \(Self.verbs.joined(separator: ", "))")
+        default: throw .unknownCommand(name, of: "user", Self.verbs)
         }
     }
 
-    /// The new owner of the drives, or `nil` if the user has confirmed that they are deleted.
+    /// Returns the new owner of the drives, or `nil` if the operator has confirmed their deletion.
     static func heir(_ options: ParsedOptions, of command: String) throws(CommandError) -> String? {
         guard let heir = options.value("heir") else {
-            throw .usage("\(command) needs --heir: who gets the drives, or nobody")
+            throw .usage("\(command) requires --heir: the new owner of the drives, or nobody")
         }
         guard heir == "nobody" else { return heir }
         guard options.flag("yes") else {
@@ -136,39 +134,35 @@ struct UserCommand {
         return nil
     }
 
-    /// Nil: no bound.
+    /// Returns the quota in bytes, or `nil` if it is unlimited.
     static func quota(_ options: ParsedOptions) throws(CommandError) -> UInt64? {
         guard let text = options.value("quota"), text != "none" else { return nil }
         guard let bytes = UInt64(text) else {
-            throw .usage("--quota: \(text) is no number of bytes")
+            throw .usage("--quota: invalid value '\(text)': expected a number of bytes, or none")
         }
         return bytes
     }
 
-    private static let badName = CommandError.usage("a user's name has 3 to 40 of a-z, 0-9 and -")
+    private static let badName = CommandError.usage(
+        "invalid username: expected 3 to 40 characters from a-z, 0-9 and -")
 
     private static func user(_ options: ParsedOptions) throws(CommandError) -> UserName {
         guard options.operands.count == 2 else {
-            throw .usage("user \(options.operands[0]) takes one NAME")
+            throw .usage("user \(options.operands[0]) requires exactly one NAME")
         }
         guard let name = UserName(options.operands[1]) else { throw Self.badName }
         return name
     }
 
     func run(in environment: RealEnvironment) async throws(CommandError) {
-        let (directory, files, now) = (self.directory, environment.files, environment.wallClock)
-        do throws(OperatorError) {
-            let identity = try await environment.blocking(.disk) {
-                () throws(OperatorError) -> OperatorIdentity in
-                try OperatorIdentity(clusterDirectory: directory, now: now, files)
-            }
-            try await self.carryOut(
-                try ClusterOperator(identity, in: environment), in: environment)
-        } catch { throw .failed("\(error)") }
+        try await ClusterOperator.run(clusterDirectory: self.directory, in: environment) {
+            cluster, _ throws(OperatorError) in
+            try await self.execute(on: cluster, in: environment)
+        }
     }
 
-    private func carryOut(
-        _ cluster: ClusterOperator, in environment: RealEnvironment
+    private func execute(
+        on cluster: ClusterOperator, in environment: RealEnvironment
     ) async throws(OperatorError) {
         var password = ""
         switch self.verb {
@@ -186,35 +180,38 @@ struct UserCommand {
             case .list: self.write(try await accounts.users(deadline: deadline))
             case .add(var user):
                 user.password = chosen
-                try await accounts.create(user, by: .ofOperator, deadline: deadline)
+                try await accounts.create(user, by: .clusterOperator, deadline: deadline)
                 self.write(chosen)
             case .reset(let name):
                 try await accounts.setPassword(
-                    chosen, of: name, by: .ofOperator, deadline: deadline)
+                    chosen, of: name, by: .clusterOperator, deadline: deadline)
                 self.write(chosen)
             case .invite(let name):
-                let secret = try await accounts.invite(name, by: .ofOperator, deadline: deadline)
+                let secret = try await accounts.invite(
+                    name, by: .clusterOperator, deadline: deadline)
                 Terminal.write(Self.invitation(of: name, secret, at: address), to: .output)
             case .change(let name, let changes):
-                try await accounts.change(name, changes, by: .ofOperator, deadline: deadline)
+                try await accounts.change(name, changes, by: .clusterOperator, deadline: deadline)
             case .quota(let name, let bytes):
-                try await accounts.setQuota(bytes, of: name, by: .ofOperator, deadline: deadline)
+                try await accounts.setQuota(
+                    bytes, of: name, by: .clusterOperator, deadline: deadline)
             case .remove(let name, let heir):
-                try await accounts.remove(name, heir: heir, by: .ofOperator, deadline: deadline)
+                try await accounts.remove(
+                    name, heir: heir, by: .clusterOperator, deadline: deadline)
             }
         }
     }
 
-    /// The line that an administrator passes on: a page at any edge.
+    /// Returns the line with the invitation link that the administrator sends to the user.
     static func invitation(
-        of name: UserName, _ secret: PersonalSecret, at edge: String
+        of name: UserName, _ secret: BearerToken, at edge: String
     ) -> String {
         "\(edge)/ui/#/invitation/\(name)/\(secret.text)\n"
     }
 
     private func password(_ environment: RealEnvironment) async throws(OperatorError) -> String {
         guard let file = self.passwordFile else {
-            return PasswordHashing(environment).makePassword()
+            return PasswordHashing(environment).generatePassword()
         }
         let files = environment.files
         let bytes: [UInt8]
@@ -232,7 +229,7 @@ struct UserCommand {
         return password
     }
 
-    /// Only a password that nobody knows yet is shown.
+    /// Prints the password if it was generated.
     private func write(_ password: String) {
         guard self.passwordFile == nil else { return }
         Terminal.write(password + "\n", to: .output)
@@ -265,7 +262,7 @@ struct UserCommand {
     }
 
     private static func line(of user: User) -> String {
-        // Users choose these texts themselves.
+        // Users control these fields, so they must be escaped.
         let labels = [user.displayName, user.email].map(TransferText.printable)
         let words =
             [

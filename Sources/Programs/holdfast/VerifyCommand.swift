@@ -9,19 +9,20 @@ enum VerifyCommand {
     static let subcommand = Subcommand(
         name: "verify", summary: "check the chunks of a stopped node",
         help: """
-            holdfast verify DIR [--json]
+            Usage: holdfast verify DIR [--json]
 
-            Checks the chunks of a stopped node. DIR is the node's data directory, or the
-            chunks directory in it. Verifies the checksums of every record and frame, which
-            needs no key, and compares the index with the segments in both directions.
-            Changes nothing. Refuses to run while a node uses the directory.
+            Check the chunks of a stopped node without changing anything. DIR is the node's
+            data directory, or its chunks subdirectory. Verifies the checksum of every
+            record and frame, which needs no key, and cross-checks the index and segments.
 
-            Exit status 0: everything is intact. 1: something is damaged; each bad chunk is
-            named, and the node replaces it from another copy at its next start or when the
-            chunk is read. 2: wrong usage, no store, or the directory is in use.
+            Exit status:
+              0  everything is intact
+              1  corrupt chunks were found and listed. The node repairs each from another
+                 replica at its next start, or when the chunk is read
+              2  invalid arguments, no chunk store in DIR, or DIR is in use
 
-              --json             print the result as one JSON object, and no progress
-              --quiet            print no progress
+              --json             print the result as one JSON object, without progress
+              --quiet            don't show progress
 
             """,
         parser: OptionParser(flags: ["json", "quiet"], operands: 1...1, operandName: "DIR"),
@@ -42,22 +43,21 @@ enum VerifyCommand {
             } catch {
                 switch error {
                 case .notAStore(let directory):
-                    throw CommandError.usage("there is no store in \(directory)")
+                    throw CommandError.usage("no chunk store found in \(directory)")
                 case .inUse(let directory):
                     throw CommandError.usage(
-                        "\(directory) is in use by a node; stop that one first")
+                        "\(directory) is in use; stop the node first")
                 case .file(let failure): throw CommandError.failed("\(failure)")
                 case .index(let failure): throw CommandError.failed("index: \(failure)")
                 }
             }
             let text = options.flag("json") ? report.json : report.table
             guard Terminal.write(text, to: .output) else { return 1 }
-            return report.isSound ? 0 : 1
+            return report.isIntact ? 0 : 1
         })
 }
 
-/// Shows the progress of a verification on standard error: one line that changes on a terminal,
-/// otherwise a line for each tenth.
+/// Shows progress on standard error: one updating line on a terminal, otherwise a line every 10 %.
 private final class VerifyProgress {
     private let isQuiet: Bool
     private let isTerminal = Terminal.isTerminal(.errors)

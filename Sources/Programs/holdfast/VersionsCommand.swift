@@ -4,30 +4,30 @@ import Settings
 
 struct VersionsCommand {
     static let subcommand = Subcommand(
-        name: "versions", summary: "show and restore what was deleted or overwritten",
+        name: "versions", summary: "list and restore old versions and deleted files",
         help: """
-            holdfast versions [list] PATH [--json]
-            holdfast versions restore PATH --version ID
-            holdfast versions delete PATH (--version ID | --all)
-            holdfast versions keep BUCKET [--days N]
-            holdfast versions suspend BUCKET
+            Usage: holdfast versions [list] PATH [--json]
+                   holdfast versions restore PATH --version ID
+                   holdfast versions delete PATH (--version ID | --all)
+                   holdfast versions enable BUCKET [--days N]
+                   holdfast versions suspend BUCKET
 
-            list     shows every version, newest first: time (UTC), size, ID and key; *
-                     marks the current ones. PATH is a file in a drive, or
-                     BUCKET[/PREFIX]
-            restore  makes a version the current one. The version it replaces is kept too.
-                     Without --version, restores a deleted object of a bucket
-            delete   permanently deletes one or all old versions of a file in a drive. Needs
-                     the manager role, and a holdfast login within the last ten minutes
-            keep     keeps objects that are overwritten or deleted from now on, forever or
-                     for N days. Older versions are then deleted within hours
-            suspend  stops keeping new versions. Existing ones stay as long as keep said
+              list     list versions, newest first: time (UTC), size, ID and key; * marks
+                       current versions. PATH is a file in a drive, or BUCKET[/PREFIX]
+              restore  make a version current, keeping the one that it replaces. Without
+                       --version, undelete an object in a bucket
+              delete   permanently delete one or all old versions of a file in a drive.
+                       Requires the manager role and a login within the last ten minutes
+              enable   enable versioning: keep overwritten and deleted objects forever, or
+                       for N days, after which they are deleted within hours
+              suspend  stop keeping new versions; existing ones keep their retention period
 
-            Drives always keep versions for 30 days, and what was deleted is in holdfast
-            trash. Of buckets, holdfast cat --version ID reads a version, and holdfast rm
-            --recursive --versions deletes them permanently.
+            Drives always keep versions for 30 days; for deleted files, see holdfast trash.
+            In buckets, holdfast cat --version ID reads a version, and holdfast rm
+            --recursive --versions deletes versions permanently.
 
-            \(ClientCommand.optionsHelp)
+            Connection options: holdfast help connection
+
             """,
         verbs: VersionsCommand.Verb.allCases.map(\.rawValue),
         parser: ClientCommand.parser(
@@ -38,18 +38,18 @@ struct VersionsCommand {
         })
 
     enum Verb: String, CaseIterable {
-        case keep
+        case enable
         case suspend
         case list
         case restore
         case delete
 
-        /// The options that belong to it.
+        /// The options that the verb accepts.
         var options: [String] {
             switch self {
             case .suspend: []
             case .list: ["json"]
-            case .keep: ["days"]
+            case .enable: ["days"]
             case .restore: ["version"]
             case .delete: ["version", "all"]
             }
@@ -66,19 +66,19 @@ struct VersionsCommand {
         let words = options.operands
         let verb = Verb(rawValue: words[0])
         guard words.count == 2 || verb == nil else {
-            throw .usage("versions \(words[0]) needs a PATH or BUCKET")
+            throw .usage("versions \(words[0]) requires a PATH or BUCKET")
         }
         guard words.count == 1 || verb != nil else {
-            throw .usage("versions \(words[0]): there are keep, suspend, list, restore and delete")
+            throw .unknownCommand(words[0], of: "versions", Self.subcommand.verbs)
         }
         self.verb = verb ?? .list
         self.place = words[words.count - 1]
         for option in ["version", "days", "json", "all"]
         where options.isGiven(option) && !self.verb.options.contains(option) {
-            throw .usage("--\(option) does not belong to versions \(self.verb.rawValue)")
+            throw .usage("option '--\(option)' cannot be used with \(self.verb.rawValue)")
         }
         guard self.verb != .delete || options.isGiven("version") != options.isGiven("all") else {
-            throw .usage("versions delete needs either --version ID or --all")
+            throw .usage("versions delete requires either --version ID or --all")
         }
     }
 
@@ -100,17 +100,19 @@ struct VersionsCommand {
         on file: DriveFile, _ drives: DriveClient, _ options: ParsedOptions
     ) async throws(CommandError) -> Int32 {
         switch self.verb {
-        case .keep, .suspend:
+        case .enable, .suspend:
             throw .usage(
-                "\(self.place) is in a drive, and drives always keep versions for 30 days; "
-                    + "\(self.verb.rawValue) is for buckets")
+                "\(self.place) is in a drive, which always keeps versions for 30 days; "
+                    + "\(self.verb.rawValue) only works on buckets")
         case .list, .restore, .delete: break
         }
         guard !file.isFolder else {
-            throw .usage("\(self.place) is a folder; of drives, versions takes one file at a time")
+            throw .usage("\(self.place) is a folder; in a drive, versions requires a file")
         }
         guard !file.isDeleted else {
-            throw .failed("\(self.place) was deleted; first: holdfast trash restore \(self.place)")
+            throw .failed(
+                "\(self.place) is in the trash; restore it first: holdfast trash restore "
+                    + "\(self.place)")
         }
         do throws(FileClientError) {
             if self.verb == .delete {
@@ -119,22 +121,22 @@ struct VersionsCommand {
                 let what = version.map { "version \($0)" } ?? "all old versions"
                 Terminal.write(
                     TransferText.printable("deleted \(what) of \(self.place)") + "\n", to: .output)
-                return ExitStatus.done
+                return ExitStatus.success
             }
             guard self.verb == .restore else {
                 let versions = try await drives.versions(of: file)
                 return Self.write(versions, isJSON: options.flag("json"))
-                    ? ExitStatus.done : ExitStatus.failed
+                    ? ExitStatus.success : ExitStatus.failure
             }
             guard let version = options.value("version") else { throw .notDeleted(file.remotePath) }
             try await drives.restore(version: version, of: file)
-            self.sayRestored(version)
-            return ExitStatus.done
+            self.reportRestored(version)
+            return ExitStatus.success
         } catch { throw .transfer(error) }
     }
 
-    private func sayRestored(_ version: String) {
-        let text = "\(self.place): version \(version) is current again"
+    private func reportRestored(_ version: String) {
+        let text = "restored version \(version) of \(self.place)"
         Terminal.write(TransferText.printable(text) + "\n", to: .output)
     }
 
@@ -144,13 +146,14 @@ struct VersionsCommand {
         onBucketOf client: FileClient, _ options: ParsedOptions
     ) async throws(CommandError) -> Int32 {
         guard self.verb != .delete else {
-            throw .usage("versions delete is for drives; in a bucket, use holdfast rm --versions")
+            throw .usage(
+                "versions delete only works in drives; in a bucket, use holdfast rm --versions")
         }
         let path =
             self.verb == .restore
             ? try ClientCommand.object(self.place) : try ClientCommand.path(self.place)
-        guard ![.keep, .suspend].contains(self.verb) || path.isBucket else {
-            throw .usage("\(self.place): a whole bucket keeps versions, or none of it does")
+        guard ![.enable, .suspend].contains(self.verb) || path.isBucket else {
+            throw .usage("\(self.place) is not a bucket; versioning applies to a whole bucket")
         }
         let days: Int?
         do throws(SettingsError) {
@@ -159,16 +162,16 @@ struct VersionsCommand {
         do throws(FileClientError) {
             switch self.verb {
             case .delete: break
-            case .keep: try await client.versions.keep(in: path, days: days)
+            case .enable: try await client.versions.enable(in: path, days: days)
             case .suspend: try await client.versions.suspend(in: path)
             case .list:
                 let isWritten = try await Self.list(path, client, isJSON: options.flag("json"))
-                return isWritten ? ExitStatus.done : ExitStatus.failed
+                return isWritten ? ExitStatus.success : ExitStatus.failure
             case .restore:
-                self.sayRestored(
+                self.reportRestored(
                     try await client.versions.restore(path, version: options.value("version")))
             }
-            return ExitStatus.done
+            return ExitStatus.success
         } catch { throw .transfer(error) }
     }
 
@@ -178,8 +181,8 @@ struct VersionsCommand {
         var page = try await client.versions.list(path)
         if page.versions.isEmpty, client.accessKey != nil {
             ErrorLine.note(
-                "\(path) has no versions. Those of a drive need the session of holdfast login, and "
-                    + "no access key (HOLDFAST_KEY)")
+                "no versions found in \(path). If it is a drive, run holdfast login and unset "
+                    + "HOLDFAST_KEY")
         }
         while true {
             guard Self.write(page.versions, isJSON: isJSON) else { return false }
@@ -190,7 +193,7 @@ struct VersionsCommand {
 
     // MARK: - Output
 
-    private static func write(_ versions: [ListedVersion], isJSON: Bool) -> Bool {
+    private static func write(_ versions: [RemoteVersion], isJSON: Bool) -> Bool {
         let lines = versions.map { isJSON ? Self.json($0) : Self.text($0) }
         return Terminal.write(lines.joined(), to: .output)
     }
@@ -204,7 +207,7 @@ struct VersionsCommand {
         let lastModified: String
     }
 
-    private static func json(_ version: ListedVersion) -> String {
+    private static func json(_ version: RemoteVersion) -> String {
         JSONLine.text(
             Line(
                 key: version.key, version: version.version, isLatest: version.isLatest,
@@ -214,17 +217,18 @@ struct VersionsCommand {
     }
 
     private static let sizeColumns = 12
-    /// The length of an ID in the first years of a cluster.
+    /// The typical length of a version ID in a cluster's first years.
     private static let versionColumns = 12
 
-    private static func text(_ version: ListedVersion) -> String {
+    private static func text(_ version: RemoteVersion) -> String {
         func blanks(_ text: String, _ columns: Int) -> String {
             String(repeating: " ", count: max(0, columns - text.count))
         }
         let size = version.isDeleted ? "deleted" : "\(version.sizeBytes)"
         let name = TransferText.printable(version.version)
         return "\(version.isLatest ? "*" : " ") \(ListTime.text(version.lastModified))  "
-            + "\(blanks(size, Self.sizeColumns))\(size)  \(name)\(blanks(name, Self.versionColumns))"
+            + "\(blanks(size, Self.sizeColumns))\(size)  \(name)"
+            + blanks(name, Self.versionColumns)
             + "  \(TransferText.printable(version.key))\n"
     }
 }

@@ -1,18 +1,18 @@
 internal import COpenSSLShim
 internal import Primitives
 
-/// A 256-bit secret key. Prints as nothing, so that no log line can hold it.
+/// A 256-bit secret key. Its description is redacted, so that it cannot leak into logs.
 package struct SymmetricKey: Hashable, Sendable, CustomStringConvertible, CustomReflectable {
     package static let sizeBytes = 32
     package let bytes: [UInt8]
 
-    /// Nil unless there are 32 bytes.
+    /// Returns `nil` unless there are exactly 32 bytes.
     package init?(bytes: [UInt8]) {
         guard bytes.count == Self.sizeBytes else { return nil }
         self.bytes = bytes
     }
 
-    /// A key for one purpose (HKDF-SHA256 with an empty salt).
+    /// Derives a key for one purpose (HKDF-SHA256 with an empty salt).
     package func derived(for purpose: [UInt8]) -> SymmetricKey {
         SymmetricKey(
             derived: HKDFSHA256.derive(
@@ -21,24 +21,24 @@ package struct SymmetricKey: Hashable, Sendable, CustomStringConvertible, Custom
 
     private init(derived: [UInt8]) { self.bytes = derived }
 
-    package var description: String { "SymmetricKey" }
+    package var description: String { "<redacted>" }
     package var customMirror: Mirror { Mirror(self, children: []) }
 }
 
-/// AES-256-GCM (NIST SP 800-38D). A nonce must never be used twice with one key.
+/// AES-256-GCM (NIST SP 800-38D). A nonce must never be reused with the same key.
 package enum AES256GCM {
     package static let nonceSizeBytes = 12
     package static let tagSizeBytes = 16
 
-    /// Seals `plaintext` into the first `plaintext.count + 16` bytes of `output`, the tag last.
-    /// `output` may begin where `plaintext` does, and must not overlap it otherwise.
+    /// Encrypts `plaintext` and writes the ciphertext and a 16-byte tag to `output`. The buffers
+    /// may start at the same address, but must not overlap otherwise.
     package static func seal(
         _ plaintext: UnsafeRawBufferPointer, key: SymmetricKey, nonce: [UInt8],
         associated: [UInt8] = [], into output: UnsafeMutableRawBufferPointer
     ) {
-        invariant(nonce.count == Self.nonceSizeBytes, "a nonce has 12 bytes")
+        invariant(nonce.count == Self.nonceSizeBytes, "a nonce must have 12 bytes")
         invariant(
-            output.count >= plaintext.count + Self.tagSizeBytes, "the tag needs room behind")
+            output.count >= plaintext.count + Self.tagSizeBytes, "the output must fit the tag")
         let done = key.bytes.withUnsafeBufferPointer { key in
             associated.withUnsafeBytes { associated in
                 holdfast_gcm_seal(
@@ -47,19 +47,19 @@ package enum AES256GCM {
                     output.assumingMemoryBound(to: UInt8.self).baseAddress)
             }
         }
-        invariant(done == 1, "sealing needs nothing but memory")
+        invariant(done == 1, "AES-GCM encryption failed")
     }
 
-    /// Opens what `seal` made into the first `sealed.count - 16` bytes of `output`. False when the
-    /// tag does not hold; `output` holds zeros then, never unauthenticated bytes.
+    /// Decrypts `sealed` into the first `sealed.count - 16` bytes of `output`. If authentication
+    /// fails, it zeroes those bytes and returns false.
     package static func open(
         _ sealed: UnsafeRawBufferPointer, key: SymmetricKey, nonce: [UInt8],
         associated: [UInt8] = [], into output: UnsafeMutableRawBufferPointer
     ) -> Bool {
-        invariant(nonce.count == Self.nonceSizeBytes, "a nonce has 12 bytes")
+        invariant(nonce.count == Self.nonceSizeBytes, "a nonce must have 12 bytes")
         let count = sealed.count - Self.tagSizeBytes
         guard count >= 0 else { return false }
-        invariant(output.count >= count, "the plaintext needs room")
+        invariant(output.count >= count, "the output must fit the plaintext")
         let done = key.bytes.withUnsafeBufferPointer { key in
             associated.withUnsafeBytes { associated in
                 holdfast_gcm_open(
@@ -77,6 +77,7 @@ package enum AES256GCM {
         return true
     }
 
+    /// Returns the ciphertext followed by its tag.
     package static func seal(
         _ plaintext: [UInt8], key: SymmetricKey, nonce: [UInt8], associated: [UInt8] = []
     ) -> [UInt8] {
@@ -91,7 +92,7 @@ package enum AES256GCM {
         }
     }
 
-    /// Nil when the tag does not hold.
+    /// Returns the plaintext, or `nil` if authentication fails.
     package static func open(
         _ sealed: ArraySlice<UInt8>, key: SymmetricKey, nonce: [UInt8], associated: [UInt8] = []
     ) -> [UInt8]? {

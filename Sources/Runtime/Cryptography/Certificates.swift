@@ -2,26 +2,38 @@ internal import COpenSSL
 internal import COpenSSLShim
 package import Primitives
 
-/// Why a certificate could not be made or read.
+/// An error in creating or reading a certificate.
 package enum CertificateError: Error, Equatable, Sendable {
-    /// The text holds no certificate or key in PEM, or one that OpenSSL cannot read.
+    /// The text has no certificate or key in PEM that OpenSSL can read.
     case unreadable(what: String, reason: String)
-    /// The certificate is not that of a Holdfast cluster's authority.
+    /// The certificate is not the CA certificate of a Holdfast cluster.
     case notAnAuthority
-    /// The private key is not the certificate's.
+    /// The private key does not match the certificate.
     case keyMismatch
-    /// Not a host name or a numeric address.
+    /// The name is neither a host name nor an IP address.
     case badName(String)
-    /// OpenSSL refused; `call` says where.
+    /// The OpenSSL function `call` failed.
     case openSSL(call: String, reason: String)
 
-    static func taken(from call: String) -> CertificateError {
+    static func lastError(from call: String) -> CertificateError {
         .openSSL(call: call, reason: OpenSSLErrors.takeReason() ?? "no reason given")
     }
 }
 
-/// A certificate (with those that lead from it to its authority, if any, behind it) and its private
-/// key, both in PEM.
+extension CertificateError: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .unreadable(let what, let reason): "cannot read the \(what): \(reason)"
+        case .notAnAuthority: "the certificate is not the CA certificate of a Holdfast cluster"
+        case .keyMismatch: "the private key does not match the certificate"
+        case .badName(let name): "'\(name)' is not a valid host name or IP address"
+        case .openSSL(let call, let reason): "\(call) failed: \(reason)"
+        }
+    }
+}
+
+/// A certificate, optionally followed by its intermediate certificates, and its private key, in
+/// PEM.
 package struct CertifiedKey: Equatable, Sendable, CustomStringConvertible, CustomReflectable {
     package let certificatePEM: String
     package let keyPEM: String
@@ -31,11 +43,11 @@ package struct CertifiedKey: Equatable, Sendable, CustomStringConvertible, Custo
         self.keyPEM = keyPEM
     }
 
-    package var description: String { "CertifiedKey" }
+    package var description: String { "<redacted>" }
     package var customMirror: Mirror { Mirror(self, children: []) }
 }
 
-/// The name under which a node's certificate stands in its subject alternative names (RFC 5280
+/// The URI that identifies a node in its certificate's subject alternative names (RFC 5280
 /// §4.2.1.6): `holdfast://CLUSTER/node/7`.
 enum NodeURI {
     static let lengthLimit = 128
@@ -46,7 +58,7 @@ enum NodeURI {
 
     static func authority(of cluster: ClusterID) -> String { "holdfast://\(cluster)/authority" }
 
-    /// Nil for anything that `text` would not write.
+    /// Parses a node URI. Returns `nil` unless it is in canonical form.
     static func parse(_ text: String) -> (node: NodeID, cluster: ClusterID)? {
         let parts = text.splitBytes(separator: "/", omittingEmptySubsequences: false)
         guard parts.count == 5, let cluster = ClusterID(parts[2]), let number = UInt32(parts[4]),
@@ -63,7 +75,7 @@ enum NodeURI {
         return cluster
     }
 
-    /// The only URI that a certificate names.
+    /// Returns the certificate's URI, if it has exactly one.
     static func of(_ certificate: OpaquePointer?) -> String? {
         var text = [CChar](repeating: 0, count: Self.lengthLimit)
         let count = holdfast_certificate_uri(certificate, &text, text.count)
@@ -72,22 +84,22 @@ enum NodeURI {
     }
 }
 
-/// The authority of one cluster: signs the certificates by which its nodes know each other. Its key
-/// stays with the operator, outside the nodes.
+/// A cluster's certificate authority, which signs the certificates that nodes authenticate each
+/// other with. The operator keeps its key; nodes don't have it.
 package struct CertificateAuthority: Sendable {
     package static let validity: Duration = .seconds(20 * 365 * 86_400)
     package static let issuedValidity: Duration = .seconds(5 * 365 * 86_400)
-    /// Clocks that are behind ours by less accept a new certificate.
+    /// How far certificates are backdated, to tolerate clock skew.
     package static let backdating: Duration = .seconds(3_600)
 
     package let cluster: ClusterID
-    /// What the nodes trust, and the key, in PEM.
+    /// The CA certificate and its private key.
     package let pem: CertifiedKey
     private let certificate: CertificateHandle
     private let key: KeyHandle
 
-    /// Makes the authority of a new cluster. The key is of OpenSSL's own randomness.
-    package static func make(
+    /// Creates the CA of a new cluster, with a key from OpenSSL's random generator.
+    package static func create(
         cluster: ClusterID, now: Timestamp
     ) throws(CertificateError) -> CertificateAuthority {
         let key = try CertificateBuilder.makeKey()
@@ -109,7 +121,10 @@ package struct CertificateAuthority: Sendable {
             cluster: cluster, pem: pem, certificate: certificate, key: key)
     }
 
-    /// Reads back what `make` made.
+    /// Loads an existing CA.
+    ///
+    /// - Throws: `CertificateError.unreadable`, `.notAnAuthority` or `.keyMismatch` if `pem` is not
+    ///   a valid CA.
     package init(_ pem: CertifiedKey) throws(CertificateError) {
         let certificates = try PEM.certificates(in: pem.certificatePEM)
         guard let certificate = certificates.first,
@@ -133,9 +148,10 @@ package struct CertificateAuthority: Sendable {
         self.key = key
     }
 
-    /// The certificate by which `node` proves itself to its peers, as server and as client.
+    /// Issues the certificate that `node` presents to its peers, as both server and client.
     ///
-    /// - Parameter names: host names and numeric addresses under which it is reached.
+    /// - Parameter names: The node's host names and IP addresses.
+    /// - Throws: `CertificateError.badName` for an invalid name.
     package func issue(
         node: NodeID, names: [String], now: Timestamp
     ) throws(CertificateError) -> CertifiedKey {
@@ -146,7 +162,9 @@ package struct CertificateAuthority: Sendable {
             usage: "serverAuth,clientAuth", now: now)
     }
 
-    /// A certificate for a door: it proves a host's name to clients, and is no node's.
+    /// Issues an HTTPS server certificate, which is not valid as a node's identity.
+    ///
+    /// - Throws: `CertificateError.badName` if `names` is empty or has an invalid name.
     package func issueServer(
         names: [String], now: Timestamp
     ) throws(CertificateError) -> CertifiedKey {
@@ -178,8 +196,8 @@ package struct CertificateAuthority: Sendable {
             certificatePEM: try PEM.text(of: certificate), keyPEM: try PEM.text(of: key))
     }
 
-    /// In the form of OpenSSL's configuration, where a comma would begin another name: so only what
-    /// names and addresses are made of gets in.
+    /// Formats names in OpenSSL's configuration syntax. The characters are restricted, because a
+    /// comma would inject another name.
     private static func alternativeNames(_ names: [String]) throws(CertificateError) -> [String] {
         var texts: [String] = []
         for name in names {

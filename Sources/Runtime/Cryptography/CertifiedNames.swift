@@ -1,11 +1,11 @@
 internal import COpenSSL
 internal import Primitives
 
-/// The hosts that a certificate names.
+/// The host names that a certificate is valid for.
 package struct CertifiedNames: Sendable {
     private let certificate: CertificateHandle
 
-    /// - Parameter pair: of several certificates the first counts.
+    /// Reads the names of the first certificate in `pair`.
     package init(_ pair: CertifiedKey) throws(CertificateError) {
         guard let certificate = try PEM.certificates(in: pair.certificatePEM).first else {
             throw .unreadable(what: "certificate", reason: "none found")
@@ -13,7 +13,7 @@ package struct CertifiedNames: Sendable {
         self.certificate = certificate
     }
 
-    /// Whether the certificate names this very host. Wildcards stand for others and don't count.
+    /// Returns whether the certificate lists exactly this host. Wildcards don't match.
     package func contains(_ host: String) -> Bool {
         X509_check_host(
             self.certificate.pointer, host, host.utf8.count,

@@ -2,25 +2,25 @@ internal import COpenSSL
 internal import COpenSSLShim
 internal import Primitives
 
-/// A hash function by name. Its cases are types, so that a digest's kind is known when compiling.
+/// A hash function. Each algorithm is a type, so that it is known at compile time.
 package protocol DigestAlgorithm: Sendable {
     static var sizeBytes: Int { get }
     static var method: DigestMethod { get }
 }
 
-/// FIPS 180-4.
+/// SHA-256 (FIPS 180-4).
 package enum SHA256: DigestAlgorithm {
     package static let sizeBytes = 32
     package static var method: DigestMethod { DigestMethod(pointer: holdfast_sha256()) }
 }
 
-/// FIPS 180-4; only where a protocol of others wants it.
+/// SHA-1 (FIPS 180-4). Use it only where an external protocol requires it.
 package enum SHA1: DigestAlgorithm {
     package static let sizeBytes = 20
     package static var method: DigestMethod { DigestMethod(pointer: holdfast_sha1()) }
 }
 
-/// RFC 1321; only for S3's ETag and Content-MD5.
+/// MD5 (RFC 1321). Use it only for S3's ETag and Content-MD5.
 package enum MD5: DigestAlgorithm {
     package static let sizeBytes = 16
     package static var method: DigestMethod { DigestMethod(pointer: holdfast_md5()) }
@@ -35,18 +35,18 @@ package struct DigestMethod {
     let pointer: OpaquePointer
 
     init(pointer: OpaquePointer?) {
-        guard let pointer else { brokenInvariant("OpenSSL has SHA-256, SHA-1 and MD5") }
+        guard let pointer else { brokenInvariant("OpenSSL lacks SHA-256, SHA-1 or MD5") }
         self.pointer = pointer
     }
 }
 
 extension DigestAlgorithm {
-    /// The digest of one message that lies in memory whole.
+    /// Returns the digest of a message.
     package static func hash(_ bytes: UnsafeRawBufferPointer) -> [UInt8] {
         [UInt8](unsafeUninitializedCapacity: Self.sizeBytes) { out, count in
             let done = holdfast_digest(
                 Self.method.pointer, bytes.baseAddress, bytes.count, out.baseAddress)
-            invariant(done == 1, "a digest needs nothing but memory")
+            invariant(done == 1, "computing a digest failed")
             count = Self.sizeBytes
         }
     }
@@ -58,7 +58,7 @@ extension DigestAlgorithm {
     }
 }
 
-/// A digest of bytes that come piece by piece. A value: a copy goes its own way.
+/// An incremental digest with value semantics.
 package struct Digest<Algorithm: DigestAlgorithm>: Sendable {
     private var state = DigestState(Algorithm.method)
 
@@ -75,42 +75,42 @@ package struct Digest<Algorithm: DigestAlgorithm>: Sendable {
         bytes.withUnsafeBytes { self.update($0) }
     }
 
-    /// The digest of all bytes so far. More may follow, and the digest then covers them too.
+    /// Returns the digest of the input so far. Further updates are allowed.
     package func finish() -> [UInt8] {
         DigestState(copyOf: self.state).finish(sizeBytes: Algorithm.sizeBytes)
     }
 }
 
-/// An OpenSSL context. Unchecked, because `Digest` changes it only while it is the only one
-/// who holds it, and a context is tied to no thread.
+/// An OpenSSL digest context. `@unchecked Sendable`: `Digest` mutates it only while it is uniquely
+/// referenced, and contexts have no thread affinity.
 private final class DigestState: @unchecked Sendable {
     private let context: OpaquePointer
 
     init(_ method: DigestMethod) {
-        guard let context = EVP_MD_CTX_new() else { brokenInvariant("a digest needs memory") }
+        guard let context = EVP_MD_CTX_new() else { brokenInvariant("EVP_MD_CTX_new failed") }
         self.context = context
         let done = EVP_DigestInit_ex2(context, method.pointer, nil)
-        invariant(done == 1, "a fetched digest can be begun")
+        invariant(done == 1, "EVP_DigestInit_ex2 failed")
     }
 
     init(copyOf other: DigestState) {
-        guard let context = EVP_MD_CTX_new() else { brokenInvariant("a digest needs memory") }
+        guard let context = EVP_MD_CTX_new() else { brokenInvariant("EVP_MD_CTX_new failed") }
         self.context = context
         let done = EVP_MD_CTX_copy_ex(context, other.context)
-        invariant(done == 1, "a digest can be copied")
+        invariant(done == 1, "EVP_MD_CTX_copy_ex failed")
     }
 
     deinit { EVP_MD_CTX_free(self.context) }
 
     func update(_ bytes: UnsafeRawBufferPointer) {
         let done = EVP_DigestUpdate(self.context, bytes.baseAddress, bytes.count)
-        invariant(done == 1, "a digest that has begun takes bytes")
+        invariant(done == 1, "EVP_DigestUpdate failed")
     }
 
     func finish(sizeBytes: Int) -> [UInt8] {
         [UInt8](unsafeUninitializedCapacity: sizeBytes) { out, count in
             let done = EVP_DigestFinal_ex(self.context, out.baseAddress, nil)
-            invariant(done == 1, "a digest that has begun can end")
+            invariant(done == 1, "EVP_DigestFinal_ex failed")
             count = sizeBytes
         }
     }

@@ -1,12 +1,13 @@
 internal import COpenSSL
 internal import Primitives
 
-/// A key that makes Ed25519 signatures (RFC 8032 §5.1).
+/// An Ed25519 signing key (RFC 8032 §5.1).
 package struct Ed25519PrivateKey: Sendable {
     package static let seedSizeBytes = 32
     private let handle: KeyHandle
 
-    /// The key of a 32-byte seed; nil for another size. Seeds come from `Environment.randomBytes`.
+    /// Creates a key from a seed, which should come from `Environment.randomBytes`. Returns `nil`
+    /// unless it has 32 bytes.
     package init?(seed: [UInt8]) {
         let key = EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, nil, seed, seed.count)
         guard seed.count == Self.seedSizeBytes, let key else {
@@ -17,7 +18,7 @@ package struct Ed25519PrivateKey: Sendable {
         self.handle = KeyHandle(key)
     }
 
-    /// The 64-byte signature; the same for the same message, always.
+    /// Returns the deterministic 64-byte signature of a message.
     package func sign(_ message: [UInt8]) -> [UInt8] {
         let context = EVP_MD_CTX_new()
         defer { EVP_MD_CTX_free(context) }
@@ -26,7 +27,7 @@ package struct Ed25519PrivateKey: Sendable {
             let done =
                 EVP_DigestSignInit(context, nil, nil, nil, self.handle.pointer) == 1
                 && EVP_DigestSign(context, out.baseAddress, &count, message, message.count) == 1
-            invariant(done && count == 64, "an Ed25519 key signs any message")
+            invariant(done && count == 64, "Ed25519 signing failed")
         }
     }
 
@@ -34,18 +35,18 @@ package struct Ed25519PrivateKey: Sendable {
         [UInt8](unsafeUninitializedCapacity: 32) { out, count in
             count = 32
             let done = EVP_PKEY_get_raw_public_key(self.handle.pointer, out.baseAddress, &count)
-            invariant(done == 1 && count == 32, "an Ed25519 private key has its public key")
+            invariant(done == 1 && count == 32, "deriving an Ed25519 public key failed")
         }
     }
 }
 
-/// A key that checks Ed25519 signatures.
+/// An Ed25519 verification key.
 package struct Ed25519PublicKey: Sendable, Equatable {
     package let bytes: [UInt8]
     private let handle: KeyHandle
 
-    /// Nil unless these are 32 bytes and a point that only the holder of a private key can have
-    /// made: with a point of small order anybody can sign anything.
+    /// Returns `nil` unless there are 32 bytes. It also rejects points of small order, for which
+    /// anyone could forge signatures.
     package init?(bytes: [UInt8]) {
         guard bytes.count == 32, !Self.hasSmallOrder(bytes),
             let key = EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, nil, bytes, bytes.count)
@@ -57,8 +58,8 @@ package struct Ed25519PublicKey: Sendable, Equatable {
         self.handle = KeyHandle(key)
     }
 
-    /// OpenSSL refuses a signature whose S is not below the group's order (RFC 8032 §5.1.7), so no
-    /// second signature can be made of a first.
+    /// Verifies a signature. Signatures are not malleable, because OpenSSL requires S to be less
+    /// than the group order (RFC 8032 §5.1.7).
     package func isValid(signature: [UInt8], of message: [UInt8]) -> Bool {
         guard signature.count == 64 else { return false }
         let context = EVP_MD_CTX_new()
@@ -72,8 +73,8 @@ package struct Ed25519PublicKey: Sendable, Equatable {
 
     package static func == (a: Self, b: Self) -> Bool { a.bytes == b.bytes }
 
-    /// The y coordinates of the eight points of small order, and their encodings that are not
-    /// reduced (as in libsodium's `ge25519_has_small_order`); the sign bit is not compared.
+    /// Compares the y coordinate with those of the eight points of small order, including
+    /// non-canonical encodings, like libsodium's `ge25519_has_small_order`.
     private static func hasSmallOrder(_ bytes: [UInt8]) -> Bool {
         var y = bytes
         y[31] &= 0x7f
@@ -95,8 +96,8 @@ package struct Ed25519PublicKey: Sendable, Equatable {
     }()
 }
 
-/// An OpenSSL key. Unchecked, because nobody changes it after it was made, and OpenSSL counts
-/// its references atomically.
+/// An OpenSSL key. `@unchecked Sendable`: it is immutable, and OpenSSL's reference counts are
+/// atomic.
 final class KeyHandle: @unchecked Sendable {
     let pointer: OpaquePointer
     init(_ pointer: OpaquePointer) { self.pointer = pointer }

@@ -1,18 +1,23 @@
 package import Primitives
 
-/// Seals the frames of one chunk, each alone, so that a range can be read and authenticated without
+/// Encrypts the frames of a chunk separately, so that a range can be read and authenticated without
 /// the rest.
 ///
-/// Format 1, for ever. Key: HKDF-SHA256 of the bucket's key, empty salt, info "holdfast chunk 1"
-/// and the chunk's incarnation and counter. Nonce: the frame's number (8 bytes), three zeros, and 1
-/// for the last frame else 0, so that frames can be neither moved nor cut off. A sealed frame is
-/// the ciphertext and a 16-byte tag. Where the content is the compressed form of a frame, the number of
-/// plain bytes (4 bytes) is authenticated with it, so that neither form is ever taken for the other,
-/// whatever somebody believes of the frame's size. Numbers are little-endian. A chunk's name is never
-/// used again, so no nonce meets its key twice, as long as a chunk is sealed once and retries send the
-/// same bytes.
+/// This is format 1, which must never change. Integers are little-endian.
+///
+/// - Key: HKDF-SHA256 of the bucket key, with an empty salt. The info is "holdfast chunk 1"
+///   followed by the chunk's incarnation and counter.
+/// - Nonce: the frame number (8 bytes), three zeros, and 1 for the last frame or else 0. This
+///   detects reordering and truncation.
+/// - Associated data: for a compressed frame, its uncompressed size (4 bytes), so that compressed
+///   and plain frames cannot be confused.
+/// - Output: the ciphertext and a 16-byte tag.
+///
+/// Chunk names are never reused, so nonces are unique as long as a chunk is sealed once and retries
+/// send the same bytes.
 package struct FrameSealing: Sendable {
-    /// Plaintext of every frame but the last, which has 1 to this many bytes (0 in an empty chunk).
+    /// The plaintext size of every frame but the last, which may be shorter. Only an empty chunk
+    /// has an empty frame.
     package static let frameSizeBytes = 65_536
     package static let overheadBytes = AES256GCM.tagSizeBytes
     private static let label = Array("holdfast chunk 1".utf8)
@@ -27,11 +32,10 @@ package struct FrameSealing: Sendable {
         self.key = bucketKey.derived(for: info.bytes)
     }
 
-    /// Seals a frame into the front of `output`, which may begin where `frame` does; returns the
-    /// sealed size.
+    /// Encrypts a frame into `output`, which may start at the same address, and returns the
+    /// encrypted size.
     ///
-    /// - Parameter plainBytes: how many bytes the frame has when it is restored, if `frame` is its
-    ///   compressed form; nil for plain bytes.
+    /// - Parameter plainBytes: The uncompressed size if `frame` is compressed, or else `nil`.
     package func seal(
         _ frame: UnsafeRawBufferPointer, number: UInt64, isLast: Bool, plainBytes: Int? = nil,
         into output: UnsafeMutableRawBufferPointer
@@ -43,8 +47,8 @@ package struct FrameSealing: Sendable {
         return frame.count + Self.overheadBytes
     }
 
-    /// Opens a frame into the front of `output` and returns its size; nil when these are not just
-    /// the bytes that were sealed as just this frame, in this form.
+    /// Decrypts a frame into `output` and returns its size. Returns `nil` unless the bytes and all
+    /// parameters match those that were sealed.
     package func open(
         _ sealed: UnsafeRawBufferPointer, number: UInt64, isLast: Bool, plainBytes: Int? = nil,
         into output: UnsafeMutableRawBufferPointer

@@ -13,7 +13,7 @@ package enum HMACSHA256 {
         [UInt8](unsafeUninitializedCapacity: Self.sizeBytes) { out, count in
             let done = holdfast_hmac_sha256(
                 key.baseAddress, key.count, bytes.baseAddress, bytes.count, out.baseAddress)
-            invariant(done == 1, "an HMAC needs nothing but memory")
+            invariant(done == 1, "computing an HMAC failed")
             count = Self.sizeBytes
         }
     }
@@ -25,8 +25,8 @@ package enum HMACSHA256 {
     }
 }
 
-/// HMAC with SHA-1 (RFC 2104); only where a protocol of others wants it. What is weak about SHA-1 are
-/// collisions, which HMAC does not rest on (RFC 6194 §3.3).
+/// HMAC with SHA-1 (RFC 2104), for external protocols that require it. HMAC does not depend on
+/// SHA-1's collision resistance (RFC 6194 §3.3).
 package enum HMACSHA1 {
     private static let blockBytes = 64
 
@@ -38,20 +38,22 @@ package enum HMACSHA1 {
     }
 }
 
-/// HKDF with SHA-256 (RFC 5869): keys for one purpose each from one good key.
+/// HKDF with SHA-256 (RFC 5869), which derives independent keys from one strong key.
 package enum HKDFSHA256 {
-    /// RFC 5869 §2.3: 255 blocks.
+    /// The maximum output size: 255 blocks (RFC 5869 §2.3).
     package static let outputLimitBytes = 255 * 32
 
+    /// Derives key material from a secret.
+    ///
     /// - Parameters:
-    ///   - info: what the key is for; different purposes give unrelated keys.
-    ///   - sizeBytes: 1...`outputLimitBytes`.
+    ///   - info: The purpose of the key. Different values give unrelated keys.
+    ///   - sizeBytes: From 1 to `outputLimitBytes`.
     package static func derive(
         from secret: [UInt8], salt: [UInt8] = [], info: [UInt8], sizeBytes: Int
     ) -> [UInt8] {
         invariant(
-            sizeBytes > 0 && sizeBytes <= Self.outputLimitBytes, "RFC 5869 bounds the output")
-        // An empty salt is a block of zeros (§2.2), and HMAC pads any key with zeros.
+            sizeBytes > 0 && sizeBytes <= Self.outputLimitBytes, "invalid HKDF output size")
+        // An empty salt means a block of zeros (§2.2), which HMAC's key padding provides.
         let pseudorandomKey = HMACSHA256.authenticate(secret, key: salt)
         var output: [UInt8] = []
         var block: [UInt8] = []
@@ -65,7 +67,7 @@ package enum HKDFSHA256 {
     }
 }
 
-/// The primitives that `Signing` asks for, by OpenSSL.
+/// The primitives that `Signing` needs, implemented with OpenSSL.
 package struct OpenSSLPrimitives: SigningPrimitives {
     package init() {}
 
@@ -76,7 +78,7 @@ package struct OpenSSLPrimitives: SigningPrimitives {
     }
 }
 
-/// Compares secrets in a time that depends on their lengths alone.
+/// Compares secrets in a time that depends only on their lengths.
 package enum ConstantTime {
     package static func equal(_ a: [UInt8], _ b: [UInt8]) -> Bool {
         a.count == b.count
@@ -86,16 +88,14 @@ package enum ConstantTime {
     }
 }
 
-/// scrypt (RFC 7914): a password's proof, slow and large on purpose. Run it in the compute lane.
+/// scrypt (RFC 7914), a deliberately slow and memory-hard password hash. Run it in the compute
+/// lane.
 package enum Scrypt {
-    /// How much an attempt costs: memory is 128 * `blockSize` * 2^`costBits` bytes.
+    /// The cost parameters. A derivation uses 128 * `blockSize` * 2^`costBits` bytes of memory.
     package struct Cost: Hashable, Sendable {
         package var costBits: UInt8
         package var blockSize: UInt8
         package var parallelism: UInt8
-
-        /// 32 MiB and about 100 ms.
-        package static let interactive = Cost(costBits: 15, blockSize: 8, parallelism: 1)
 
         package init(costBits: UInt8, blockSize: UInt8, parallelism: UInt8) {
             self.costBits = costBits
@@ -104,10 +104,10 @@ package enum Scrypt {
         }
     }
 
-    /// What one derivation may take of memory, whatever a stored cost says.
+    /// The maximum memory for one derivation, regardless of the stored cost.
     package static let memoryLimitBytes: UInt64 = 256 << 20
 
-    /// Nil when the cost is outside what RFC 7914 or the memory limit allow.
+    /// Hashes a password. Returns `nil` if the cost violates RFC 7914 or the memory limit.
     package static func derive(
         password: [UInt8], salt: [UInt8], cost: Cost, sizeBytes: Int = 32
     ) -> [UInt8]? {

@@ -1,40 +1,42 @@
 package import Primitives
 
-/// The master keys that a meta node holds, oldest first: those that stored secrets may still be
-/// wrapped by, and last the one that an operator wants them wrapped by.
+/// A meta node's master keys, oldest first. Stored secrets may be wrapped by any of them, and are
+/// rotated to the last.
 package struct MasterKeyRing: Sendable {
-    /// A rotation needs two; more wait for a drop.
+    /// The maximum number of keys. A rotation needs two; any others are waiting to be dropped.
     package static let maxKeys = 8
 
     package private(set) var keys: [MasterKey]
 
     package init(_ first: MasterKey) { self.keys = [first] }
 
-    /// Nil unless there is a key, at most `maxKeys`, and none twice.
+    /// Returns `nil` unless there are 1 to `maxKeys` distinct keys.
     package init?(_ keys: [MasterKey]) {
         guard (1...Self.maxKeys).contains(keys.count), Set(keys.map(\.id)).count == keys.count
         else { return nil }
         self.keys = keys
     }
 
-    /// Ascending by age.
+    /// The IDs of the keys, oldest first.
     package var ids: [MasterKeyID] { self.keys.map(\.id) }
 
-    /// The youngest: the one that new secrets are to be wrapped by, once every meta node holds it.
+    /// The key that wraps new secrets, once every meta node has it.
     package var newest: MasterKey { self.keys[self.keys.count - 1] }
 
     package subscript(id: MasterKeyID) -> MasterKey? { self.keys.first { $0.id == id } }
 
-    /// The ring with one more, younger key; nil when it is full or holds the key already.
+    /// Returns the ring with a new key, or `nil` if it is full or already has the key.
     package func adding(_ key: MasterKey) -> MasterKeyRing? { MasterKeyRing(self.keys + [key]) }
 
-    /// The ring without a key; nil when it does not hold it, or holds no other.
+    /// Returns the ring without a key, or `nil` if that key is absent or the only one.
     package func dropping(_ id: MasterKeyID) -> MasterKeyRing? {
         let rest = self.keys.filter { $0.id != id }
         return rest.count < self.keys.count ? MasterKeyRing(rest) : nil
     }
 
-    /// Opens a secret with the key it names.
+    /// Decrypts a secret with the key that its envelope names.
+    ///
+    /// - Throws: `UnwrapError` if that key is missing or authentication fails.
     package func unwrap(
         _ envelope: [UInt8], context: String
     ) throws(UnwrapError) -> [UInt8] {
@@ -45,36 +47,44 @@ package struct MasterKeyRing: Sendable {
     }
 }
 
-/// Why a wrapped secret does not open.
+/// An error in unwrapping a secret.
 package enum UnwrapError: Error, Equatable, Sendable {
-    /// The ring does not hold the key that wrapped it.
+    /// The ring does not have the key that wrapped it.
     case keyMissing(MasterKeyID)
-    /// Not what was wrapped, or not for this context.
+    /// The envelope is corrupt or belongs to another context.
     case damaged
 }
 
-/// The file of a key ring, version 1. `name = value` lines; those that begin with `#` are comments.
+extension UnwrapError: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .keyMissing(let id): "master key \(id) is not in the key ring"
+        case .damaged: "the encrypted secret is corrupt"
+        }
+    }
+}
+
+/// The key ring file, version 1. It has `name = value` lines, and comments that start with `#`.
 ///
 ///     version = 1
-///     2d5b…(32 digits) = 8f01…(64 digits)      a key behind its id; the oldest first
+///     2d5b…(32 digits) = 8f01…(64 digits)      an ID and its key, oldest first
 ///
-/// The id follows from the key, so a key with a wrong digit is noticed here instead of opening
-/// nothing later.
+/// The ID is derived from the key, so a mistyped key is detected when the file is read.
 extension MasterKeyRing {
     package enum Failure: Error, Equatable, Sendable, CustomStringConvertible {
         case malformedLine(number: Int)
         case unknownVersion
-        /// The digits are not those of the key that the line names.
-        case wrongKey(line: Int)
-        /// No key, too many, or one twice.
-        case wrongKeys
+        /// The key does not match the ID on its line.
+        case idMismatch(line: Int)
+        /// There are no keys, too many, or duplicates.
+        case invalidKeyCount
 
         package var description: String {
             switch self {
-            case .malformedLine(let number): "line \(number) is no key"
-            case .unknownVersion: "the first line is not `version = 1`"
-            case .wrongKey(let line): "line \(line): the digits are not those of the key it names"
-            case .wrongKeys: "1 to \(MasterKeyRing.maxKeys) different keys are wanted"
+            case .malformedLine(let number): "line \(number): expected `ID = KEY`"
+            case .unknownVersion: "the first line must be `version = 1`"
+            case .idMismatch(let line): "line \(line): the key does not match its ID"
+            case .invalidKeyCount: "expected 1 to \(MasterKeyRing.maxKeys) distinct keys"
             }
         }
     }
@@ -101,11 +111,11 @@ extension MasterKeyRing {
                 let bytes = Hex.decode(words[2]), let key = SymmetricKey(bytes: bytes)
             else { throw .malformedLine(number: index + 1) }
             let master = MasterKey(key)
-            guard master.id == id else { throw .wrongKey(line: index + 1) }
+            guard master.id == id else { throw .idMismatch(line: index + 1) }
             keys.append(master)
         }
         guard hasVersion else { throw .unknownVersion }
-        guard let ring = MasterKeyRing(keys) else { throw .wrongKeys }
+        guard let ring = MasterKeyRing(keys) else { throw .invalidKeyCount }
         self = ring
     }
 }

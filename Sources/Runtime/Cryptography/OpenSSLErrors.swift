@@ -1,11 +1,11 @@
 internal import COpenSSL
 
-/// OpenSSL's queue of errors, one for each thread. Who meets a failure takes the queue empty, else
-/// the next call on this thread, for another connection, would read it as its own.
+/// OpenSSL's thread-local error queue. It must be cleared after every failure, or the next call on
+/// the thread would report another connection's error.
 enum OpenSSLErrors {
     static func clear() { ERR_clear_error() }
 
-    /// The first reason in the queue, in OpenSSL's words; empties the queue.
+    /// Returns the reason for the first queued error, and clears the queue.
     static func takeReason() -> String? {
         let code = ERR_get_error()
         defer { ERR_clear_error() }

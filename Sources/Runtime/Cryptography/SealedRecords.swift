@@ -3,44 +3,48 @@ internal import COpenSSLShim
 package import IORuntime
 internal import Primitives
 
-/// How bytes that are ciphertext already pass through a secure channel, without being encrypted once
-/// more.
+/// Sends already encrypted data over a secure channel without encrypting it again.
 ///
-/// Frames of chunks were sealed by an edge, under a key that no store has. TLS would hide nothing more
-/// of them, and costs both ends a pass over the bytes and three copies. So they stand as they are between
-/// the records of TLS, in records of their own, which are proven like those: none can be changed, left
-/// out, repeated or moved.
-package protocol SealedPassage: AnyObject, Sendable {
-    /// Takes `plain`, at most `SealedRecord.plainLimitBytes`, as any channel does, and `payload` behind
-    /// it; nothing at all when there is no room now: `writable` tells when there is.
+/// Edges encrypt chunk frames with a key that stores don't have. TLS would add no confidentiality,
+/// and would cost both sides a pass over the data and three copies. Such payloads are sent
+/// unchanged in *sealed records* between the TLS records. These are authenticated, so they cannot
+/// be modified, dropped, replayed or reordered.
+package protocol SealedRecordTransport: AnyObject, Sendable {
+    /// Writes `plain` normally, followed by `payload` as a sealed record. `plain` has at most
+    /// `SealedRecord.plainLimitBytes`.
+    ///
+    /// - Returns: False if nothing was written because the buffer is full. Wait for `writable`.
     func writeNow(
         _ plain: UnsafeRawBufferPointer, thenSealed payload: UnsafeRawBufferPointer
     ) throws(StreamError) -> Bool
 
-    /// Goes on reading a payload as long as `payload`, of which `filled` bytes are there, and says how
-    /// many came; nil when none has arrived. Whoever sent it must have said that it comes next. The last
-    /// byte is only said to be there when all of them are proven.
+    /// Continues reading a sealed record that the sender has announced into `payload`, which has
+    /// its exact size and already holds `filled` bytes.
+    ///
+    /// - Returns: The number of bytes added, or `nil` if none are available. The last bytes are
+    ///   reported only after the whole record is authenticated.
+    /// - Throws: `StreamError.insecure` if the record is missing or fails authentication.
     func readSealedNow(
         into payload: UnsafeMutableRawBufferPointer, from filled: Int
     ) throws(StreamError) -> Int?
 }
 
-/// The form of a record between those of TLS:
+/// The format of a sealed record:
 ///
 ///     0   type     UInt8    0, which TLS never sends (RFC 8446 §5.1)
-///     1   length   UInt32   of the payload, big-endian
+///     1   length   UInt32   the size of the payload, big-endian
 ///     5   tag      16 bytes
 ///     21  payload
 package enum SealedRecord {
     package static let payloadLimitBytes = 128 << 10
-    /// What may travel ahead of a payload in the same breath.
+    /// The maximum size of the plain bytes that are written together with a payload.
     package static let plainLimitBytes = 4 << 10
     static let headSizeBytes = 21
     static let type: UInt8 = 0
 }
 
-/// The tags of the sealed records of one direction: AES-256-GCM with nothing to encrypt, which is GMAC
-/// (NIST SP 800-38D §3). The nonce counts the records, as TLS has it (RFC 8446 §5.3).
+/// Computes the tags of one direction's sealed records with GMAC (NIST SP 800-38D §3). The nonce is
+/// derived from a record counter, as in TLS (RFC 8446 §5.3).
 struct SealedRecordTags: Sendable {
     static let secretSizeBytes = SymmetricKey.sizeBytes + AES256GCM.nonceSizeBytes
 
@@ -48,37 +52,37 @@ struct SealedRecordTags: Sendable {
     private let mask: [UInt8]
     private var count: UInt64 = 0
 
-    /// - Parameter secret: `secretSizeBytes` that the handshake has given both ends.
+    /// Creates the state from `secretSizeBytes` bytes exported from the handshake.
     init(secret: ArraySlice<UInt8>) {
         guard secret.count == Self.secretSizeBytes,
             let key = SymmetricKey(bytes: Array(secret.prefix(SymmetricKey.sizeBytes)))
-        else { brokenInvariant("a direction has a key and a mask") }
+        else { brokenInvariant("the secret must hold a key and a nonce mask") }
         self.key = key
         self.mask = Array(secret.dropFirst(SymmetricKey.sizeBytes))
     }
 
-    /// The tag of the next record.
+    /// Returns the tag of the next record.
     mutating func next(of payload: UnsafeRawBufferPointer) -> [UInt8] {
         let nonce = self.nextNonce()
         return [UInt8](unsafeUninitializedCapacity: AES256GCM.tagSizeBytes) { tag, count in
             let done = holdfast_gcm_seal(
                 self.key.bytes, nonce, payload.baseAddress, payload.count, nil, 0, tag.baseAddress)
-            invariant(done == 1, "a tag needs nothing but memory")
+            invariant(done == 1, "computing a GMAC failed")
             count = AES256GCM.tagSizeBytes
         }
     }
 
-    /// Whether this is the payload of the next record.
-    mutating func proves(_ payload: UnsafeRawBufferPointer, tag: ArraySlice<UInt8>) -> Bool {
+    /// Returns whether `tag` authenticates `payload` as the next record.
+    mutating func verify(_ payload: UnsafeRawBufferPointer, tag: ArraySlice<UInt8>) -> Bool {
         let nonce = self.nextNonce()
         var nothing: UInt8 = 0
-        let isProven = tag.withUnsafeBytes {
+        let isValid = tag.withUnsafeBytes {
             holdfast_gcm_open(
                 self.key.bytes, nonce, payload.baseAddress, payload.count, $0.baseAddress, 0,
                 &nothing)
         }
-        if isProven != 1 { OpenSSLErrors.clear() }
-        return isProven == 1
+        if isValid != 1 { OpenSSLErrors.clear() }
+        return isValid == 1
     }
 
     private mutating func nextNonce() -> [UInt8] {
@@ -91,16 +95,16 @@ struct SealedRecordTags: Sendable {
     }
 }
 
-/// Tells where in arriving bytes a sealed record begins. Everything else belongs to TLS.
-struct RecordScan {
-    /// Of the record of TLS that is passing.
+/// Follows the framing of incoming TLS records to find where a sealed record starts.
+struct RecordScanner {
+    /// The remaining bytes of the current TLS record.
     private var missingBytes = 0
-    /// Bytes of a head that have passed: type, version, length (RFC 8446 §5.1).
+    /// The bytes seen of the current TLS header: type, version and length (RFC 8446 §5.1).
     private var headBytes = 0
 
-    /// How many of the next bytes belong to TLS; behind them, if there are more, stands a sealed record.
+    /// Returns how many leading bytes belong to TLS. Any others start a sealed record.
     ///
-    /// - Parameter maySeal: whether there can be one. Until the handshake is over all is for TLS to judge.
+    /// - Parameter maySeal: False during the handshake, when all bytes belong to TLS.
     mutating func pass(_ bytes: UnsafeRawBufferPointer, maySeal: Bool) -> Int {
         var position = 0
         while position < bytes.count {
@@ -122,16 +126,16 @@ struct RecordScan {
     }
 }
 
-/// The sealed records of one connection, both ways, and what was taken from the stream too early.
+/// A connection's state for sealed records in both directions, including read-ahead bytes.
 struct SealedTraffic: Sendable {
     var sent: SealedRecordTags?
     var received: SealedRecordTags?
-    /// A sealed record has begun, or begins with the next byte.
+    /// Whether a sealed record is in progress or starts at the next byte.
     private(set) var isNext = false
-    /// Its head, as far as it came.
+    /// The part of its header received so far.
     var head: [UInt8] = []
-    private var scan = RecordScan()
-    /// OpenSSL takes as much as a record of its own may have; what was beyond waits here.
+    private var scan = RecordScanner()
+    /// Bytes that were read for OpenSSL but lie beyond the start of a sealed record.
     private var held: [UInt8] = []
     private var heldStart = 0
 
@@ -139,7 +143,7 @@ struct SealedTraffic: Sendable {
 
     mutating func makeHead(of payload: UnsafeRawBufferPointer) -> [UInt8]? {
         invariant(
-            payload.count <= SealedRecord.payloadLimitBytes, "a payload keeps to its limit")
+            payload.count <= SealedRecord.payloadLimitBytes, "a sealed payload exceeds the limit")
         guard let tag = self.sent?.next(of: payload) else { return nil }
         var head = [SealedRecord.type]
         head.reserveCapacity(SealedRecord.headSizeBytes)
@@ -149,7 +153,7 @@ struct SealedTraffic: Sendable {
 
     // MARK: Receiving
 
-    /// How many of the bytes that were just taken are for OpenSSL. What is not is held.
+    /// Returns how many of the bytes just read belong to OpenSSL, and holds back the rest.
     mutating func pass(_ bytes: UnsafeRawBufferPointer) -> Int {
         let count = self.scan.pass(bytes, maySeal: self.received != nil)
         guard count < bytes.count else { return count }
@@ -158,16 +162,16 @@ struct SealedTraffic: Sendable {
         if self.held.isEmpty {
             self.held += rest
         } else {
-            // It came from there.
+            // The bytes came from `held`, so rewind it.
             self.heldStart -= rest.count
         }
         return count
     }
 
-    mutating func takeHeld(into room: UnsafeMutableRawBufferPointer) -> Int {
-        let count = min(room.count, self.held.count - self.heldStart)
+    mutating func takeHeld(into destination: UnsafeMutableRawBufferPointer) -> Int {
+        let count = min(destination.count, self.held.count - self.heldStart)
         if count > 0 {
-            room.copyBytes(from: self.held[self.heldStart..<self.heldStart + count])
+            destination.copyBytes(from: self.held[self.heldStart..<self.heldStart + count])
             self.heldStart += count
         } else if !self.held.isEmpty {
             self.held.removeAll(keepingCapacity: true)
@@ -185,14 +189,14 @@ struct SealedTraffic: Sendable {
 
     var missingOfHead: Int { SealedRecord.headSizeBytes - self.head.count }
 
-    /// As the head says, once it is whole.
+    /// The payload size from the header, which must be complete.
     var payloadBytes: Int { self.head[1..<5].reduce(0) { $0 << 8 | Int($1) } }
 
-    /// The record is whole: whether it is the one that was sent. What follows is looked at anew.
+    /// Finishes a record and returns whether it is authentic. Scanning resumes after it.
     mutating func end(_ payload: UnsafeRawBufferPointer) -> Bool {
-        let isProven = self.received?.proves(payload, tag: self.head[5...]) ?? false
+        let isValid = self.received?.verify(payload, tag: self.head[5...]) ?? false
         self.head.removeAll(keepingCapacity: true)
         self.isNext = false
-        return isProven
+        return isValid
     }
 }

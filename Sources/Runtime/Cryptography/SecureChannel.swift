@@ -1,38 +1,46 @@
+// Cryptography wraps OpenSSL. `SecureChannel` and `TLSChannelSecurity` provide TLS, with
+// certificates from `CertificateAuthority`. `FrameSealing` encrypts stored data, and `MasterKey`
+// wraps stored secrets. The rest are primitives: `Digest`, `HMACSHA256`, `AES256GCM`,
+// `Ed25519PrivateKey`, `Scrypt` and `TOTP`.
+
 package import IORuntime
 package import Primitives
 
-/// A byte stream whose other end is known, and whose bytes nobody between can read or change: TLS,
-/// or in simulation clear bytes with an asserted identity.
+/// An authenticated and encrypted byte stream: TLS in production, or plaintext with an asserted
+/// identity in simulation.
 package protocol SecureChannel: ByteStream {
-    /// Who the other end proved to be.
+    /// The peer's authenticated identity.
     var peer: PeerIdentity { get }
-    /// How bytes that are ciphertext already pass without a second encryption, between nodes; nil where
-    /// the channel does not prove each byte, as TLS does, so that a changed one might be read.
-    var sealedPassage: (any SealedPassage)? { get }
+    /// The transport for already encrypted data between nodes, or `nil` if the channel does not
+    /// protect the integrity of its bytes.
+    var sealedRecords: (any SealedRecordTransport)? { get }
 }
 
+/// The identity that a peer has proven.
 package enum PeerIdentity: Equatable, Sendable {
-    /// The other end showed no certificate: a client of a door.
+    /// The peer presented no node certificate, as is the case with HTTPS.
     case anonymous
-    /// The other end holds the certificate of this node of this cluster.
+    /// The peer has the certificate of this node.
     case node(NodeID, cluster: ClusterID)
 }
 
-/// Which end of a channel this side is, and whom it means to speak with.
+/// This side's role in the handshake, and the peer that it expects.
 package enum ChannelRole: Equatable, Sendable {
-    /// Accepts. Whether a client must show a node's certificate is the security's own setting.
+    /// Accepts a connection. The `ChannelSecurity` decides whether clients need a certificate.
     case server
-    /// Connects to a node: refused unless the other end proves to be just that node of our cluster.
+    /// Connects to a node, which must prove to be that node of our cluster.
     case client(of: NodeID)
-    /// Connects to a door: refused unless the certificate is valid for this host name or address.
+    /// Connects to an HTTPS server, whose certificate must be valid for this host name or address.
     case clientOfHost(String)
 }
 
-/// Makes channels secure: one value per set of certificates.
+/// Establishes secure channels with one set of certificates.
 package protocol ChannelSecurity: Sendable {
-    /// Shakes hands over a fresh stream. On a fault (`.insecure` with a reason, or the stream's
-    /// own) the stream is closed. The channel is used on the stream's loop, and closing it closes the
-    /// stream.
+    /// Performs the handshake on a new stream. The channel must be used on the stream's loop, and
+    /// closing it closes the stream.
+    ///
+    /// - Throws: `StreamError.insecure` if the handshake fails, or the stream's own error. The
+    ///   stream is closed in either case.
     func secure(
         _ stream: any ByteStream, as role: ChannelRole, deadline: Instant
     ) async throws(StreamError) -> any SecureChannel

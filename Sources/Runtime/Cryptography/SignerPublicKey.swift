@@ -1,18 +1,29 @@
 internal import COpenSSL
 internal import COpenSSLShim
 
-/// Why a text is no public key that signatures can be checked by.
+/// An error in reading a signer's public key.
 package enum SignerKeyError: Error, Equatable, Sendable {
-    /// It holds a private key: whoever signs keeps that.
+    /// The text is a private key, which should stay with the signer.
     case isPrivate
-    /// No public key in PEM, or one that OpenSSL cannot read.
+    /// The text has no public key that OpenSSL can read.
     case unreadable
-    /// Neither RSA with 2,048 to 4,096 bits nor ECDSA on the curve P-256.
-    case unfitKind
+    /// The key is neither RSA with 2,048 to 4,096 bits nor ECDSA on P-256.
+    case unsupportedType
 }
 
-/// A key that checks signatures by RSA (PKCS #1 v1.5, RFC 8017 §8.2) or ECDSA on P-256, the latter in
-/// DER (RFC 3279 §2.2.3): what signers for CloudFront make.
+extension SignerKeyError: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .isPrivate: "expected a public key, but found a private key"
+        case .unreadable: "not a valid public key in PEM format"
+        case .unsupportedType:
+            "unsupported key type; use RSA with 2048 to 4096 bits, or ECDSA P-256"
+        }
+    }
+}
+
+/// A public key that verifies CloudFront-style signatures: RSA (PKCS #1 v1.5, RFC 8017 §8.2), or
+/// ECDSA on P-256 with DER-encoded signatures (RFC 3279 §2.2.3).
 package struct SignerPublicKey: Sendable {
     package enum Kind: Equatable, Sendable {
         case rsa
@@ -25,13 +36,13 @@ package struct SignerPublicKey: Sendable {
     }
 
     package let kind: Kind
-    /// A SubjectPublicKeyInfo in DER (RFC 5280 §4.1.2.7).
+    /// The DER-encoded SubjectPublicKeyInfo (RFC 5280 §4.1.2.7).
     package let bytes: [UInt8]
     private let handle: KeyHandle
 
     private static let rsaBits = 2_048...4_096
 
-    /// Reads what `bytes` wrote.
+    /// Parses a key in the format of `bytes`.
     package init(bytes: [UInt8]) throws(SignerKeyError) {
         let key = bytes.withUnsafeBufferPointer { buffer in
             var position = buffer.baseAddress
@@ -40,7 +51,7 @@ package struct SignerPublicKey: Sendable {
         try self.init(key)
     }
 
-    /// Reads a public key in PEM, as `openssl pkey -pubout` writes it.
+    /// Parses a public key in PEM, as written by `openssl pkey -pubout`.
     package init(pem: String) throws(SignerKeyError) {
         if pem.contains("PRIVATE KEY-----") { throw .isPrivate }
         let text = Array(pem.utf8)
@@ -56,7 +67,7 @@ package struct SignerPublicKey: Sendable {
         defer { OpenSSLErrors.clear() }
         guard let key else { throw .unreadable }
         self.handle = KeyHandle(key)
-        guard let kind = Self.kind(of: key) else { throw .unfitKind }
+        guard let kind = Self.kind(of: key) else { throw .unsupportedType }
         self.kind = kind
         var written: UnsafeMutablePointer<UInt8>?
         let count = Int(i2d_PUBKEY(key, &written))

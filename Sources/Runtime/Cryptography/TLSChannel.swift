@@ -1,34 +1,33 @@
 internal import IORuntime
 internal import Primitives
 
-/// A byte stream inside TLS 1.3. Unchecked, because it belongs to the loop of the stream below, and
-/// is used from there only.
+/// A TLS 1.3 byte stream. `@unchecked Sendable`: it is used only on the underlying stream's loop.
 ///
-/// `writeNow` takes plaintext while the ciphertext buffer has room. What the stream below does not
-/// take at once a task on the loop sends on, so that a caller who goes over to reading leaves
-/// nothing behind, and nobody has to write in order to be read.
-final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
-    /// How long ciphertext may wait for the other end to take any of it before the channel is given
-    /// up, when no caller with a deadline of its own is waiting.
+/// `writeNow` accepts plaintext while the ciphertext buffer has space. A background task sends what
+/// the underlying stream does not accept at once, so a caller can switch to reading without
+/// flushing.
+final class TLSChannel: SecureChannel, SealedRecordTransport, @unchecked Sendable {
+    /// How long buffered ciphertext may make no progress before the channel is closed, if no caller
+    /// is waiting with its own deadline.
     static let stalledOutputLimit: Duration = .seconds(300)
 
     private let connection: TLSConnection
-    private let check: PeerCheck
+    private let check: PeerVerifier
     private let stream: any ByteStream
-    /// What each further call of its kind throws.
+    /// The errors that all further reads and writes throw.
     private var readError: StreamError?
     private var writeError: StreamError?
-    /// The caller's buffer was full: what is decoded may be more than what was read.
+    /// The last read filled the caller's buffer, so OpenSSL may hold more plaintext.
     private var mayHaveMore = false
     private var hasFinishedWriting = false
-    /// The task that sends on is running.
+    /// Whether the background task that sends buffered output is running.
     private var isDraining = false
     private var waitingWriter: UnsafeContinuation<Void, Never>?
-    /// The writer has a sealed record, which leaves when nothing else waits.
+    /// Whether the writer has a sealed record, which needs an empty output buffer.
     private var writesSealed = false
 
     init(
-        _ connection: TLSConnection, check: PeerCheck, over stream: any ByteStream
+        _ connection: TLSConnection, check: PeerVerifier, over stream: any ByteStream
     ) throws(StreamError) {
         self.connection = connection
         self.check = check
@@ -37,15 +36,15 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
     }
 
     var peer: PeerIdentity { self.check.identity }
-    var sealedPassage: (any SealedPassage)? { self }
+    var sealedRecords: (any SealedRecordTransport)? { self }
     var remoteAddress: SocketAddress { self.stream.remoteAddress }
     var loop: any EventLoop { self.stream.loop }
 
     // MARK: Handshake
 
-    func shakeHands(by deadline: Instant) async throws(StreamError) {
+    func handshake(by deadline: Instant) async throws(StreamError) {
         while true {
-            switch self.connection.shakeHands() {
+            switch self.connection.handshake() {
             case .bytes:
                 try await self.sendAll(by: deadline)
                 return
@@ -56,8 +55,8 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
             case .ended:
                 throw .endedEarly
             case .failed(let failure):
-                // The alert tells the other end the reason, if it still listens; whether it does
-                // must not hide the reason from us.
+                // Send the alert so that the peer learns the reason. A failure to send it must not
+                // mask the original error.
                 do throws(StreamError) { try await self.sendAll(by: deadline) } catch {
                     throw failure
                 }
@@ -82,7 +81,7 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
                 total += count
             case .needsInput:
                 self.mayHaveMore = false
-                self.sendAnswers()
+                self.flushProtocolOutput()
                 if total > 0 { return total }
                 if self.connection.isSealedNext {
                     self.fail(Self.unannounced)
@@ -104,10 +103,10 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
         return total
     }
 
-    /// Sends what reading has made OpenSSL say, if anything.
-    private func sendAnswers() {
+    /// Sends any protocol messages that OpenSSL produced while reading.
+    private func flushProtocolOutput() {
         guard !self.isDraining, !self.connection.output.isEmpty else { return }
-        // What was read stays good when nothing can be sent any more; the next writer hears of it.
+        // A write error does not invalidate what was read. The next write reports it.
         do throws(StreamError) { try self.flush() } catch { self.writeError = error }
     }
 
@@ -130,14 +129,14 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
             case .bytes(0):
                 if self.isDraining { return total }
                 try self.flush()
-                if self.isDraining, !self.connection.hasRoom { return total }
+                if self.isDraining, !self.connection.hasSpace { return total }
             case .bytes(let count):
                 total += count
             case .failed(let error):
                 self.fail(error)
                 throw error
             case .needsInput, .ended:
-                brokenInvariant("TLS 1.3 writes without reading")
+                brokenInvariant("a TLS 1.3 write must not need input")
             }
         }
         if !self.isDraining { try self.flush() }
@@ -149,19 +148,19 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
             if let error = self.writeError { throw error }
             if self.mayWrite { return }
             if self.loop.now >= deadline { throw .deadlineExceeded }
-            await self.roomOrDeadline(deadline)
+            await self.waitForSpace(deadline)
         }
     }
 
-    private func roomOrDeadline(_ deadline: Instant) async {
-        invariant(self.waitingWriter == nil, "one writer may wait at a time")
+    private func waitForSpace(_ deadline: Instant) async {
+        invariant(self.waitingWriter == nil, "only one writer may wait at a time")
         let loop = self.loop
         let timer = loop.spawn {
             do { try await loop.sleep(for: deadline - loop.now) } catch { return }
             self.wakeWriter()
         }
         await withUnsafeContinuation { continuation in
-            // The way here is no promise that nothing ran since the caller looked.
+            // Check again, because other tasks may have run since the caller checked.
             if self.mayWrite || self.writeError != nil || loop.now >= deadline {
                 continuation.resume()
             } else {
@@ -172,7 +171,7 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
     }
 
     private var mayWrite: Bool {
-        !self.isDraining || (!self.writesSealed && self.connection.hasRoom)
+        !self.isDraining || (!self.writesSealed && self.connection.hasSpace)
     }
 
     private func wakeWriter() {
@@ -181,7 +180,7 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
         writer?.resume()
     }
 
-    /// Sends what the stream below takes now, and starts the task that sends the rest.
+    /// Sends what the underlying stream accepts now, and starts a task to send the rest.
     private func flush() throws(StreamError) {
         do throws(StreamError) {
             guard try !self.sendOutput() else { return }
@@ -197,7 +196,7 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
         self.loop.spawn { await self.drain() }
     }
 
-    /// True when nothing is left.
+    /// Sends buffered output without waiting. Returns true if none is left.
     private func sendOutput() throws(StreamError) -> Bool {
         while !self.connection.output.isEmpty {
             let count = try self.stream.writeNow([self.connection.output])
@@ -227,20 +226,20 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
 
     // MARK: Sealed records
 
-    private static let unannounced = StreamError.insecure("a sealed record came unannounced")
+    private static let unannounced = StreamError.insecure("unexpected sealed record")
 
     func writeNow(
         _ plain: UnsafeRawBufferPointer, thenSealed payload: UnsafeRawBufferPointer
     ) throws(StreamError) -> Bool {
         if let failure = self.writeError { throw failure }
         if self.hasFinishedWriting { throw .closed }
-        if !self.isDraining, !self.connection.hasRoomForSealed { try self.flush() }
+        if !self.isDraining, !self.connection.hasSpaceForSealed { try self.flush() }
         self.writesSealed = self.isDraining
         if self.isDraining { return false }
         var cursor = GatheringCursor([plain])
         while cursor.remaining > 0 {
             guard case .bytes(1...) = self.connection.encode(&cursor) else {
-                brokenInvariant("TLS 1.3 writes without reading, and there is room")
+                brokenInvariant("a TLS 1.3 write into free buffer space must succeed")
             }
         }
         do throws(StreamError) {
@@ -253,7 +252,8 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
         return true
     }
 
-    /// All in one go, the payload from where it lies. What the stream does not take is kept.
+    /// Sends the buffered output, header and payload in one vectored write, and buffers whatever
+    /// the stream does not accept.
     private func send(
         _ head: [UInt8], _ payload: UnsafeRawBufferPointer
     ) throws(StreamError) {
@@ -280,7 +280,7 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
         case .bytes(let count): return count
         case .needsInput:
             self.mayHaveMore = false
-            self.sendAnswers()
+            self.flushProtocolOutput()
             guard let error = self.connection.inputError else { return nil }
             self.readError = error
             throw error
@@ -313,7 +313,7 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
         self.wakeWriter()
     }
 
-    /// The protocol is broken: nothing further may be read or written. Its alert leaves if it can.
+    /// Fails all further reads and writes after a protocol error, and tries to send the alert.
     private func fail(_ error: StreamError) {
         self.readError = error
         self.writeError = error

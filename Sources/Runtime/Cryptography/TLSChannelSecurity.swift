@@ -3,33 +3,34 @@ internal import COpenSSLShim
 package import IORuntime
 package import Primitives
 
-/// TLS 1.3 (RFC 8446), and nothing older, by OpenSSL. Its contexts are shared by all connections
-/// and loops; to change certificates make a new value, and new connections use it.
+/// Secures channels with OpenSSL, using TLS 1.3 (RFC 8446) only. All connections and loops share
+/// its contexts. To change certificates, create a new value and use it for new connections.
 package struct TLSChannelSecurity: ChannelSecurity {
-    /// Whose signature on a door's certificate counts.
+    /// The certificate authorities that a client trusts.
     package enum Trust: Sendable {
-        /// The authorities that the system's administrator installed.
+        /// The system's trust store.
         case system
-        /// These, in PEM.
+        /// The given CA certificates, in PEM.
         case authorities(String)
     }
 
     private enum Purpose: Sendable {
         case peers(ClusterID, isRevoked: @Sendable (NodeID) -> Bool)
-        case doors
+        case https
     }
 
     private let purpose: Purpose
-    /// Nil when there is no certificate to accept with.
+    /// The server context, or `nil` if there is no server certificate.
     private let server: TLSContext?
     private let client: TLSContext
 
-    /// Between nodes: both ends show a certificate of the cluster's authority.
+    /// Returns the mutual TLS configuration for connections between nodes.
     ///
     /// - Parameters:
-    ///   - identity: this node's certificate and key.
-    ///   - authority: the certificate of the cluster's authority, in PEM; several while it changes.
-    ///   - isRevoked: asked in each handshake; must not block.
+    ///   - identity: This node's certificate and key.
+    ///   - authority: The cluster's CA certificate in PEM, or several during a rotation.
+    ///   - isRevoked: Called in every handshake. It must not block.
+    /// - Throws: `CertificateError` if a certificate or key is unreadable or they don't match.
     package static func peers(
         identity: CertifiedKey, authority: String, cluster: ClusterID,
         isRevoked: @escaping @Sendable (NodeID) -> Bool
@@ -38,26 +39,27 @@ package struct TLSChannelSecurity: ChannelSecurity {
         return TLSChannelSecurity(
             purpose: .peers(cluster, isRevoked: isRevoked),
             server: try TLSContext(
-                .server(asksClient: true), identity: identity, trust: trust),
+                .server(requiresClientCertificate: true), identity: identity, trust: trust),
             client: try TLSContext(
                 .client, identity: identity, trust: trust))
     }
 
-    /// Between clients and doors: only the door shows a certificate.
+    /// Returns the configuration for HTTPS, where only the server presents a certificate.
     ///
     /// - Parameters:
-    ///   - certificate: the door's; nil on the client's side.
-    ///   - trust: whose certificates a client accepts.
-    package static func doors(
+    ///   - certificate: The server's certificate and key, or `nil` for a client.
+    ///   - trust: The authorities that a client trusts.
+    /// - Throws: `CertificateError` if a certificate or key is unreadable or they don't match.
+    package static func https(
         certificate: CertifiedKey? = nil, trust: Trust = .system
     ) throws(CertificateError) -> TLSChannelSecurity {
         var server: TLSContext?
         if let certificate {
             server = try TLSContext(
-                .server(asksClient: false), identity: certificate, trust: nil)
+                .server(requiresClientCertificate: false), identity: certificate, trust: nil)
         }
         return TLSChannelSecurity(
-            purpose: .doors, server: server,
+            purpose: .https, server: server,
             client: try TLSContext(.client, identity: nil, trust: trust))
     }
 
@@ -72,7 +74,7 @@ package struct TLSChannelSecurity: ChannelSecurity {
     ) async throws(StreamError) -> any SecureChannel {
         do throws(StreamError) {
             let channel = try self.channel(over: stream, as: role)
-            try await channel.shakeHands(by: deadline)
+            try await channel.handshake(by: deadline)
             return channel
         } catch {
             stream.close()
@@ -85,44 +87,43 @@ package struct TLSChannelSecurity: ChannelSecurity {
     ) throws(StreamError) -> TLSChannel {
         switch (role, self.purpose) {
         case (.server, .peers(let cluster, let isRevoked)):
-            let check = PeerCheck(.node(nil, cluster, isRevoked: isRevoked))
+            let check = PeerVerifier(.node(nil, cluster, isRevoked: isRevoked))
             return try TLSChannel(
                 try self.connection(self.server, over: stream), check: check, over: stream)
-        case (.server, .doors):
-            let check = PeerCheck(.validChain)
+        case (.server, .https):
+            let check = PeerVerifier(.validChain)
             return try TLSChannel(
                 try self.connection(self.server, over: stream), check: check, over: stream)
         case (.client(let node), .peers(let cluster, let isRevoked)):
-            let check = PeerCheck(.node(node, cluster, isRevoked: isRevoked))
+            let check = PeerVerifier(.node(node, cluster, isRevoked: isRevoked))
             return try TLSChannel(
                 try self.connection(self.client, over: stream), check: check, over: stream)
-        case (.clientOfHost(let host), .doors):
+        case (.clientOfHost(let host), .https):
             let connection = try self.connection(self.client, over: stream)
             try connection.expect(host: host)
-            return try TLSChannel(connection, check: PeerCheck(.validChain), over: stream)
-        case (.client, .doors), (.clientOfHost, .peers):
-            throw .insecure("certificates of peers and of doors do not mix")
+            return try TLSChannel(connection, check: PeerVerifier(.validChain), over: stream)
+        case (.client, .https), (.clientOfHost, .peers):
+            throw .insecure("peer and HTTPS configurations cannot be mixed")
         }
     }
 
     private func connection(
         _ context: TLSContext?, over stream: any ByteStream
     ) throws(StreamError) -> TLSConnection {
-        guard let context else { throw .insecure("no certificate is set to accept with") }
+        guard let context else { throw .insecure("no server certificate is configured") }
         let carriesSealed =
             switch self.purpose {
             case .peers: true
-            case .doors: false
+            case .https: false
             }
         return try TLSConnection(context, over: stream, carriesSealed: carriesSealed)
     }
 }
 
-/// What all connections of one kind share. Unchecked, because nobody changes it after it was
-/// made, and OpenSSL counts its references atomically.
+/// An `SSL_CTX`. `@unchecked Sendable`: it is immutable, and OpenSSL's reference counts are atomic.
 final class TLSContext: @unchecked Sendable {
     enum Side {
-        case server(asksClient: Bool)
+        case server(requiresClientCertificate: Bool)
         case client
     }
 
@@ -141,20 +142,20 @@ final class TLSContext: @unchecked Sendable {
             method = TLS_client_method()
             self.isServer = false
         }
-        guard let pointer = SSL_CTX_new(method) else { throw .taken(from: "SSL_CTX_new") }
+        guard let pointer = SSL_CTX_new(method) else { throw .lastError(from: "SSL_CTX_new") }
         self.pointer = pointer
         guard holdfast_ssl_ctx_only_tls13(pointer) == 1 else {
-            throw .taken(from: "SSL_CTX_set_min_proto_version")
+            throw .lastError(from: "SSL_CTX_set_min_proto_version")
         }
         holdfast_ssl_ctx_set_modes(pointer)
         holdfast_ssl_ctx_read_ahead(pointer)
         holdfast_ssl_ctx_without_session_cache(pointer)
         SSL_CTX_set_num_tickets(pointer, Self.ticketCount(side))
-        PeerCheck.install(in: pointer)
+        PeerVerifier.install(in: pointer)
         switch side {
-        case .server(asksClient: true):
+        case .server(requiresClientCertificate: true):
             SSL_CTX_set_verify(pointer, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nil)
-        case .server(asksClient: false):
+        case .server(requiresClientCertificate: false):
             SSL_CTX_set_verify(pointer, SSL_VERIFY_NONE, nil)
         case .client:
             SSL_CTX_set_verify(pointer, SSL_VERIFY_PEER, nil)
@@ -165,15 +166,15 @@ final class TLSContext: @unchecked Sendable {
 
     deinit { SSL_CTX_free(self.pointer) }
 
-    /// How many tickets a handshake gives, by which a session is resumed (RFC 8446 §4.6.1).
+    /// Returns the number of session tickets to issue per handshake (RFC 8446 §4.6.1).
     ///
-    /// Peers get none: a ticket outlives the revocation of the certificate behind it. Clients of doors
-    /// have no certificate, and get one. It is sealed by a key of this context alone, and nothing is
-    /// kept here for it: another edge, a restart or another certificate means a whole handshake.
+    /// Nodes get none, because a ticket would outlive the revocation of their certificate. HTTPS
+    /// clients have no certificate and get one. Tickets are stateless and encrypted with a key of
+    /// this context, so another edge, a restart or a new certificate requires a full handshake.
     private static func ticketCount(_ side: Side) -> Int {
         switch side {
-        case .server(asksClient: false): 1
-        case .server(asksClient: true), .client: 0
+        case .server(requiresClientCertificate: false): 1
+        case .server(requiresClientCertificate: true), .client: 0
         }
     }
 
@@ -181,7 +182,7 @@ final class TLSContext: @unchecked Sendable {
         let certificates = try PEM.certificates(in: identity.certificatePEM)
         let key = try PEM.privateKey(in: identity.keyPEM)
         guard SSL_CTX_use_certificate(self.pointer, certificates[0].pointer) == 1 else {
-            throw .taken(from: "SSL_CTX_use_certificate")
+            throw .lastError(from: "SSL_CTX_use_certificate")
         }
         guard SSL_CTX_use_PrivateKey(self.pointer, key.pointer) == 1 else {
             OpenSSLErrors.clear()
@@ -189,7 +190,7 @@ final class TLSContext: @unchecked Sendable {
         }
         for certificate in certificates.dropFirst() {
             guard holdfast_ssl_ctx_add_chain_certificate(self.pointer, certificate.pointer) == 1
-            else { throw .taken(from: "SSL_CTX_add1_chain_cert") }
+            else { throw .lastError(from: "SSL_CTX_add1_chain_cert") }
         }
     }
 
@@ -197,13 +198,13 @@ final class TLSContext: @unchecked Sendable {
         switch trust {
         case .system:
             guard SSL_CTX_set_default_verify_paths(self.pointer) == 1 else {
-                throw .taken(from: "SSL_CTX_set_default_verify_paths")
+                throw .lastError(from: "SSL_CTX_set_default_verify_paths")
             }
         case .authorities(let text):
             let store = SSL_CTX_get_cert_store(self.pointer)
             for certificate in try PEM.certificates(in: text) {
                 guard X509_STORE_add_cert(store, certificate.pointer) == 1 else {
-                    throw .taken(from: "X509_STORE_add_cert")
+                    throw .lastError(from: "X509_STORE_add_cert")
                 }
             }
         }

@@ -3,46 +3,44 @@ internal import COpenSSLShim
 internal import IORuntime
 internal import Primitives
 
-/// One connection's state in OpenSSL, between plaintext and the stream below: takes ciphertext from
-/// the stream as it needs it, and leaves what is to be sent in a buffer. Never waits. Unchecked,
-/// because one channel, on the stream's loop, owns it.
+/// The OpenSSL state of one connection. It reads ciphertext from the stream on demand, writes
+/// ciphertext to a buffer, and never waits. `@unchecked Sendable`: one channel owns it, on the
+/// stream's loop.
 ///
-/// The thread's error queue is emptied before each call and read right after it, so that nothing
-/// leaks from one connection into another.
+/// The thread's error queue is cleared before each call and read right after it, so that errors
+/// don't leak between connections.
 final class TLSConnection: @unchecked Sendable {
-    /// Ciphertext waiting to leave: eight full records go out in one send.
+    /// The size of the ciphertext buffer, enough to send eight full records at once.
     static let outputCapacityBytes = 140 << 10
-    /// Kept free of application data, for what the protocol itself must say, and for the overhead
-    /// of a record (RFC 8446 §5.2: 5 bytes of header, 1 of type, 16 of tag).
+    /// Space reserved for protocol messages and record overhead (RFC 8446 §5.2: 5 bytes of header,
+    /// 1 of type, 16 of tag).
     private static let outputReserveBytes = 512
-    /// RFC 8446 §5.1.
+    /// The maximum plaintext in a record (RFC 8446 §5.1).
     private static let recordLimitBytes = 16_384
-    /// A longer piece waits rather than be cut to less than this.
+    /// A write waits for space rather than split off a record smaller than this.
     private static let minRecordBytes = 4_096
 
     enum Outcome {
         case bytes(Int)
-        /// Nothing more without more ciphertext from the other end, which the stream does not have
-        /// now; `inputError` says whether it ever will.
+        /// More ciphertext is needed, and none is available. `inputError` is set if none will come.
         case needsInput
-        /// The other end has said that it will send no more.
+        /// The peer sent close_notify.
         case ended
         case failed(StreamError)
     }
 
     private let ssl: OpaquePointer
     private let buffers: UnsafeMutablePointer<holdfast_tls_buffers>
-    // Shared, and here so that the one outlives the other.
+    // Retained so that they outlive `ssl`.
     private let context: TLSContext
-    private var check: PeerCheck?
+    private var check: PeerVerifier?
     private let stream: any ByteStream
-    /// Why the stream gives no more ciphertext.
+    /// The error that ended the stream's input.
     private(set) var inputError: StreamError?
-    /// Nil where no sealed records pass: between clients and doors.
+    /// The state of sealed records, or `nil` for HTTPS, which has none.
     private var sealed: SealedTraffic?
 
-    /// - Parameter carriesSealed: whether records of bytes that are sealed already stand between those
-    ///   of TLS.
+    /// Creates a connection. `carriesSealed` enables sealed records between the TLS records.
     init(
         _ context: TLSContext, over stream: any ByteStream, carriesSealed: Bool
     ) throws(StreamError) {
@@ -54,7 +52,7 @@ final class TLSConnection: @unchecked Sendable {
         self.ssl = ssl
         self.buffers = .allocate(capacity: 1)
         self.buffers.initialize(to: holdfast_tls_buffers())
-        // Called by this connection's own calls into OpenSSL only, so it is there.
+        // Unretained is safe: the callback runs only during this object's own OpenSSL calls.
         self.buffers.pointee.source = Unmanaged.passUnretained(self).toOpaque()
         self.buffers.pointee.pull = { source, bytes, count in
             guard let source, let bytes else { return 0 }
@@ -72,12 +70,12 @@ final class TLSConnection: @unchecked Sendable {
         self.buffers.deallocate()
     }
 
-    func use(_ check: PeerCheck) {
+    func use(_ check: PeerVerifier) {
         self.check = check
         check.attach(to: self.ssl)
     }
 
-    /// Lets the handshake succeed only if the certificate is valid for this name or address.
+    /// Requires the peer's certificate to be valid for this host name or IP address.
     func expect(host: String) throws(StreamError) {
         let parameters = SSL_get0_param(self.ssl)
         if X509_VERIFY_PARAM_set1_ip_asc(parameters, host) == 1 { return }
@@ -87,14 +85,14 @@ final class TLSConnection: @unchecked Sendable {
             holdfast_ssl_set_server_name(self.ssl, host) == 1
         else {
             OpenSSLErrors.clear()
-            throw .insecure("\"\(host)\" is not a host name")
+            throw .insecure("\"\(host)\" is not a valid host name")
         }
     }
 
     // MARK: Plaintext
 
-    /// Goes on with the handshake; `.bytes` when it is done.
-    func shakeHands() -> Outcome {
+    /// Advances the handshake. Returns `.bytes` when it is complete.
+    func handshake() -> Outcome {
         self.allocateOutput()
         OpenSSLErrors.clear()
         let result = SSL_do_handshake(self.ssl)
@@ -103,7 +101,8 @@ final class TLSConnection: @unchecked Sendable {
         return .bytes(0)
     }
 
-    /// Both ends make the same secrets of their handshake (RFC 8446 §7.5), one for each direction.
+    /// Exports a secret for each direction's sealed records (RFC 8446 §7.5). The label is part of
+    /// the protocol and must never change.
     private func exportSecrets() -> Bool {
         let size = SealedRecordTags.secretSizeBytes
         var secrets = [UInt8](repeating: 0, count: 2 * size)
@@ -119,9 +118,9 @@ final class TLSConnection: @unchecked Sendable {
         return true
     }
 
-    /// Decodes as much as is there, at most one record.
+    /// Decrypts available data, at most one record.
     func decode(into buffer: UnsafeMutableRawBufferPointer) -> Outcome {
-        // An answer to the other end's change of keys needs a place to go.
+        // Reading may produce output, such as the response to a KeyUpdate.
         self.allocateOutput()
         OpenSSLErrors.clear()
         var count = 0
@@ -129,18 +128,17 @@ final class TLSConnection: @unchecked Sendable {
         return result == 1 ? .bytes(count) : self.outcome(of: result)
     }
 
-    /// Whether `encode` takes bytes.
-    var hasRoom: Bool { self.room >= Self.minRecordBytes }
+    /// Whether `encode` can accept bytes.
+    var hasSpace: Bool { self.freeBytes >= Self.minRecordBytes }
 
-    /// Encodes the bytes at the cursor into one record, if there is room for it.
-    /// `.bytes(0)`: not now.
+    /// Encrypts bytes at the cursor into one record. Returns `.bytes(0)` if the buffer is full.
     func encode(_ cursor: inout GatheringCursor) -> Outcome {
         self.allocateOutput()
-        let room = min(self.room, Self.recordLimitBytes)
-        guard room >= min(cursor.remaining, Self.minRecordBytes) else { return .bytes(0) }
+        let limit = min(self.freeBytes, Self.recordLimitBytes)
+        guard limit >= min(cursor.remaining, Self.minRecordBytes) else { return .bytes(0) }
         OpenSSLErrors.clear()
         var count = 0
-        let result = cursor.withBytes(limit: room) {
+        let result = cursor.withBytes(limit: limit) {
             SSL_write_ex(self.ssl, $0.baseAddress, $0.count, &count)
         }
         guard result == 1 else { return self.outcome(of: result) }
@@ -148,7 +146,7 @@ final class TLSConnection: @unchecked Sendable {
         return .bytes(count)
     }
 
-    /// Encodes that no more will come (RFC 8446 §6.1).
+    /// Queues a close_notify alert (RFC 8446 §6.1).
     func encodeEnd() {
         self.allocateOutput()
         OpenSSLErrors.clear()
@@ -158,21 +156,23 @@ final class TLSConnection: @unchecked Sendable {
 
     // MARK: Ciphertext
 
-    /// Hands OpenSSL what has arrived for it; 0 when there is nothing now, or nothing any more.
-    private func pull(into room: UnsafeMutableRawBufferPointer) -> Int {
-        guard let isSealedNext = self.sealed?.isNext else { return self.takeArrived(into: room) }
+    /// Reads ciphertext for OpenSSL. Returns 0 if none is available or the input has ended.
+    private func pull(into destination: UnsafeMutableRawBufferPointer) -> Int {
+        guard let isSealedNext = self.sealed?.isNext else {
+            return self.takeArrived(into: destination)
+        }
         if isSealedNext { return 0 }
-        let count = self.takeArrived(into: room)
-        return self.sealed?.pass(UnsafeRawBufferPointer(rebasing: room[..<count])) ?? count
+        let count = self.takeArrived(into: destination)
+        return self.sealed?.pass(UnsafeRawBufferPointer(rebasing: destination[..<count])) ?? count
     }
 
-    /// Takes what has arrived on the stream; 0 when there is nothing now, or nothing any more.
-    private func takeArrived(into room: UnsafeMutableRawBufferPointer) -> Int {
-        if let count = self.sealed?.takeHeld(into: room), count > 0 { return count }
+    /// Reads raw bytes from the stream. Returns 0 if none are available or the input has ended.
+    private func takeArrived(into destination: UnsafeMutableRawBufferPointer) -> Int {
+        if let count = self.sealed?.takeHeld(into: destination), count > 0 { return count }
         guard self.inputError == nil else { return 0 }
         do throws(StreamError) {
-            guard let count = try self.stream.readNow(into: room) else { return 0 }
-            // Without the other end's farewell, somebody between may have cut the stream off.
+            guard let count = try self.stream.readNow(into: destination) else { return 0 }
+            // An end of stream without close_notify may be a truncation attack.
             if count == 0 { self.inputError = .endedEarly }
             return count
         } catch {
@@ -181,7 +181,7 @@ final class TLSConnection: @unchecked Sendable {
         }
     }
 
-    /// Ciphertext that has yet to leave.
+    /// The ciphertext that has not been sent yet.
     var output: UnsafeRawBufferPointer {
         let buffers = self.buffers.pointee
         guard let start = buffers.out else { return UnsafeRawBufferPointer(start: nil, count: 0) }
@@ -197,8 +197,8 @@ final class TLSConnection: @unchecked Sendable {
         }
     }
 
-    /// Gives the buffers back that hold nothing, as OpenSSL does with its own: an idle connection
-    /// costs little more than its keys.
+    /// Frees empty buffers, as OpenSSL does with its own, so that an idle connection needs little
+    /// more memory than its keys.
     func releaseIdleBuffers() {
         self.sealed?.releaseHeld()
         if self.output.isEmpty {
@@ -208,7 +208,7 @@ final class TLSConnection: @unchecked Sendable {
         }
     }
 
-    private var room: Int {
+    private var freeBytes: Int {
         guard self.buffers.pointee.out != nil else {
             return Self.outputCapacityBytes - Self.outputReserveBytes
         }
@@ -223,110 +223,112 @@ final class TLSConnection: @unchecked Sendable {
 
     // MARK: Sealed records
 
-    /// Whether a sealed record is what stands next in what has arrived.
+    /// Whether the next input is a sealed record.
     var isSealedNext: Bool { self.sealed?.isNext ?? false }
 
-    /// See `SealedPassage`. `.bytes` says how many came.
+    /// Implements `SealedRecordTransport.readSealedNow`.
     func readSealed(into payload: UnsafeMutableRawBufferPointer, from filled: Int) -> Outcome {
         if !self.isSealedNext {
-            // TLS may have something of its own to say before.
+            // TLS protocol messages may precede the record.
             let outcome = withUnsafeTemporaryAllocation(byteCount: 1, alignment: 1) {
                 self.decode(into: $0)
             }
             switch outcome {
             case .needsInput: guard self.isSealedNext else { return .needsInput }
-            case .bytes: return .failed(.insecure("a sealed record was announced and did not come"))
+            case .bytes: return .failed(.insecure("missing sealed record"))
             case .ended, .failed: return outcome
             }
         }
         while let missing = self.sealed?.missingOfHead, missing > 0 {
-            let count = withUnsafeTemporaryAllocation(byteCount: missing, alignment: 1) { room in
-                let count = self.takeArrived(into: room)
-                self.sealed?.head += room[..<count]
+            let count = withUnsafeTemporaryAllocation(byteCount: missing, alignment: 1) {
+                destination in
+                let count = self.takeArrived(into: destination)
+                self.sealed?.head += destination[..<count]
                 return count
             }
             if count == 0 { return .needsInput }
         }
         guard self.sealed?.payloadBytes == payload.count else {
-            return .failed(.insecure("a sealed record has another length than was announced"))
+            return .failed(.insecure("sealed record has the wrong length"))
         }
         let count = self.takeArrived(
             into: UnsafeMutableRawBufferPointer(rebasing: payload[filled...]))
         if count == 0 { return .needsInput }
         if filled + count == payload.count {
             guard self.sealed?.end(UnsafeRawBufferPointer(payload)) == true else {
-                return .failed(.insecure("a sealed record is not the one that was sent"))
+                return .failed(.insecure("sealed record failed authentication"))
             }
         }
         return .bytes(count)
     }
 
-    /// Whether a sealed record and what may go ahead of it have room, even if the stream takes nothing.
-    var hasRoomForSealed: Bool {
-        self.room >= SealedRecord.payloadLimitBytes + SealedRecord.headSizeBytes
+    /// Whether the output buffer can hold a whole sealed record and the plain bytes before it.
+    var hasSpaceForSealed: Bool {
+        self.freeBytes >= SealedRecord.payloadLimitBytes + SealedRecord.headSizeBytes
             + SealedRecord.plainLimitBytes + Self.outputReserveBytes
     }
 
-    /// What stands before this payload, the next that will be sent.
+    /// Returns the record header for `payload`, which must be the next one sent.
     func sealedHead(of payload: UnsafeRawBufferPointer) -> [UInt8] {
         guard let head = self.sealed?.makeHead(of: payload) else {
-            brokenInvariant("sealed records pass between nodes")
+            brokenInvariant("only peer connections carry sealed records")
         }
         return head
     }
 
-    /// Puts bytes that the stream did not take behind what has yet to leave.
+    /// Appends bytes that the stream did not accept to the output buffer.
     func keep(_ bytes: UnsafeRawBufferPointer) {
         guard !bytes.isEmpty else { return }
         self.allocateOutput()
         let end = self.buffers.pointee.out_end
         invariant(
-            end + bytes.count <= Self.outputCapacityBytes, "there was room for what is kept")
+            end + bytes.count <= Self.outputCapacityBytes, "unsent bytes must fit the output buffer"
+        )
         guard let out = self.buffers.pointee.out else { return }
         UnsafeMutableRawPointer(out + end).copyMemory(
             from: bytes.baseAddress ?? UnsafeRawPointer(out), byteCount: bytes.count)
         self.buffers.pointee.out_end += bytes.count
     }
 
-    // MARK: Faults
+    // MARK: Errors
 
     private func outcome(of result: Int32) -> Outcome {
         switch SSL_get_error(self.ssl, result) {
         case SSL_ERROR_WANT_READ: return .needsInput
         case SSL_ERROR_ZERO_RETURN: return .ended
         case SSL_ERROR_WANT_WRITE:
-            // The reserve is used up by answers that the other end does not read.
-            return .failed(.insecure("the other end changes keys faster than it reads"))
+            // The reserve is full of responses that the peer does not read.
+            return .failed(.insecure("the peer updates keys faster than it reads"))
         case _: return .failed(Self.error(of: self.check))
         }
     }
 
-    private static func error(of check: PeerCheck?) -> StreamError {
-        let reason = OpenSSLErrors.takeReason() ?? "OpenSSL gives no reason"
+    private static func error(of check: PeerVerifier?) -> StreamError {
+        let reason = OpenSSLErrors.takeReason() ?? "unknown OpenSSL error"
         if let refused = check?.reason {
-            return .insecure("the other end's certificate is refused: \(refused)")
+            return .insecure("peer certificate rejected: \(refused)")
         }
         switch reason {
         case "wrong version number", "http request", "https proxy request",
             "packet length too long", "unsupported protocol", "bad record type":
-            return .insecure("the other end does not speak TLS 1.3: \(reason)")
+            return .insecure("the peer does not support TLS 1.3: \(reason)")
         case "peer did not return a certificate":
-            return .insecure("the other end shows no certificate, and only nodes may connect here")
+            return .insecure("the peer sent no certificate; only nodes may connect to this port")
         case _ where reason.hasSuffix("alert unknown ca"):
             return .insecure(
-                "the other end refuses our certificate: it does not know the authority")
+                "the peer rejected our certificate: unknown certificate authority")
         case _ where reason.contains("alert"):
-            return .insecure("the other end refuses: \(reason)")
+            return .insecure("the peer aborted the connection: \(reason)")
         case _:
-            return .insecure("TLS: \(reason)")
+            return .insecure(reason)
         }
     }
 }
 
-/// Walks over several buffers as if they were one.
+/// Iterates over several buffers as if they were contiguous.
 struct GatheringCursor {
     private var buffers: ArraySlice<UnsafeRawBufferPointer>
-    /// Bytes of the first buffer that are behind us.
+    /// The number of bytes consumed from the first buffer.
     private var offset = 0
     private(set) var remaining: Int
 
@@ -336,8 +338,8 @@ struct GatheringCursor {
         self.skipEmpty()
     }
 
-    /// Hands over the next bytes, at most `limit`. They are copied only where a short buffer is
-    /// followed by another, so that a head and its body share a record.
+    /// Calls `body` with the next bytes, at most `limit`. They are copied only if they span
+    /// buffers, which lets a head and its body share a record.
     func withBytes<Value>(limit: Int, _ body: (UnsafeRawBufferPointer) -> Value) -> Value {
         let count = min(limit, self.remaining)
         guard let first = self.buffers.first else {

@@ -1,19 +1,19 @@
 package import Primitives
 
-/// Codes of six digits that an app and this service make from one secret and the time (RFC 6238, with SHA-1 and steps of
-/// 30 seconds, which every such app knows).
+/// Time-based one-time passwords (RFC 6238) with the parameters that all authenticator apps
+/// support: six digits, SHA-1 and 30-second steps.
 package struct TOTP: Sendable {
     package static let secretBytes = 20
     private static let stepSeconds: Int64 = 30
     private static let digits = 6
-    /// How many steps a clock may be ahead or behind.
+    /// The allowed clock skew, in steps.
     private static let tolerance: Int64 = 1
 
     private let secret: [UInt8]
 
     package init(secret: [UInt8]) { self.secret = secret }
 
-    /// The code of a time step (RFC 4226 §5.3).
+    /// Returns the code for a time step (RFC 4226 §5.3).
     package func code(of step: UInt64) -> String {
         let counter = (0..<8).map { UInt8(truncatingIfNeeded: step >> UInt64(56 - 8 * $0)) }
         let hash = HMACSHA1.authenticate(counter, key: self.secret)
@@ -23,7 +23,7 @@ package struct TOTP: Sendable {
         return String(repeating: "0", count: Self.digits - text.utf8.count) + text
     }
 
-    /// The time step that a code is of; nil for a wrong or old code.
+    /// Returns the time step that a code belongs to, or `nil` if it is wrong or expired.
     package func step(of code: String, at time: Timestamp) -> UInt64? {
         let digits = Array(code.utf8.filter { $0 != UInt8(ascii: " ") })
         let now = max(time.seconds, 0) / Self.stepSeconds

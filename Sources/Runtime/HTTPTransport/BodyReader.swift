@@ -2,17 +2,17 @@ import HTTPSyntax
 import IORuntime
 import Primitives
 
-/// Reads one body off a connection, for the server and the client alike.
+/// Reads a message body from a connection. The server and the client both use it.
 final class BodyReader {
     private let messages: MessageStream
     private(set) var decoder: BodyDecoder
-    /// Whether the client was told that the head has arrived.
+    /// Whether an immediate TCP ACK was sent for the head.
     private var hasAcknowledged = false
 
     init(_ messages: MessageStream, framing: BodyFraming, limits: HeadLimits) {
         self.messages = messages
         self.decoder = BodyDecoder(framing, limits: limits)
-        // The body comes while the responder looks at the head.
+        // Acknowledge now, so that the body arrives while the responder processes the head.
         if messages.received.isEmpty { self.acknowledge() }
     }
 
@@ -33,7 +33,7 @@ final class BodyReader {
         case nothingYet
     }
 
-    /// Reads up to the buffer's size; 0 at the end of the body.
+    /// Reads into `buffer` and returns the number of bytes, or 0 at the end of the body.
     func read(
         into buffer: UnsafeMutableRawBufferPointer, by deadline: Instant
     ) async throws(Failure) -> Int {
@@ -48,7 +48,7 @@ final class BodyReader {
         }
     }
 
-    /// Reads up to `limit` bytes; none at the end of the body.
+    /// Reads up to `limit` bytes. The result is empty at the end of the body.
     func read(upTo limit: Int, by deadline: Instant) async throws(Failure) -> [UInt8] {
         while true {
             if self.decoder.isEnded { return [] }
@@ -69,7 +69,7 @@ final class BodyReader {
         }
     }
 
-    /// Reads into a part of `bytes`, where they stay; 0 at the end of the body.
+    /// Reads into a range of `bytes` and returns the number of bytes, or 0 at the end of the body.
     func read(
         into bytes: inout [UInt8], at part: Range<Int>, by deadline: Instant
     ) async throws(Failure) -> Int {
@@ -100,7 +100,7 @@ final class BodyReader {
         }
     }
 
-    /// Takes body bytes that are here already, from the queue or straight from the stream.
+    /// Takes available body bytes from the queue, or directly from the stream, without waiting.
     private func takeNow(into buffer: UnsafeMutableRawBufferPointer) -> Result<Taken, Failure> {
         while true {
             let queue = self.messages.received
@@ -126,7 +126,7 @@ final class BodyReader {
     }
 
     private enum Received {
-        /// More framing may be in the queue.
+        /// Bytes were added to the queue and must be decoded.
         case queued
         case taken(Taken)
     }
@@ -147,7 +147,7 @@ final class BodyReader {
                     ? .success(.taken(.end)) : .failure(.stream(.endedEarly))
             }
             guard isDirect else { return .success(.queued) }
-            self.decoder.tookRun(count)
+            self.decoder.consumeRun(count)
             self.messages.bodyMoved(count)
             return .success(.taken(.bytes(count)))
         } catch {

@@ -1,17 +1,15 @@
 import Primitives
 
-/// Bytes on their way from a stream to a parser: written behind, read in front, in one piece of
-/// memory that grows up to a bound and can be given back while a connection idles.
-///
-/// Used by one task only, and never handed to another.
+/// A contiguous receive buffer between a stream and a parser. It grows up to a limit and can be
+/// freed while the connection is idle. Only one task may use it.
 final class ByteQueue {
     private var storage = UnsafeMutableRawBufferPointer(start: nil, count: 0)
     private var start = 0
     private var end = 0
-    /// The most bytes that the queue may hold.
+    /// The maximum capacity.
     private let limitBytes: Int
 
-    /// What an idle connection keeps.
+    /// The initial capacity, which an idle connection keeps.
     static let smallBytes = 2048
 
     init(limitBytes: Int) {
@@ -23,13 +21,13 @@ final class ByteQueue {
     var count: Int { self.end - self.start }
     var isEmpty: Bool { self.start == self.end }
 
-    /// The bytes held. Valid until the next call that changes the queue.
+    /// The queued bytes, valid until the next mutation.
     var bytes: UnsafeRawBufferPointer {
         UnsafeRawBufferPointer(rebasing: self.storage[self.start..<self.end])
     }
 
     func consume(_ count: Int) {
-        invariant(count <= self.count, "no more is consumed than is held")
+        invariant(count <= self.count, "cannot consume more bytes than are queued")
         self.start += count
         if self.start == self.end {
             self.start = 0
@@ -37,26 +35,27 @@ final class ByteQueue {
         }
     }
 
-    /// Room behind the bytes held; empty when the bound is reached. Valid until the next change.
-    func room() -> UnsafeMutableRawBufferPointer {
-        if self.end == self.storage.count { self.makeRoom() }
+    /// Returns the writable space after the queued bytes, which is empty at the limit. It is valid
+    /// until the next mutation.
+    func freeSpace() -> UnsafeMutableRawBufferPointer {
+        if self.end == self.storage.count { self.compactOrGrow() }
         return UnsafeMutableRawBufferPointer(rebasing: self.storage[self.end...])
     }
 
-    /// Says that `count` bytes were written into the room.
+    /// Records that `count` bytes were written to `freeSpace()`.
     func wrote(_ count: Int) {
-        invariant(count <= self.storage.count - self.end, "no more is written than there is room")
+        invariant(count <= self.storage.count - self.end, "a write must fit the free space")
         self.end += count
     }
 
-    /// Gives memory back, down to what an idle connection keeps.
+    /// Frees the storage if it is empty and larger than `smallBytes`.
     func shrink() {
         guard self.isEmpty, self.storage.count > Self.smallBytes else { return }
         self.storage.deallocate()
         self.storage = UnsafeMutableRawBufferPointer(start: nil, count: 0)
     }
 
-    private func makeRoom() {
+    private func compactOrGrow() {
         let held = self.count
         if self.start > 0 {
             self.storage.copyMemory(from: self.bytes)

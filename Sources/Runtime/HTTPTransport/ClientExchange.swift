@@ -2,7 +2,7 @@ import HTTPSyntax
 import IORuntime
 import Primitives
 
-/// One request on one connection, up to the head of its final response.
+/// Sends one request on a connection and reads the head of its final response.
 final class ClientExchange {
     let messages: MessageStream
     private let request: OutgoingRequest
@@ -11,16 +11,16 @@ final class ClientExchange {
     private let settings: HTTPClientSettings
     private var parser: ResponseParser
 
-    /// Whether a byte of a response has come.
-    private var wasAnswered = false
-    private var bodyWasBegun = false
-    private var bodyWasFinished = false
-    /// A head of success that came while the body was being sent.
+    /// Whether any byte of a response has arrived.
+    private var hasResponse = false
+    private var isBodyStarted = false
+    private var isBodySent = false
+    /// A successful response that arrived while the body was still being sent.
     private var earlyHead: ResponseHead?
 
-    /// While the body cannot leave, we look this often whether the server has answered already.
-    private static let answerCheckInterval: Duration = .milliseconds(100)
-    /// Smaller bodies leave in one piece with their head.
+    /// How often to check for an early response while writes are blocked.
+    private static let responseCheckInterval: Duration = .milliseconds(100)
+    /// Bodies up to this size are copied and sent in one write with the head.
     private static let copiedBodyBytes = 16_384
 
     init(
@@ -41,12 +41,12 @@ final class ClientExchange {
             minBytesPerSecond: settings.minBytesPerSecond, rateWindow: settings.rateWindow)
     }
 
-    /// Whether the connection can carry another request, as far as this side is concerned.
-    var isReusable: Bool { self.bodyWasFinished }
+    /// Whether the request was sent completely, which reusing the connection requires.
+    var isReusable: Bool { self.isBodySent }
 
-    func mayTryAgain(after error: HTTPClientError) -> Bool {
-        guard !self.wasAnswered, case .connection = error else { return false }
-        guard self.bodyWasBegun else { return self.hasBody || self.request.method.isIdempotent }
+    func canRetry(after error: HTTPClientError) -> Bool {
+        guard !self.hasResponse, case .connection = error else { return false }
+        guard self.isBodyStarted else { return self.hasBody || self.request.method.isIdempotent }
         if case .stream = self.body { return false }
         return self.request.method.isIdempotent
     }
@@ -55,21 +55,20 @@ final class ClientExchange {
         if case .none = self.body { false } else { true }
     }
 
-    /// Sends the request and waits for the final response. A server may refuse before it has the
-    /// whole body, and then the rest is not sent; one that agrees early is sent all of it.
+    /// Sends the request and waits for the final response. An early error response stops the
+    /// upload; an early success response does not.
     func run(by deadline: Instant) async throws(HTTPClientError) -> ResponseHead {
         self.request.append(
             to: &self.messages.pending, framing: self.framing, connection: .implied,
             expectsContinue: self.expectsContinue)
         if self.expectsContinue {
             let limit = min(deadline, self.messages.loop.now + self.settings.continueTimeout)
-            if let head = try await self.leaveToGoOn(by: limit) { return head }
+            if let head = try await self.awaitContinue(by: limit) { return head }
         }
         do throws(HTTPClientError) {
             if let head = try await self.sendBody(by: deadline) { return head }
         } catch {
-            // A server that refuses a body may close before it has read all of it, with its answer
-            // already on the way.
+            // A server that rejects a body may respond and close without reading all of it.
             guard case .connection = error, let head = try self.nextHead() ?? self.earlyHead else {
                 throw error
             }
@@ -81,7 +80,7 @@ final class ClientExchange {
     private var framing: OutgoingFraming {
         switch self.body {
         case .none:
-            // Servers want a length with these methods even when it is zero (RFC 9110 §8.6).
+            // These methods need a Content-Length even if it is zero (RFC 9110 §8.6).
             switch self.request.method {
             case .put, .post, .patch: .length(0)
             case .get, .head, .delete, .options, .other: .none
@@ -93,8 +92,9 @@ final class ClientExchange {
 
     // MARK: Sending
 
-    /// Nil when the body may be sent; a head when the server has decided without it.
-    private func leaveToGoOn(by limit: Instant) async throws(HTTPClientError) -> ResponseHead? {
+    /// Waits for 100 Continue. Returns `nil` if the body should be sent, or the final response if
+    /// it came first.
+    private func awaitContinue(by limit: Instant) async throws(HTTPClientError) -> ResponseHead? {
         do throws(HTTPClientError) {
             return try await self.finalHead(by: limit, orInterim: true)
         } catch .deadlineExceeded {
@@ -107,7 +107,7 @@ final class ClientExchange {
         case .none:
             try await self.flush(by: deadline)
         case .bytes(let bytes):
-            self.bodyWasBegun = !bytes.isEmpty
+            self.isBodyStarted = !bytes.isEmpty
             if bytes.count <= Self.copiedBodyBytes {
                 self.messages.pending.append(contentsOf: bytes)
                 try await self.flush(by: deadline)
@@ -117,7 +117,7 @@ final class ClientExchange {
         case .stream(let length, let next):
             if let head = try await self.sendStream(length, next, by: deadline) { return head }
         }
-        self.bodyWasFinished = true
+        self.isBodySent = true
         return nil
     }
 
@@ -126,7 +126,7 @@ final class ClientExchange {
     ) async throws(HTTPClientError) -> ResponseHead? {
         var given: UInt64 = 0
         while true {
-            self.bodyWasBegun = true
+            self.isBodyStarted = true
             let piece: ArraySlice<UInt8>?
             do { piece = try await next() } catch { throw .bodySourceFailed }
             guard let piece else { break }
@@ -141,7 +141,7 @@ final class ClientExchange {
         return nil
     }
 
-    /// Sends one piece of the body, with an eye on what the server says meanwhile.
+    /// Sends part of the body, and watches for an early response.
     private func send(
         _ bytes: ArraySlice<UInt8>, by deadline: Instant
     ) async throws(HTTPClientError) -> ResponseHead? {
@@ -168,7 +168,7 @@ final class ClientExchange {
         let now = self.messages.loop.now
         guard now < deadline else { throw .deadlineExceeded }
         try await self.messages.writable(
-            by: min(deadline, now + Self.answerCheckInterval))
+            by: min(deadline, now + Self.responseCheckInterval))
     }
 
     private func flush(by deadline: Instant) async throws(HTTPClientError) {
@@ -179,7 +179,7 @@ final class ClientExchange {
 
     // MARK: Receiving
 
-    /// Waits for the final head, or, if asked, for leave to go on (nil).
+    /// Waits for the final response. With `orInterim`, returns `nil` on 100 Continue.
     private func finalHead(
         by deadline: Instant, orInterim: Bool
     ) async throws(HTTPClientError) -> ResponseHead? {
@@ -204,7 +204,7 @@ final class ClientExchange {
         }
     }
 
-    /// The final head if it is here already and ends the sending.
+    /// Returns an early error response if one has arrived, without waiting.
     private func nextHead() throws(HTTPClientError) -> ResponseHead? {
         while self.earlyHead == nil {
             switch try self.parse() {
@@ -219,12 +219,12 @@ final class ClientExchange {
         return nil
     }
 
-    /// Reads what has come; false when nothing has.
+    /// Reads available bytes. Returns false if there are none.
     private func fillNow() throws(HTTPClientError) -> Bool {
         do throws(StreamError) {
             guard let count = try self.messages.fillNow() else { return false }
             guard count > 0 else { throw StreamError.endedEarly }
-            self.wasAnswered = true
+            self.hasResponse = true
             return true
         } catch {
             throw HTTPClientError(error)
@@ -239,7 +239,7 @@ final class ClientExchange {
 
     private func parse() throws(HTTPClientError) -> Parsed {
         let received = self.messages.received
-        switch self.parser.parse(received.bytes, answering: self.request.method) {
+        switch self.parser.parse(received.bytes, respondingTo: self.request.method) {
         case .needMore: return .needMore
         case .refused(let refusal): throw .responseRefused(refusal)
         case .head(let head, let consumed):

@@ -2,10 +2,10 @@ import IORuntime
 import Primitives
 import Synchronization
 
-/// The connections of a client: those that lie unused, and how many are in use. All streams belong
-/// to one loop.
+/// A client's idle connections, and its limit on connections in use. All streams belong to one
+/// loop.
 final class ConnectionPool: Sendable {
-    private struct Unused {
+    private struct IdleConnection {
         let endpoint: HTTPEndpoint
         let stream: any ByteStream
         let since: Instant
@@ -18,10 +18,10 @@ final class ConnectionPool: Sendable {
     }
 
     private struct State {
-        /// Oldest first.
-        var unused: [Unused] = []
+        /// The idle connections, oldest first.
+        var unused: [IdleConnection] = []
         var inUse: [HTTPEndpoint: Int] = [:]
-        /// First come, first served.
+        /// The requests waiting for a connection, in FIFO order.
         var waiters: [Waiter] = []
         var nextWaiter: UInt64 = 0
     }
@@ -35,7 +35,7 @@ final class ConnectionPool: Sendable {
         self.settings = settings
     }
 
-    /// Takes the right to one connection; whoever has it gives it back with `release`.
+    /// Waits for a connection slot, which the caller must return with `release`.
     func acquire(_ endpoint: HTTPEndpoint, by deadline: Instant) async throws(HTTPClientError) {
         let number: UInt64? = try self.state.withLock { state throws(HTTPClientError) -> UInt64? in
             let inUse = state.inUse[endpoint, default: 0]
@@ -61,7 +61,7 @@ final class ConnectionPool: Sendable {
         guard granted else { throw .deadlineExceeded }
     }
 
-    /// Queues a waiter, or resumes it when a connection has become free in between.
+    /// Queues a waiter, or resumes it if a slot has become free in the meantime.
     private func wait(_ waiter: Waiter) {
         let isFree = self.state.withLock { state in
             let inUse = state.inUse[waiter.endpoint, default: 0]
@@ -85,12 +85,12 @@ final class ConnectionPool: Sendable {
         waiter?.continuation.resume(returning: false)
     }
 
-    /// Gives the right to one connection back, and keeps `stream` for the next who asks.
+    /// Returns a slot, and keeps `stream` for reuse.
     func release(_ endpoint: HTTPEndpoint, keeping stream: (any ByteStream)?) {
         let now = self.loop.now
         let (waiter, discarded) = self.state.withLock { state -> (Waiter?, [any ByteStream]) in
             if let stream {
-                state.unused.append(Unused(endpoint: endpoint, stream: stream, since: now))
+                state.unused.append(IdleConnection(endpoint: endpoint, stream: stream, since: now))
             }
             let discarded = self.expire(&state, now: now)
             if let place = state.waiters.firstIndex(where: { $0.endpoint == endpoint }) {
@@ -104,7 +104,7 @@ final class ConnectionPool: Sendable {
         waiter?.continuation.resume(returning: true)
     }
 
-    /// A kept connection that the server has not ended in the meantime, the youngest first.
+    /// Returns the most recently used idle connection that the server has not closed.
     func reusable(_ endpoint: HTTPEndpoint) -> (any ByteStream)? {
         let now = self.loop.now
         while true {
@@ -123,7 +123,7 @@ final class ConnectionPool: Sendable {
         }
     }
 
-    /// Closes all unused connections.
+    /// Closes all idle connections.
     func closeUnused() {
         let unused = self.state.withLock { state in
             defer { state.unused = [] }
@@ -143,7 +143,7 @@ final class ConnectionPool: Sendable {
         return discarded
     }
 
-    /// An unused connection on which the server ends the stream, or says anything, is of no use.
+    /// Returns whether an idle connection is still open and has received no unexpected bytes.
     private static func isQuiet(_ stream: any ByteStream) -> Bool {
         withUnsafeTemporaryAllocation(byteCount: 1, alignment: 1) { buffer in
             do throws(StreamError) { return try stream.readNow(into: buffer) == nil } catch {

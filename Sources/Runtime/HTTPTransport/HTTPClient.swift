@@ -3,9 +3,7 @@ import HTTPSyntax
 import IORuntime
 import Primitives
 
-/// Sends requests and reads their responses, over connections that it keeps.
-///
-/// A client belongs to one loop: it is used by tasks of that loop only.
+/// An HTTP/1.1 client with a connection pool. It must be used only by tasks of its loop.
 package final class HTTPClient: Sendable {
     private let environment: any Environment
     private let loop: any EventLoop
@@ -24,12 +22,15 @@ package final class HTTPClient: Sendable {
         self.pool = ConnectionPool(loop, settings)
     }
 
-    /// Sends a request and returns when the head of its final response is here; the response gives
-    /// the body. `deadline` is for all up to that head; the body is held to the least rate.
+    /// Sends a request and returns when the head of the final response has arrived.
     ///
-    /// A request on a kept connection that the server turns out to have closed is sent once more
-    /// on a fresh one, when it is idempotent and its body can be given again, or when none of the
-    /// body was sent (RFC 9112 §9.3.1).
+    /// If a pooled connection turns out to be closed, the request is retried once on a new one.
+    /// That happens only if it is idempotent and its body can be replayed, or if none of its body
+    /// was sent (RFC 9112 §9.3.1).
+    ///
+    /// - Parameter deadline: Applies up to the response head. The response body is subject to the
+    ///   minimum rate instead.
+    /// - Throws: `HTTPClientError` if no response arrives. An error status is not thrown.
     package func send(
         _ request: OutgoingRequest, to endpoint: HTTPEndpoint, body: RequestBody = .none,
         expectsContinue: Bool = false, deadline: Instant
@@ -41,8 +42,8 @@ package final class HTTPClient: Sendable {
                 let exchange = self.exchange(request, body, on: stream, expectsContinue)
                 do throws(HTTPClientError) {
                     return try await self.response(exchange, endpoint, by: deadline)
-                } catch  where exchange.mayTryAgain(after: error) {
-                    // The kept connection was closed under us; a fresh one will tell.
+                } catch  where exchange.canRetry(after: error) {
+                    // The server had closed the pooled connection. Retry on a new one.
                     firstError = error
                 }
             }
@@ -50,7 +51,8 @@ package final class HTTPClient: Sendable {
             do throws(HTTPClientError) {
                 stream = try await self.connect(endpoint, by: deadline)
             } catch {
-                // That nobody listens now says nothing of what became of the request before.
+                // Report the first error: a failed connect would wrongly imply that the request was
+                // never sent.
                 throw firstError ?? error
             }
             let exchange = self.exchange(request, body, on: stream, expectsContinue)
@@ -61,7 +63,7 @@ package final class HTTPClient: Sendable {
         }
     }
 
-    /// Closes the connections that are not in use.
+    /// Closes the idle connections.
     package func closeUnused() { self.pool.closeUnused() }
 
     private func exchange(

@@ -2,8 +2,10 @@ import HTTPSyntax
 import IORuntime
 import Primitives
 
-/// A response whose head is here and whose body is read through it. When the body was read to its
-/// end the connection goes back to the client; when the response is let go before, it is closed.
+/// A response with a streaming body. The connection returns to the pool when the body has been read
+/// completely, and is closed if the response is released earlier.
+///
+/// Reads throw `HTTPClientError` if the body is truncated, malformed or too slow.
 package final class HTTPClientResponse {
     package let head: ResponseHead
     private let messages: MessageStream
@@ -28,7 +30,7 @@ package final class HTTPClientResponse {
 
     deinit { self.close() }
 
-    /// Reads up to `limit` bytes of the body; none at its end.
+    /// Reads up to `limit` bytes of the body. The result is empty at its end.
     package func read(upTo limit: Int) async throws(HTTPClientError) -> [UInt8] {
         do throws(BodyReader.Failure) {
             let bytes = try await self.body.read(upTo: limit, by: .distantFuture)
@@ -39,7 +41,7 @@ package final class HTTPClientResponse {
         }
     }
 
-    /// Reads body bytes into `buffer` and says how many; 0 at the end.
+    /// Reads into `buffer` and returns the number of bytes, or 0 at the end of the body.
     package func read(
         into buffer: UnsafeMutableRawBufferPointer
     ) async throws(HTTPClientError) -> Int {
@@ -52,7 +54,9 @@ package final class HTTPClientResponse {
         }
     }
 
-    /// The whole body, or `.responseTooLarge` when it has more than `limit` bytes.
+    /// Reads the whole body.
+    ///
+    /// - Throws: `HTTPClientError.responseTooLarge` if it has more than `limit` bytes.
     package func collect(limit: Int) async throws(HTTPClientError) -> [UInt8] {
         var collected: [UInt8] = []
         while true {
@@ -66,10 +70,10 @@ package final class HTTPClientResponse {
         }
     }
 
-    /// The fields behind a chunked body, once it was read to its end.
+    /// The trailers of a chunked body, available once it has been read.
     package var trailers: Headers { self.body.decoder.trailers }
 
-    /// Gives the rest of the response up.
+    /// Abandons the rest of the response.
     package func close() {
         guard !self.isReleased else { return }
         self.isReleased = true
@@ -77,8 +81,8 @@ package final class HTTPClientResponse {
         self.pool.release(self.endpoint, keeping: nil)
     }
 
-    /// Hands the connection back when it can carry another request: bytes that nobody asked for
-    /// would be taken for the next response.
+    /// Returns the connection to the pool if it is reusable. Extra bytes rule that out, because
+    /// they would be mistaken for the next response.
     private func release() {
         guard !self.isReleased else { return }
         guard self.isReusable, self.messages.received.isEmpty else {

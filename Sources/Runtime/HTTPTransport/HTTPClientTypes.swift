@@ -2,38 +2,37 @@ import HTTPSyntax
 import IORuntime
 import Primitives
 
-/// The bounds within which a client works, each with its unit.
+/// The limits and timeouts of an `HTTPClient`.
 package struct HTTPClientSettings: Equatable, Sendable {
     package var limits = HeadLimits()
 
-    /// For making a connection, its TLS handshake included.
+    /// The timeout for connecting, including the TLS handshake.
     package var connectTimeout: Duration = .seconds(5)
-    /// How long a connection may lie unused and still be used again. Below the 60 s after which
-    /// our own servers close.
+    /// How long an idle connection stays reusable. It is below our servers' idle timeout of 60 s.
     package var idleTimeout: Duration = .seconds(30)
-    /// How long a request with `Expect: 100-continue` waits for leave before it sends its body
-    /// anyway (RFC 9110 §10.1.1).
+    /// How long a request waits for 100 Continue before it sends its body anyway (RFC 9110
+    /// §10.1.1).
     package var continueTimeout: Duration = .seconds(1)
 
-    /// What a server must take of a request, and send of a response body, while we wait for it.
+    /// The minimum rate at which a server must accept a request and send a response body.
     package var minBytesPerSecond = 1024
-    /// The waiting time over which that rate is measured.
+    /// The window of waiting time over which the rate is measured.
     package var rateWindow: Duration = .seconds(30)
 
-    /// Connections to one endpoint at a time; further requests wait for one of them.
+    /// The maximum concurrent connections to one endpoint. Further requests wait.
     package var connectionsPerEndpoint = 64
-    /// Unused connections kept, over all endpoints; the oldest is closed first.
+    /// The maximum idle connections over all endpoints. The oldest is closed first.
     package var idleConnections = 64
-    /// Requests that wait for a connection, over all endpoints; one more is refused.
+    /// The maximum requests waiting for a connection over all endpoints. Further requests fail.
     package var waitingRequests = 1024
 
     package init() {}
 }
 
-/// Where requests go.
+/// The address of an HTTP server.
 package struct HTTPEndpoint: Hashable, Sendable {
     package var address: SocketAddress
-    /// The host that the server's certificate must be valid for; nil for clear text.
+    /// The host name that the server's certificate must match, or `nil` for plain HTTP.
     package var secureHost: String?
 
     package init(_ address: SocketAddress, secureHost: String? = nil) {
@@ -46,33 +45,49 @@ package struct HTTPEndpoint: Hashable, Sendable {
 package enum RequestBody {
     case none
     case bytes([UInt8])
-    /// `length` bytes that `next` gives in pieces, and nil after the last. It is asked only when
-    /// the piece before has left, and it cannot be asked again, so that such a request is tried
-    /// once more only while nothing was asked of it.
+    /// A body of `length` bytes that `next` returns in pieces, followed by `nil`. `next` is called
+    /// only after the previous piece was sent. Once it has been called, the request is not retried.
     case stream(length: UInt64, next: () async throws -> ArraySlice<UInt8>?)
 }
 
-/// Why there is no response, or no more of it.
+/// An error in sending a request or reading its response.
 package enum HTTPClientError: Error, Equatable, Sendable {
-    /// No connection could be made, or it broke. Whether the server acted on the request is
-    /// unknown, unless the fault is `.refused` or `.unreachable`.
+    /// The connection failed. The server may have processed the request, unless the error is
+    /// `.refused` or `.unreachable`.
     case connection(StreamError)
     case deadlineExceeded
-    /// The response is malformed or over a bound.
+    /// The response is malformed or exceeds a limit.
     case responseRefused(HTTPRefusal)
-    /// The server ended the connection inside the response's body.
+    /// The server closed the connection before the end of the body.
     case responseTruncated
     case responseTooLarge(limit: Int)
-    /// The request's body source threw; the source knows why.
+    /// The source of the request body threw an error.
     case bodySourceFailed
-    /// The body source gave more or fewer bytes than the head states.
+    /// The source produced more or fewer bytes than the declared length.
     case bodyLengthMismatch(stated: UInt64, given: UInt64)
-    /// So many requests wait for a connection already.
+    /// Too many requests are waiting for a connection.
     case tooManyWaiting(limit: Int)
-    /// The endpoint asks for TLS, and this client has no means for it.
+    /// The endpoint requires TLS, but the client has no `ChannelSecurity`.
     case noSecurity
 
     init(_ error: StreamError) {
         self = error == .deadlineExceeded ? .deadlineExceeded : .connection(error)
+    }
+}
+
+extension HTTPClientError: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .connection(let error): "\(error)"
+        case .deadlineExceeded: "timed out"
+        case .responseRefused(let refusal): "malformed response: \(refusal)"
+        case .responseTruncated: "the response was truncated"
+        case .responseTooLarge(let limit): "the response is larger than \(limit) bytes"
+        case .bodySourceFailed: "cannot read the request body"
+        case .bodyLengthMismatch(let stated, let given):
+            "the request body has \(given) bytes, but its Content-Length is \(stated)"
+        case .tooManyWaiting(let limit): "more than \(limit) requests are waiting for a connection"
+        case .noSecurity: "the endpoint requires TLS, which is not configured"
+        }
     }
 }

@@ -3,42 +3,46 @@ import IORuntime
 import Primitives
 import Synchronization
 
-/// One request's body and its response, for as long as the responder is at work. It belongs to the
-/// connection's task.
+/// The request body and the response of one request. It is valid until the responder returns, and
+/// only on the connection's task.
+///
+/// Its methods throw `HTTPExchangeError` if the connection fails, the client is too slow, the body
+/// is malformed, or they are called out of order.
 package final class HTTPExchange {
-    /// How far the response has come.
+    /// The progress of the response.
     private enum Phase {
-        /// Nothing was written.
+        /// Nothing has been written yet.
         case awaited
-        /// The head was written; `written` body bytes followed it.
+        /// The head and `written` bytes of the body have been written.
         case streaming(OutgoingFraming, written: UInt64)
         case finished
-        /// The request waits.
+        /// The responder has called `hold`.
         case held(HeldRequest)
-        /// The connection was cut on purpose, or has spoken another protocol since.
+        /// The connection was aborted, or upgraded to another protocol.
         case aborted
     }
 
     private let head: RequestHead
     private let messages: MessageStream
-    /// Nil when the request has no body.
+    /// The request body, or `nil` if there is none.
     private let body: BodyReader?
     private let settings: HTTPServerSettings
     private let date: [UInt8]
-    private let server: ServerStanding
-    /// The request, if it has waited before.
+    private let server: ServerState
+    /// The held request that this exchange resumes, if any.
     private let held: HeldRequest?
     private var phase = Phase.awaited
-    private var continueIsOwed: Bool
-    /// Whether the connection ends with this exchange.
+    private var needsContinue: Bool
+    /// Whether the connection closes after this exchange.
     private(set) var isLast: Bool
 
-    /// Smaller bodies are copied behind their heads, and leave in one piece with other responses.
+    /// Bodies up to this size are copied, so that they are sent in one write with their head and
+    /// other pipelined responses.
     private static let copiedBodyBytes = 16_384
 
     init(
         _ head: RequestHead, _ messages: MessageStream, _ settings: HTTPServerSettings,
-        date: [UInt8], server: ServerStanding, held: HeldRequest? = nil
+        date: [UInt8], server: ServerState, held: HeldRequest? = nil
     ) {
         self.head = head
         self.held = held
@@ -48,18 +52,18 @@ package final class HTTPExchange {
             ? nil : BodyReader(messages, framing: head.framing, limits: settings.limits)
         self.settings = settings
         self.date = date
-        self.continueIsOwed = head.expectsContinue
+        self.needsContinue = head.expectsContinue
         self.server = server
         self.isLast = !head.keepsAlive
     }
 
-    /// The loop that the connection is served on, and the responder with it.
+    /// The loop that runs the connection and the responder.
     package var loop: any EventLoop { self.messages.loop }
 
     // MARK: The request's body
 
-    /// Reads up to `limit` bytes of the body; none at its end. A client that waits for leave to
-    /// send its body gets it with the first read.
+    /// Reads up to `limit` bytes of the body. The result is empty at its end. The first read sends
+    /// 100 Continue if the client expects it.
     package func readBody(upTo limit: Int) async throws(HTTPExchangeError) -> [UInt8] {
         guard let body = self.body else { return [] }
         self.grantContinue()
@@ -70,7 +74,7 @@ package final class HTTPExchange {
         }
     }
 
-    /// Reads body bytes into `buffer` and says how many; 0 at the end.
+    /// Reads into `buffer` and returns the number of bytes, or 0 at the end of the body.
     package func readBody(
         into buffer: UnsafeMutableRawBufferPointer
     ) async throws(HTTPExchangeError) -> Int {
@@ -83,7 +87,7 @@ package final class HTTPExchange {
         }
     }
 
-    /// Reads body bytes into a part of `bytes` and says how many; 0 at the end.
+    /// Reads into a range of `bytes` and returns the number of bytes, or 0 at the end of the body.
     package func readBody(
         into bytes: inout [UInt8], at part: Range<Int>
     ) async throws(HTTPExchangeError) -> Int {
@@ -96,7 +100,10 @@ package final class HTTPExchange {
         }
     }
 
-    /// The whole body, or `.bodyTooLarge`: at once where the head states more than `limit`.
+    /// Reads the whole body.
+    ///
+    /// - Throws: `HTTPExchangeError.bodyTooLarge` if it has more than `limit` bytes. A declared
+    ///   length is checked before reading.
     package func collectBody(limit: Int) async throws(HTTPExchangeError) -> [UInt8] {
         if let stated = self.head.contentLength, stated > UInt64(limit) {
             throw .bodyTooLarge(limit: limit)
@@ -112,13 +119,13 @@ package final class HTTPExchange {
         }
     }
 
-    /// The fields behind a chunked body, once it was read to its end.
+    /// The trailers of a chunked body, available once it has been read.
     package var trailers: Headers { self.body?.decoder.trailers ?? .none }
 
     private func grantContinue() {
-        guard self.continueIsOwed else { return }
-        self.continueIsOwed = false
-        // Bytes that are here already say that the client has not waited (RFC 9110 §10.1.1).
+        guard self.needsContinue else { return }
+        self.needsContinue = false
+        // If body bytes have arrived, the client did not wait (RFC 9110 §10.1.1).
         guard case .awaited = self.phase, self.messages.received.isEmpty else { return }
         OutgoingResponse(.continues).append(
             to: &self.messages.pending, date: [], framing: .none, connection: .implied)
@@ -136,7 +143,7 @@ package final class HTTPExchange {
 
     // MARK: The response
 
-    /// Answers with a head and a whole body. HEAD, 204 and 304 leave the body out.
+    /// Sends a complete response. The body is omitted for HEAD, 204 and 304.
     package func respond(
         _ response: OutgoingResponse, body: [UInt8] = []
     ) async throws(HTTPExchangeError) {
@@ -152,8 +159,8 @@ package final class HTTPExchange {
         }
     }
 
-    /// Begins a response whose body follows in `write` calls. Without a length the body is sent in
-    /// chunks, or, to an HTTP/1.0 client, up to the end of the connection.
+    /// Starts a response whose body follows in calls to `write`. Without a length, the body is
+    /// chunked, or delimited by closing the connection for an HTTP/1.0 client.
     package func start(
         _ response: OutgoingResponse, length: UInt64?
     ) throws(HTTPExchangeError) {
@@ -172,7 +179,7 @@ package final class HTTPExchange {
         self.phase = .streaming(framing, written: 0)
     }
 
-    /// Sends body bytes, without copying them, and waits until the system has taken them. For HEAD
+    /// Sends body bytes without copying, and waits until the stream has accepted them. For HEAD
     /// they are only counted.
     package func write(_ bytes: ArraySlice<UInt8>) async throws(HTTPExchangeError) {
         guard case .streaming(let framing, let before) = self.phase else { throw .outOfOrder }
@@ -192,7 +199,7 @@ package final class HTTPExchange {
             ChunkedEncoding.appendPrefix(ofChunk: count, to: &self.messages.pending)
             try await self.send(bytes)
             self.messages.pending.append(contentsOf: ChunkedEncoding.chunkEnd)
-            // Many clients hand a chunk on only when it is whole.
+            // Many clients deliver a chunk only when it is complete.
             try await self.flush()
         case .untilClose:
             if self.head.method != .head { try await self.send(bytes) }
@@ -204,10 +211,13 @@ package final class HTTPExchange {
         try await self.write(bytes[...])
     }
 
-    /// Sends what was written so far without waiting for more, for responses that trickle.
+    /// Sends buffered output now, for responses that are produced slowly.
     package func flush() async throws(HTTPExchangeError) { try await self.send([]) }
 
-    /// Ends a response that was begun. One that has fewer bytes than its head states is cut off.
+    /// Ends a streamed response.
+    ///
+    /// - Throws: `HTTPExchangeError.lengthMismatch` if the body is shorter than declared. The
+    ///   connection is aborted.
     package func finish(trailers: HeaderBlock = HeaderBlock()) throws(HTTPExchangeError) {
         guard case .streaming(let framing, let written) = self.phase else { throw .outOfOrder }
         self.phase = .finished
@@ -223,15 +233,18 @@ package final class HTTPExchange {
         }
     }
 
-    /// Cuts the connection: the client sees that what it has is not the whole.
+    /// Closes the connection, so that the client sees the response as incomplete.
     package func abort() {
         self.phase = .aborted
         self.isLast = true
         self.messages.stream.close()
     }
 
-    /// Lets the client wait. The responder returns without an answer, and gets the request again when somebody wakes it, at
-    /// `limit` at the latest. Nil if the client must have its answer now, since it has sent more already.
+    /// Suspends the request for long polling. The responder then returns without a response, and is
+    /// called again when the request is woken, or at `limit`.
+    ///
+    /// - Returns: `nil` if the request must be answered now, for example because it has a body or
+    ///   the client has pipelined another.
     package func hold(until limit: Instant) -> HeldRequest? {
         guard case .awaited = self.phase, self.body == nil, self.messages.received.isEmpty,
             !self.messages.hasPending
@@ -241,10 +254,11 @@ package final class HTTPExchange {
         return held
     }
 
-    /// The request, if it waits.
+    /// The held request, if `hold` was called.
     var waiting: HeldRequest? { if case .held(let held) = self.phase { held } else { nil } }
 
-    /// Goes on in WebSocket, which the client has asked for (RFC 6455 §4.2.2). The connection ends with the exchange.
+    /// Completes a WebSocket upgrade (RFC 6455 §4.2.2). The connection closes when the exchange
+    /// ends.
     package func switchToWebSocket(
         _ headers: HeaderBlock
     ) async throws(HTTPExchangeError) -> WebSocketConnection {
@@ -262,10 +276,10 @@ package final class HTTPExchange {
     ) throws(HTTPExchangeError) {
         guard case .awaited = self.phase, !response.status.isInterim else { throw .outOfOrder }
         if self.server.isDraining.load(ordering: .relaxed) { self.isLast = true }
-        // Some clients wait for 100 even without a body, and misread a final response that comes first.
+        // Some clients wait for 100 even without a body, and misread an earlier final response.
         if self.body == nil { self.grantContinue() }
         // A client that received no 100 may still send its body, so the connection is not reused.
-        if self.continueIsOwed && self.body != nil { self.isLast = true }
+        if self.needsContinue && self.body != nil { self.isLast = true }
         if let rest = self.body?.decoder.remaining,
             rest > UInt64(self.settings.discardLimitBytes)
         {
@@ -286,8 +300,8 @@ package final class HTTPExchange {
 
     // MARK: For the connection
 
-    /// Brings the exchange to an end after the responder has returned; false when the connection
-    /// was cut and nothing more can be said on it.
+    /// Completes the exchange after the responder has returned. Returns false if the connection was
+    /// aborted or the request is held.
     func settle() async -> Bool {
         switch self.phase {
         case .awaited:
@@ -307,7 +321,7 @@ package final class HTTPExchange {
         return true
     }
 
-    /// Reads the rest of the body away, so that the next request can be found.
+    /// Discards the rest of the body, to reach the next request.
     private func discard(_ body: BodyReader) async {
         var left = self.settings.discardLimitBytes
         do throws(BodyReader.Failure) {
@@ -315,7 +329,7 @@ package final class HTTPExchange {
                 left -= try await body.read(upTo: 16_384, by: .distantFuture).count
             }
         } catch {
-            // Without its end there is no next request.
+            // The connection cannot be reused, which `isLast` records below.
         }
         self.isLast = !body.decoder.isEnded
     }

@@ -2,23 +2,24 @@ import HTTPSyntax
 import IORuntime
 import Primitives
 
-/// What answers requests: a door.
+/// The application behind an `HTTPServer`.
 package protocol HTTPResponder: Sendable {
-    /// Answers `request` through `exchange`, on the connection's loop and in its task: requests of
-    /// one connection come one after the other. Returning without an answer makes it a 500;
-    /// returning with a response begun and not finished cuts the connection, so that the client
-    /// cannot take a part for the whole.
+    /// Responds to `request` through `exchange`. It runs on the connection's task, so the requests
+    /// of one connection are handled in order.
+    ///
+    /// Returning without a response sends a 500. Returning with an unfinished response aborts the
+    /// connection, so that the client cannot mistake it for a complete one.
     func respond(to request: HTTPRequest, _ exchange: HTTPExchange) async
 }
 
-/// A request without its body, which the exchange reads.
+/// A request without its body, which is read through `HTTPExchange`.
 package struct HTTPRequest: Sendable {
     package let head: RequestHead
-    /// Who sent it: the other end of the TCP connection, which may be a proxy.
+    /// The address of the TCP peer, which may be a proxy.
     package let remoteAddress: SocketAddress
-    /// Whether it came over TLS.
+    /// Whether the request arrived over TLS.
     package let isSecure: Bool
-    /// For a request that has waited: when it must be answered. See `HTTPExchange.hold`.
+    /// The deadline of a request that was held and is now resumed. See `HTTPExchange.hold`.
     package internal(set) var heldUntil: Instant?
 
     package init(head: RequestHead, remoteAddress: SocketAddress, isSecure: Bool) {
@@ -28,26 +29,27 @@ package struct HTTPRequest: Sendable {
     }
 }
 
-/// Why an exchange cannot go on. All but `bodyTooLarge` and the misuses end the connection.
+/// An error in reading a request body or writing a response. All except `bodyTooLarge` and
+/// `outOfOrder` close the connection.
 package enum HTTPExchangeError: Error, Equatable, Sendable {
-    /// The connection broke, or the server gave it up.
+    /// The connection failed, or the server closed it.
     case connection(StreamError)
-    /// The client ended the stream inside the body.
+    /// The client closed the stream before the end of the body.
     case bodyTruncated
-    /// The chunks of the body are malformed.
+    /// The chunked encoding of the body is malformed.
     case bodyMalformed(HTTPRefusal)
-    /// The client sent the body, or took the response, at less than the least rate.
+    /// The client sent the body, or read the response, below the minimum rate.
     case tooSlow
-    /// The body is longer than the caller would take. Nothing more of it is read.
+    /// The body exceeds the caller's limit. No more of it is read.
     case bodyTooLarge(limit: Int)
-    /// The responder has cut the connection, for this reason.
+    /// The responder aborted the connection for this reason.
     case aborted(String)
-    /// A second response, or one that goes on after its end.
+    /// The responder started a second response, or wrote outside of one.
     case outOfOrder
-    /// The bytes written are not as many as stated; the connection is cut if a client could see it.
+    /// The body's size differs from its declared length.
     case lengthMismatch(stated: UInt64, written: UInt64)
 
-    /// What to answer, where an answer can still be given.
+    /// The status to respond with, or `nil` if no response is possible.
     package var status: Status? {
         switch self {
         case .bodyTruncated: .badRequest
@@ -55,6 +57,22 @@ package enum HTTPExchangeError: Error, Equatable, Sendable {
         case .tooSlow: .requestTimeout
         case .bodyTooLarge: .contentTooLarge
         case .connection, .aborted, .outOfOrder, .lengthMismatch: nil
+        }
+    }
+}
+
+extension HTTPExchangeError: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .connection(let error): "\(error)"
+        case .bodyTruncated: "the request body was truncated"
+        case .bodyMalformed(let refusal): "malformed request body: \(refusal)"
+        case .tooSlow: "the client is too slow"
+        case .bodyTooLarge(let limit): "the request body is larger than \(limit) bytes"
+        case .aborted(let reason): "response aborted: \(reason)"
+        case .outOfOrder: "the response was written out of order"
+        case .lengthMismatch(let stated, let written):
+            "the response body has \(written) bytes, but its Content-Length is \(stated)"
         }
     }
 }

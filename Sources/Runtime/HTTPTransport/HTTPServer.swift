@@ -1,36 +1,45 @@
+// HTTPTransport is an HTTP/1.1 server and client on top of the parsers in HTTPSyntax. `HTTPServer`
+// passes each request to an `HTTPResponder`, which reads the body and responds through an
+// `HTTPExchange`. `HTTPClient` sends requests over pooled connections. Bodies are streamed, and the
+// settings types list all limits.
+
 import Cryptography
 import HTTPSyntax
 import IORuntime
 import Primitives
 import Synchronization
 
-/// Listens on every loop of an environment, and has requests answered by a responder.
+/// An HTTP/1.1 server that listens on every loop of an environment and passes requests to a
+/// responder.
 package final class HTTPServer: Sendable {
     private let environment: any Environment
-    private let lanes: [ServerLane]
-    private let standing: ServerStanding
+    private let lanes: [LoopServer]
+    private let state: ServerState
 
+    /// Creates a server.
+    ///
     /// - Parameters:
-    ///   - security: nil for clear text.
-    ///   - isPressed: whether the responder is short of memory. Clients that stop reading are then
-    ///     disconnected.
+    ///   - security: The TLS configuration, or `nil` for plain HTTP.
+    ///   - isLowOnMemory: While this returns true, clients that stop reading are disconnected.
     package init(
         _ environment: any Environment, settings: HTTPServerSettings = HTTPServerSettings(),
         security: (any ChannelSecurity)? = nil, responder: any HTTPResponder,
-        isPressed: @escaping @Sendable () -> Bool = { false }
+        isLowOnMemory: @escaping @Sendable () -> Bool = { false }
     ) {
         self.environment = environment
-        let standing = ServerStanding(settings, isPressed: isPressed)
-        self.standing = standing
+        let state = ServerState(settings, isLowOnMemory: isLowOnMemory)
+        self.state = state
         self.lanes = environment.loops.map { loop in
-            ServerLane(
+            LoopServer(
                 loop, environment: environment, settings: settings, security: security,
-                responder: responder, server: standing)
+                responder: responder, server: state)
         }
     }
 
-    /// Listens on `address` and serves. Returns the address with the port that the system chose,
-    /// where that was left to it. On a fault nothing listens.
+    /// Starts serving on `address`.
+    ///
+    /// - Returns: The bound address, with the actual port if 0 was given.
+    /// - Throws: `StreamError` if the address cannot be bound. No listener is left open.
     package func start(on address: SocketAddress) async throws(StreamError) -> SocketAddress {
         var bound = address
         for lane in self.lanes {
@@ -46,20 +55,20 @@ package final class HTTPServer: Sendable {
         return bound
     }
 
-    /// How many connections are open.
-    package var connectionCount: Int { self.standing.connections.load(ordering: .relaxed) }
+    /// The number of open connections.
+    package var connectionCount: Int { self.state.connections.load(ordering: .relaxed) }
 
-    /// Takes no more connections, ends each one after the request that it serves, and cuts off at
-    /// `deadline` those that are still at work. Returns when all are gone.
+    /// Shuts down gracefully: stops accepting, closes each connection after its current request,
+    /// and aborts the rest at `deadline`. Returns when all are closed.
     package func drain(by deadline: Instant) async {
-        self.standing.isDraining.store(true, ordering: .relaxed)
+        self.state.isDraining.store(true, ordering: .relaxed)
         for lane in self.lanes { await lane.beginDrain(by: deadline) }
-        for lane in self.lanes { await lane.emptied() }
+        for lane in self.lanes { await lane.waitUntilEmpty() }
     }
 }
 
-/// The connections of one loop.
-actor ServerLane {
+/// The listener and connections of one loop.
+actor LoopServer {
     nonisolated let loop: any EventLoop
     nonisolated var unownedExecutor: UnownedSerialExecutor {
         self.loop.asUnownedSerialExecutor()
@@ -69,19 +78,19 @@ actor ServerLane {
     private let settings: HTTPServerSettings
     private let security: (any ChannelSecurity)?
     private let responder: any HTTPResponder
-    private let server: ServerStanding
+    private let server: ServerState
 
     private var listener: (any Listener)?
-    private var connections: [UInt64: ConnectionStanding] = [:]
+    private var connections: [UInt64: ConnectionState] = [:]
     private var nextConnection: UInt64 = 0
     private var waitingForEmpty: [UnsafeContinuation<Void, Never>] = []
 
-    /// After a fault of `accept`, such as too many open files, before the next attempt.
+    /// The delay after `accept` fails, for example with too many open files.
     private static let acceptPause: Duration = .milliseconds(100)
 
     init(
         _ loop: any EventLoop, environment: any Environment, settings: HTTPServerSettings,
-        security: (any ChannelSecurity)?, responder: any HTTPResponder, server: ServerStanding
+        security: (any ChannelSecurity)?, responder: any HTTPResponder, server: ServerState
     ) {
         self.loop = loop
         self.environment = environment
@@ -110,23 +119,23 @@ actor ServerLane {
 
     private func admit(_ stream: any ByteStream) {
         guard self.server.opened(from: stream.remoteAddress) else {
-            self.turnAway(stream)
+            self.reject(stream)
             return
         }
-        let standing = ConnectionStanding(stream)
+        let state = ConnectionState(stream)
         let number = self.nextConnection
         self.nextConnection += 1
-        self.connections[number] = standing
+        self.connections[number] = state
         self.loop.spawn {
             if let channel = await self.secured(stream) {
-                await self.serve(channel, standing, number, isFresh: true)
+                await self.serve(channel, state, number, isFresh: true)
             } else {
                 await self.ended(number)
             }
         }
     }
 
-    /// Nil, and the stream closed, when the two did not agree on a secure channel.
+    /// Performs the TLS handshake, if any. On failure it closes the stream and returns `nil`.
     private nonisolated func secured(_ stream: any ByteStream) async -> (any ByteStream)? {
         guard let security = self.security else { return stream }
         do throws(StreamError) {
@@ -138,99 +147,99 @@ actor ServerLane {
         }
     }
 
-    /// Serves a connection until it ends or rests.
+    /// Serves a connection until it closes, goes idle or holds a request.
     ///
-    /// A task keeps the memory of its deepest call to its end. So whoever rests for long does it in a
-    /// task that has called nothing yet, and with no buffers: 10,000 idle connections take 7 KB each
-    /// instead of 17.
+    /// A task keeps the memory of its deepest call until it ends. Long waits therefore run in a new
+    /// task and without buffers, which reduces an idle connection from 17 KB to 7 (measured with
+    /// 10,000).
     private nonisolated func serve(
-        _ channel: any ByteStream, _ standing: ConnectionStanding, _ number: UInt64, isFresh: Bool,
+        _ channel: any ByteStream, _ state: ConnectionState, _ number: UInt64, isFresh: Bool,
         first held: HeldRequest? = nil
     ) async {
-        let connection = self.connection(channel, standing)
+        let connection = self.connection(channel, state)
         switch await connection.serve(isFresh: isFresh, first: held) {
-        case .over:
+        case .closed:
             held?.answered()
             await self.ended(number)
-        case .resting(let limit):
+        case .idle(let limit):
             held?.answered()
-            self.loop.spawn { await self.rest(channel, standing, number, until: limit) }
+            self.loop.spawn { await self.rest(channel, state, number, until: limit) }
         case .holding(let held):
-            self.loop.spawn { await self.hold(held, channel, standing, number) }
+            self.loop.spawn { await self.hold(held, channel, state, number) }
         }
     }
 
     private nonisolated func connection(
-        _ channel: any ByteStream, _ standing: ConnectionStanding
+        _ channel: any ByteStream, _ state: ConnectionState
     ) -> ServerConnection {
         ServerConnection(
             channel, isSecure: self.security != nil, environment: self.environment,
             settings: self.settings, responder: self.responder, server: self.server,
-            standing: standing)
+            state: state)
     }
 
-    /// Waits with a request until it is time to answer it, or until the client says something or goes away.
+    /// Waits with a held request until its deadline, or until the client sends data or disconnects.
     private nonisolated func hold(
-        _ held: HeldRequest, _ channel: any ByteStream, _ standing: ConnectionStanding,
+        _ held: HeldRequest, _ channel: any ByteStream, _ state: ConnectionState,
         _ number: UInt64
     ) async {
-        standing.isIdle.store(true, ordering: .relaxed)
-        held.rest { self.loop.spawn { await self.answer(held, channel, standing) } }
-        var isTimeOver = false
+        state.isIdle.store(true, ordering: .relaxed)
+        held.rest { self.loop.spawn { await self.answer(held, channel, state) } }
+        var isExpired = false
         do throws(StreamError) { try await channel.readable(by: held.limit) } catch {
-            isTimeOver = error == .deadlineExceeded
-            if !isTimeOver { channel.close() }
+            isExpired = error == .deadlineExceeded
+            if !isExpired { channel.close() }
         }
         if await held.take() {
             self.loop.spawn {
-                await self.serve(channel, standing, number, isFresh: false, first: held)
+                await self.serve(channel, state, number, isFresh: false, first: held)
             }
-        } else if isTimeOver {
+        } else if isExpired {
             let limit = self.loop.now + self.settings.idleTimeout
-            self.loop.spawn { await self.rest(channel, standing, number, until: limit) }
+            self.loop.spawn { await self.rest(channel, state, number, until: limit) }
         } else {
-            self.loop.spawn { await self.serve(channel, standing, number, isFresh: false) }
+            self.loop.spawn { await self.serve(channel, state, number, isFresh: false) }
         }
     }
 
-    /// Answers a request that was woken, while `hold` goes on waiting for the client.
+    /// Responds to a woken request while `hold` continues to wait on the socket.
     private nonisolated func answer(
-        _ held: HeldRequest, _ channel: any ByteStream, _ standing: ConnectionStanding
+        _ held: HeldRequest, _ channel: any ByteStream, _ state: ConnectionState
     ) async {
-        standing.isIdle.store(false, ordering: .relaxed)
-        let end = await self.connection(channel, standing).answer(held)
-        standing.isIdle.store(true, ordering: .relaxed)
+        state.isIdle.store(false, ordering: .relaxed)
+        let end = await self.connection(channel, state).answer(held)
+        state.isIdle.store(true, ordering: .relaxed)
         switch end {
         case .holding:
-            held.rest { self.loop.spawn { await self.answer(held, channel, standing) } }
-        case .resting: held.answered()
-        case .over:
-            // The task that waits for the client ends the connection.
+            held.rest { self.loop.spawn { await self.answer(held, channel, state) } }
+        case .idle: held.answered()
+        case .closed:
+            // The task waiting on the socket cleans up the connection.
             channel.close()
             held.answered()
         }
     }
 
     private nonisolated func rest(
-        _ channel: any ByteStream, _ standing: ConnectionStanding, _ number: UInt64,
+        _ channel: any ByteStream, _ state: ConnectionState, _ number: UInt64,
         until limit: Instant
     ) async {
         do throws(StreamError) { try await channel.readable(by: limit) } catch {
             channel.close()
             return await self.ended(number)
         }
-        self.loop.spawn { await self.serve(channel, standing, number, isFresh: false) }
+        self.loop.spawn { await self.serve(channel, state, number, isFresh: false) }
     }
 
     private func ended(_ number: UInt64) {
-        if let standing = self.connections.removeValue(forKey: number) {
-            self.server.closed(from: standing.stream.remoteAddress)
+        if let state = self.connections.removeValue(forKey: number) {
+            self.server.closed(from: state.stream.remoteAddress)
         }
         if self.connections.isEmpty { self.resumeWaiting() }
     }
 
-    /// One attempt to say why, without holding anything for it.
-    private func turnAway(_ stream: any ByteStream) {
+    /// Makes one non-blocking attempt to send a 503, and closes the stream.
+    private func reject(_ stream: any ByteStream) {
         defer {
             stream.close()
             self.server.closed(from: stream.remoteAddress)
@@ -247,7 +256,7 @@ actor ServerLane {
                 _ = try stream.writeNow([bytes])
                 stream.finishWriting()
             } catch {
-                // It is closed either way.
+                // The stream is closed in any case.
             }
         }
     }
@@ -267,16 +276,16 @@ actor ServerLane {
         }
     }
 
-    private func closeConnections(where isMeant: (ConnectionStanding) -> Bool) {
+    private func closeConnections(where matches: (ConnectionState) -> Bool) {
         for number in self.connections.keys.sorted() {
-            if let standing = self.connections[number], isMeant(standing) {
-                standing.stream.close()
+            if let state = self.connections[number], matches(state) {
+                state.stream.close()
             }
         }
     }
 
-    /// Returns when the last connection has ended.
-    func emptied() async {
+    /// Returns when the last connection has closed.
+    func waitUntilEmpty() async {
         if self.connections.isEmpty { return }
         await withUnsafeContinuation { self.waitingForEmpty.append($0) }
     }

@@ -1,37 +1,36 @@
 import HTTPSyntax
 import Primitives
 
-/// The bounds within which a server serves, each with its unit.
+/// The limits and timeouts of an `HTTPServer`.
 package struct HTTPServerSettings: Equatable, Sendable {
     package var limits = HeadLimits()
 
-    /// From the first byte of a head (on a fresh connection: from its beginning) to its last; then
-    /// 408.
+    /// The time allowed for a request head, from its first byte or from the start of a new
+    /// connection. The server then responds with 408.
     package var headTimeout: Duration = .seconds(10)
-    /// Between two requests on one connection; then it is closed.
+    /// How long a connection may be idle between requests.
     package var idleTimeout: Duration = .seconds(60)
-    /// For the TLS handshake.
+    /// The timeout for the TLS handshake.
     package var handshakeTimeout: Duration = .seconds(10)
 
-    /// What a client must send of a body, and take of a response, while we wait for it; a slower
-    /// one is cut off.
+    /// The minimum rate at which a client must send a body and read a response.
     package var minBytesPerSecond = 1024
-    /// The waiting time over which that rate is measured.
+    /// The window of waiting time over which the rate is measured.
     package var rateWindow: Duration = .seconds(30)
-    /// How long a client may take less of a response, or nothing, while the server has room: users
-    /// pause downloads and films.
-    package var longestPause: Duration = .seconds(3_600)
+    /// How long a client may read below that rate while the server has spare capacity. Users pause
+    /// downloads and videos.
+    package var maxPause: Duration = .seconds(3_600)
 
-    /// More connections than this, on all loops together, are answered with 503 and closed.
+    /// The maximum connections over all loops. Further ones get a 503 and are closed.
     package var connectionLimit = 10_000
-    /// The same for one `ClientNetwork`, or 0 for no limit. Loopback addresses have none, since a
-    /// proxy on this machine speaks for many clients.
+    /// The maximum connections from one `ClientNetwork`, or 0 for no limit. Loopback addresses are
+    /// exempt, because a local proxy represents many clients.
     package var maxConnectionsPerClient = 1_000
 
-    /// What is read and dropped of a body that the responder did not want, to keep the connection.
+    /// How much of an unread request body is discarded to keep the connection alive.
     package var discardLimitBytes = 262_144
-    /// What is read and dropped, and for how long, so that a last answer is not overtaken by a
-    /// reset.
+    /// How much input a lingering close discards, so that a reset does not destroy the last
+    /// response.
     package var lingerLimitBytes = 1_048_576
     package var lingerTimeout: Duration = .seconds(2)
 

@@ -3,13 +3,14 @@ import IORuntime
 import Primitives
 import Synchronization
 
-/// A request that has no answer yet, because it waits for something to happen.
+/// A long-polling request that is waiting for an event.
 ///
-/// Nothing is left of the work on it, and the connection rests. When the wait is over, the responder answers the request
-/// from the beginning. So 20,000 requests can wait, and a client that goes away leaves nothing behind.
+/// While it waits, it has no responder task and no buffers. When it is woken, the responder handles
+/// it again from the start. This lets 20,000 requests wait at once, and a client that disconnects
+/// leaves no state behind.
 package final class HeldRequest: Sendable {
     private enum Phase {
-        /// A responder works on it.
+        /// A responder is handling the request.
         case answering
         case waiting
         case answered
@@ -17,14 +18,14 @@ package final class HeldRequest: Sendable {
 
     private struct State {
         var phase = Phase.answering
-        /// It was woken while a responder worked on it.
+        /// Whether it was woken while a responder was handling it.
         var isDue = false
         var release: (@Sendable () -> Void)?
         var answer: (@Sendable () -> Void)?
         var waiter: UnsafeContinuation<Void, Never>?
     }
 
-    /// When it is answered at the latest.
+    /// The deadline for the response.
     package let limit: Instant
     let head: RequestHead
     private let state = Mutex(State())
@@ -34,12 +35,12 @@ package final class HeldRequest: Sendable {
         self.limit = limit
     }
 
-    /// Has something done once, as soon as the request waits no longer.
-    package func whenOver(_ release: @escaping @Sendable () -> Void) {
+    /// Registers a closure that is called once, when the request stops waiting.
+    package func onRelease(_ release: @escaping @Sendable () -> Void) {
         self.state.withLock { $0.release = release }
     }
 
-    /// Has the request answered. From any thread, and at any time.
+    /// Resumes the request. It can be called from any thread at any time.
     package func wake() {
         let work = self.state.withLock { state -> [(@Sendable () -> Void)?] in
             guard case .waiting = state.phase else {
@@ -54,9 +55,9 @@ package final class HeldRequest: Sendable {
 
     // MARK: For the server
 
-    /// The responder has returned, and the request waits.
+    /// Starts waiting after the responder has returned.
     ///
-    /// - Parameter answer: has the request answered beside the task that waits for the client.
+    /// - Parameter answer: Runs the responder, concurrently with the task that waits on the socket.
     func rest(answer: @escaping @Sendable () -> Void) {
         let isDue = self.state.withLock { state in
             state.phase = .waiting
@@ -80,7 +81,7 @@ package final class HeldRequest: Sendable {
         self.state.withLock { $0.waiter.take() }?.resume()
     }
 
-    /// Takes the request over. False if it was answered meanwhile.
+    /// Claims the request for the caller. Returns false if it has been answered in the meantime.
     func take() async -> Bool {
         while true {
             let (phase, release) = self.state.withLock {
@@ -99,7 +100,7 @@ package final class HeldRequest: Sendable {
         }
     }
 
-    /// Returns when no responder works on the request.
+    /// Waits until no responder is handling the request.
     private func settled() async {
         await withUnsafeContinuation { (waiter: UnsafeContinuation<Void, Never>) in
             let isSettled = self.state.withLock { state in

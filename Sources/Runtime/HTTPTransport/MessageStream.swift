@@ -1,84 +1,83 @@
 import IORuntime
 import Primitives
 
-/// The bytes of one connection, in both directions, for the task that owns the connection: what was
-/// received and not yet understood, and what was written and not yet sent.
+/// The input and output buffers of one connection, owned by the connection's task.
 ///
-/// Nothing waits while the other side could be waiting for bytes that lie here: every wait sends
-/// what is pending first.
+/// Every wait flushes pending output first, because the peer might be waiting for it.
 final class MessageStream {
     let stream: any ByteStream
     let loop: any EventLoop
     let received: ByteQueue
 
-    /// Heads and small bodies collect here, so that pipelined answers leave in one write.
+    /// Buffered heads and small bodies, so that pipelined responses are sent in one write.
     var pending: [UInt8] = []
-    /// How much of `pending` has left.
+    /// The number of bytes of `pending` that have been sent.
     private var sent = 0
-    private var incoming: RateGauge
-    private var outgoing: RateGauge
-    /// Whether the server has room for clients that stop reading for a while.
-    private let hasRoom: () -> Bool
-    /// Bytes moved since this task last gave the loop to others.
+    private var incoming: RateMonitor
+    private var outgoing: RateMonitor
+    /// Whether the server can afford clients that stop reading for a while.
+    private let allowsPause: () -> Bool
+    /// The bytes transferred since this task last yielded.
     private var unyieldedBytes = 0
 
-    /// From here on, pending bytes are sent before more are added.
-    static let pendingLimitBytes = 65_536
-    /// What an idle connection keeps of the pending buffer.
+    /// The capacity of `pending` that an idle connection keeps.
     private static let idlePendingBytes = 1024
-    /// A peer that is always ready must not keep the loop from everybody else.
+    /// The task yields after this many bytes, so that a fast peer cannot monopolize the loop.
     private static let yieldAfterBytes = 1_048_576
-    /// What one small message counts as, for the same purpose.
+    /// What each message counts toward that limit.
     private static let messageCostBytes = 16_384
 
+    /// Wraps a stream.
+    ///
     /// - Parameters:
-    ///   - longestPause: how long the peer may take less than the least rate while there is room.
-    ///   - hasRoom: asked once in each window of the rate.
+    ///   - maxPause: How long the peer may read below the minimum rate, if pauses are allowed.
+    ///   - allowsPause: Called at most once per rate window.
     init(
         _ stream: any ByteStream, receiveLimitBytes: Int, minBytesPerSecond: Int,
-        rateWindow: Duration, longestPause: Duration = .zero,
-        hasRoom: @escaping () -> Bool = { false }
+        rateWindow: Duration, maxPause: Duration = .zero,
+        allowsPause: @escaping () -> Bool = { false }
     ) {
         self.stream = stream
         self.loop = stream.loop
         self.received = ByteQueue(limitBytes: receiveLimitBytes)
-        self.incoming = RateGauge(minBytesPerSecond: minBytesPerSecond, window: rateWindow)
-        self.outgoing = RateGauge(
+        self.incoming = RateMonitor(minBytesPerSecond: minBytesPerSecond, window: rateWindow)
+        self.outgoing = RateMonitor(
             minBytesPerSecond: minBytesPerSecond, window: rateWindow,
-            longestPause: longestPause)
-        self.hasRoom = hasRoom
+            maxPause: maxPause)
+        self.allowsPause = allowsPause
     }
 
     // MARK: Receiving
 
-    /// Reads what has arrived into the queue. Nil: nothing yet. 0: the peer has ended.
+    /// Reads available bytes into the queue. Returns `nil` if there are none, and 0 at the end of
+    /// the stream.
     func fillNow() throws(StreamError) -> Int? {
-        let room = self.received.room()
-        invariant(!room.isEmpty, "parsers refuse before the receive queue is full")
-        guard let count = try self.stream.readNow(into: room) else { return nil }
+        let destination = self.received.freeSpace()
+        invariant(!destination.isEmpty, "parsers must reject input before the receive queue fills")
+        guard let count = try self.stream.readNow(into: destination) else { return nil }
         self.received.wrote(count)
         self.unyieldedBytes += count
         return count
     }
 
-    /// Reads what has arrived straight into its place.
+    /// Reads available bytes directly into `buffer`.
     func readNow(into buffer: UnsafeMutableRawBufferPointer) throws(StreamError) -> Int? {
         guard let count = try self.stream.readNow(into: buffer) else { return nil }
         self.unyieldedBytes += count
         return count
     }
 
-    /// Takes note of body bytes that arrived, for the rate that the peer is held to.
+    /// Counts received body bytes toward the minimum rate.
     func bodyMoved(_ count: Int) { self.incoming.moved(count) }
 
-    /// Returns when there may be something to read.
+    /// Flushes, then waits until the stream may be readable.
     func readable(by deadline: Instant) async throws(StreamError) {
         try await self.flush()
         self.unyieldedBytes = 0
         try await self.stream.readable(by: deadline)
     }
 
-    /// The same inside a body, where the peer is held to the least rate.
+    /// Waits like `readable`, and enforces the minimum rate for a body.
     func bodyReadable(by deadline: Instant) async throws(StreamError) {
         try await self.flush()
         self.unyieldedBytes = 0
@@ -87,7 +86,7 @@ final class MessageStream {
         do throws(StreamError) {
             try await self.stream.readable(by: min(deadline, self.incoming.deadline(now: start)))
         } catch .deadlineExceeded {
-            // Whether that was too slow is decided over the whole window.
+            // The rate check below decides whether this is a timeout.
         }
         guard self.incoming.waited(from: start, to: self.loop.now) else {
             throw .deadlineExceeded
@@ -98,19 +97,18 @@ final class MessageStream {
 
     var hasPending: Bool { self.sent < self.pending.count }
 
-    /// Sends all that is pending.
+    /// Sends all pending bytes.
     func flush(by deadline: Instant = .distantFuture) async throws(StreamError) {
         while !(try self.flushNow()) { try await self.writable(by: deadline) }
     }
 
-    /// Sends what can leave now; true when nothing is left.
+    /// Sends pending bytes without waiting. Returns true if none are left.
     func flushNow() throws(StreamError) -> Bool {
         if self.hasPending { _ = try self.sendNow([]) }
         return !self.hasPending
     }
 
-    /// Sends what is pending and then `bytes`, without copying them. At most one deadline passes
-    /// between two bytes that leave.
+    /// Sends the pending bytes followed by `bytes`, which are not copied.
     func send(
         _ bytes: ArraySlice<UInt8>, by deadline: Instant = .distantFuture
     ) async throws(StreamError) {
@@ -123,13 +121,13 @@ final class MessageStream {
         if self.mustYield { try await self.yield() }
     }
 
-    /// What one write took.
+    /// The result of one write.
     struct Taken {
         var ofBytes: Int
         var nothing: Bool
     }
 
-    /// Sends what can leave now of the pending bytes and of `bytes` behind them.
+    /// Sends as much of the pending bytes and `bytes` as the stream accepts now.
     func sendNow(_ bytes: ArraySlice<UInt8>) throws(StreamError) -> Taken {
         let unsent = self.pending.count - self.sent
         let result = self.pending.withUnsafeBytes { pending in
@@ -151,7 +149,7 @@ final class MessageStream {
         return Taken(ofBytes: count - ofPending, nothing: count == 0)
     }
 
-    /// Waits until more can leave, and holds the peer to the least rate where room is short.
+    /// Waits until the stream is writable, and enforces the minimum rate.
     func writable(by deadline: Instant) async throws(StreamError) {
         self.unyieldedBytes = 0
         let start = self.loop.now
@@ -159,9 +157,10 @@ final class MessageStream {
         do throws(StreamError) {
             try await self.stream.writable(by: min(deadline, self.outgoing.deadline(now: start)))
         } catch .deadlineExceeded {
-            // Whether that was too slow is decided over the whole window.
+            // The rate check below decides whether this is a timeout.
         }
-        guard self.outgoing.waited(from: start, to: self.loop.now, hasRoom: self.hasRoom) else {
+        guard self.outgoing.waited(from: start, to: self.loop.now, allowsPause: self.allowsPause)
+        else {
             throw .deadlineExceeded
         }
     }
@@ -171,32 +170,31 @@ final class MessageStream {
         self.sent = 0
     }
 
-    // MARK: Fairness and rest
+    // MARK: Fairness and idling
 
-    /// Counts one message; true when others must be let onto the loop.
+    /// Counts a message, and returns whether the task should yield.
     func messageServed() -> Bool {
         self.unyieldedBytes += Self.messageCostBytes
         return self.mustYield
     }
 
-    /// Whether this connection has long not waited.
+    /// Whether this connection has used up its share of the loop.
     var mustYield: Bool { self.unyieldedBytes >= Self.yieldAfterBytes }
 
-    /// Lets others onto the loop.
+    /// Lets other tasks of the loop run.
     func yield() async throws(StreamError) {
         self.unyieldedBytes = 0
         do { try await self.loop.sleep(for: .zero) } catch { throw .closed }
     }
 
-    /// Gives memory back before a long wait.
+    /// Frees buffers before a long wait.
     func rest() {
         self.received.shrink()
         if self.pending.isEmpty, self.pending.capacity > Self.idlePendingBytes { self.pending = [] }
     }
 
-    /// Ends the stream so that the peer gets what was written: bytes that it still sends are read
-    /// and dropped for a while, because a connection closed over unread bytes is reset, and the
-    /// reset overtakes the answer (RFC 9112 §9.6).
+    /// Closes the stream gracefully, discarding the peer's input for a while. Closing with unread
+    /// input would send a reset, which can destroy the response (RFC 9112 §9.6).
     func linger(limitBytes: Int, timeout: Duration) async {
         let deadline = self.loop.now + timeout
         do throws(StreamError) {
@@ -214,13 +212,13 @@ final class MessageStream {
                 dropped += count
             }
         } catch {
-            // The peer is gone or does not listen: there is nobody left to be polite to.
+            // The peer is gone or unresponsive, so just close.
         }
         self.stream.close()
     }
 }
 
 extension Instant {
-    /// Later than any wait.
+    /// A deadline that never passes.
     static let distantFuture = Instant(nanoseconds: .max)
 }

@@ -3,10 +3,10 @@ import IORuntime
 import Primitives
 import Synchronization
 
-/// What the server knows of a connection while its task is elsewhere.
-final class ConnectionStanding: Sendable {
+/// The state of a connection that the server reads from outside the connection's task.
+final class ConnectionState: Sendable {
     let stream: any ByteStream
-    /// Whether the connection waits for a request of which no byte has come.
+    /// Whether the connection is waiting for the first byte of a request.
     let isIdle = Atomic<Bool>(true)
 
     init(_ stream: any ByteStream) {
@@ -14,19 +14,19 @@ final class ConnectionStanding: Sendable {
     }
 }
 
-/// What all connections of a server share.
-final class ServerStanding: Sendable {
+/// The state shared by all connections of a server.
+final class ServerState: Sendable {
     let connections = Atomic<Int>(0)
     let isDraining = Atomic<Bool>(false)
     private let connectionLimit: Int
     private let maxConnectionsPerClient: Int
     private let connectionsByClient = Mutex<[ClientNetwork: Int]>([:])
-    private let isPressed: @Sendable () -> Bool
+    private let isLowOnMemory: @Sendable () -> Bool
 
-    init(_ settings: HTTPServerSettings, isPressed: @escaping @Sendable () -> Bool) {
+    init(_ settings: HTTPServerSettings, isLowOnMemory: @escaping @Sendable () -> Bool) {
         self.connectionLimit = settings.connectionLimit
         self.maxConnectionsPerClient = settings.maxConnectionsPerClient
-        self.isPressed = isPressed
+        self.isLowOnMemory = isLowOnMemory
     }
 
     /// Counts a connection until `closed` is called, and returns whether it is within the limits.
@@ -52,62 +52,62 @@ final class ServerStanding: Sendable {
         }
     }
 
-    /// Whether the server has room for clients that stop reading for a while.
-    var hasRoom: Bool {
-        self.connections.load(ordering: .relaxed) < self.connectionLimit / 2 && !self.isPressed()
+    /// Whether the server can afford clients that stop reading for a while.
+    var allowsPause: Bool {
+        self.connections.load(ordering: .relaxed) < self.connectionLimit / 2
+            && !self.isLowOnMemory()
     }
 }
 
-/// Serves one connection in one task, from its first byte to its last, or until it rests.
+/// Serves a connection in one task until it closes, goes idle or holds a request.
 final class ServerConnection {
-    /// How the service of a connection ended.
-    enum End {
+    /// The reason that serving stopped.
+    enum Outcome {
         /// The stream is closed.
-        case over
-        /// Nothing was asked for a while. The stream is as good as before, and nothing else is left of
-        /// the service; it goes on when there is something to read, by `until`.
-        case resting(until: Instant)
-        /// A request waits for something. Nothing else is left of the service.
+        case closed
+        /// The connection is open but idle. Serving resumes if it becomes readable by `until`.
+        case idle(until: Instant)
+        /// A request is held for long polling.
         case holding(HeldRequest)
     }
 
-    /// Busy clients ask again within this time.
-    private static let wakefulTime: Duration = .seconds(1)
+    /// How long the task waits for another request before the connection counts as idle.
+    private static let idleGracePeriod: Duration = .seconds(1)
 
     private let environment: any Environment
     private let settings: HTTPServerSettings
     private let responder: any HTTPResponder
-    private let server: ServerStanding
-    private let standing: ConnectionStanding
+    private let server: ServerState
+    private let state: ConnectionState
     private let messages: MessageStream
     private let isSecure: Bool
-    private var date = DateText()
-    /// Set when the connection goes to rest.
-    private var restLimit: Instant?
+    private var date = DateCache()
+    /// The idle timeout's deadline, set when the connection goes idle.
+    private var idleDeadline: Instant?
     private var waiting: HeldRequest?
 
     init(
         _ stream: any ByteStream, isSecure: Bool, environment: any Environment,
-        settings: HTTPServerSettings, responder: any HTTPResponder, server: ServerStanding,
-        standing: ConnectionStanding
+        settings: HTTPServerSettings, responder: any HTTPResponder, server: ServerState,
+        state: ConnectionState
     ) {
         self.environment = environment
         self.settings = settings
         self.responder = responder
         self.server = server
-        self.standing = standing
+        self.state = state
         self.isSecure = isSecure
         self.messages = MessageStream(
             stream, receiveLimitBytes: settings.limits.headBytes + 1024,
             minBytesPerSecond: settings.minBytesPerSecond, rateWindow: settings.rateWindow,
-            longestPause: settings.longestPause, hasRoom: { server.hasRoom })
+            maxPause: settings.maxPause, allowsPause: { server.allowsPause })
     }
 
-    /// - Parameter held: a request that has waited and is answered first.
-    func serve(isFresh: Bool, first held: HeldRequest? = nil) async -> End {
+    /// Serves requests, starting with `held` if it is given.
+    func serve(isFresh: Bool, first held: HeldRequest? = nil) async -> Outcome {
         do throws(StreamError) {
             if let held {
-                // A client that says no more has gone. Then nobody needs the answer.
+                // At the end of the stream the client has disconnected and needs no response.
                 if try self.messages.fillNow() != 0, await self.exchange(held.head, held) {
                     try await self.serveRequests(isFresh: false)
                 }
@@ -115,39 +115,39 @@ final class ServerConnection {
                 try await self.serveRequests(isFresh: isFresh)
             }
             if let waiting { return .holding(waiting) }
-            if let limit = self.restLimit { return .resting(until: limit) }
+            if let limit = self.idleDeadline { return .idle(until: limit) }
         } catch {
-            // The client is gone, or the server wants no more of it: an ordinary end.
+            // The client disconnected or timed out, which is a normal way to end.
         }
         self.messages.stream.close()
-        return .over
+        return .closed
     }
 
-    /// Answers a request that has waited, while another task waits for the client to say something.
-    func answer(_ held: HeldRequest) async -> End {
+    /// Responds to a held request while another task waits on the socket.
+    func answer(_ held: HeldRequest) async -> Outcome {
         do throws(StreamError) {
             if await self.exchange(held.head, held, mayRead: false) {
                 try await self.messages.flush()
-                return .resting(until: self.messages.loop.now + self.settings.idleTimeout)
+                return .idle(until: self.messages.loop.now + self.settings.idleTimeout)
             }
             if let waiting { return .holding(waiting) }
             try await self.messages.flush()
             self.messages.stream.finishWriting()
         } catch {
-            // The client is gone.
+            // The client disconnected.
         }
-        return .over
+        return .closed
     }
 
     private func serveRequests(isFresh: Bool) async throws(StreamError) {
-        // A fresh connection has to say something soon; later ones may idle.
+        // A new connection must send a request soon. Between requests, it may idle.
         var deadline =
             isFresh ? self.messages.loop.now + self.settings.headTimeout : .distantFuture
         var parser = RequestParser(limits: self.settings.limits)
         while true {
             switch parser.parse(self.messages.received.bytes) {
             case .head(let head, let consumed):
-                self.standing.isIdle.store(false, ordering: .relaxed)
+                self.state.isIdle.store(false, ordering: .relaxed)
                 self.messages.received.consume(consumed)
                 guard await self.exchange(head) else { return }
                 if self.messages.messageServed() { try await self.messages.yield() }
@@ -161,8 +161,8 @@ final class ServerConnection {
         }
     }
 
-    /// Waits for more bytes of a head; false when there will be none. `deadline` is that of the
-    /// head, or far away when none was set for it.
+    /// Waits for more of a request head. Returns false if serving should stop. `deadline` is the
+    /// head's deadline, or `.distantFuture` if it has none yet.
     private func receive(_ deadline: inout Instant) async throws(StreamError) -> Bool {
         let isBetweenRequests = self.messages.received.isEmpty
         if try !self.messages.flushNow() { try await self.messages.flush() }
@@ -171,21 +171,22 @@ final class ServerConnection {
         if isBetweenRequests {
             if self.server.isDraining.load(ordering: .relaxed) { return false }
             self.messages.rest()
-            self.standing.isIdle.store(true, ordering: .relaxed)
+            self.state.isIdle.store(true, ordering: .relaxed)
             let now = self.messages.loop.now
-            guard deadline == .distantFuture, self.settings.idleTimeout > Self.wakefulTime else {
+            guard deadline == .distantFuture, self.settings.idleTimeout > Self.idleGracePeriod
+            else {
                 try await self.messages.readable(by: min(deadline, now + self.settings.idleTimeout))
                 return true
             }
             do throws(StreamError) {
-                try await self.messages.readable(by: now + Self.wakefulTime)
+                try await self.messages.readable(by: now + Self.idleGracePeriod)
                 return true
             } catch .deadlineExceeded {
-                self.restLimit = now + self.settings.idleTimeout
+                self.idleDeadline = now + self.settings.idleTimeout
                 return false
             }
         }
-        self.standing.isIdle.store(false, ordering: .relaxed)
+        self.state.isIdle.store(false, ordering: .relaxed)
         if deadline == .distantFuture {
             deadline = self.messages.loop.now + self.settings.headTimeout
         }
@@ -198,11 +199,11 @@ final class ServerConnection {
         return true
     }
 
-    /// Has one request answered; false when the connection ends with it.
+    /// Handles one request. Returns false if serving should stop.
     ///
     /// - Parameters:
-    ///   - held: the request, if it has waited.
-    ///   - mayRead: whether no other task waits for the client.
+    ///   - held: The held request that is being resumed, if any.
+    ///   - mayRead: False if another task is waiting on the socket.
     private func exchange(
         _ head: RequestHead, _ held: HeldRequest? = nil, mayRead: Bool = true
     ) async -> Bool {
@@ -223,7 +224,7 @@ final class ServerConnection {
         return true
     }
 
-    /// Answers what cannot be served, and ends the connection.
+    /// Sends an error response and closes the connection.
     private func refuse(with status: Status) async {
         OutgoingResponse(status).append(
             to: &self.messages.pending, date: self.date.text(at: self.environment.wallClock),
@@ -237,8 +238,8 @@ final class ServerConnection {
     }
 }
 
-/// The text of the Date field, made once a second.
-struct DateText {
+/// The value of the Date header, cached for a second.
+struct DateCache {
     private var seconds: Int64 = .min
     private var bytes: [UInt8] = []
 

@@ -2,26 +2,27 @@ import HTTPSyntax
 import IORuntime
 import Primitives
 
-/// A connection that speaks WebSocket since a request asked for it. It belongs to the connection's task, which mostly waits
-/// for something to send.
+/// A connection that was upgraded to WebSocket. It is owned by the connection's task.
 package final class WebSocketConnection {
-    /// How long a client may take nothing.
+    /// The timeout for sending a frame.
     private static let sendTimeout: Duration = .seconds(10)
 
     private let messages: MessageStream
     private var isOver = false
-    /// Texts that the client has sent, and nobody has read. Most clients send none.
+    /// Received text messages that have not been read. Most clients send none.
     private var texts: [String] = []
     private static let maxTexts = 16
 
     init(_ messages: MessageStream) { self.messages = messages }
 
-    /// Sends a text. Throws if the client is gone.
+    /// Sends a text message.
+    ///
+    /// - Throws: `StreamError` if the client has disconnected or does not read within 10 seconds.
     package func send(_ text: String) async throws(StreamError) {
         try await self.send(WebSocketFrame(.text, Array(text.utf8)))
     }
 
-    /// Keeps proxies from closing the connection.
+    /// Sends a ping, which keeps proxies from closing the connection.
     package func ping() async throws(StreamError) { try await self.send(WebSocketFrame(.ping)) }
 
     private func send(_ frame: WebSocketFrame) async throws(StreamError) {
@@ -29,8 +30,8 @@ package final class WebSocketConnection {
             frame.bytes[...], by: self.messages.loop.now + Self.sendTimeout)
     }
 
-    /// Answers what the client has sent by now. False when the connection is over.
-    package func answer() async throws(StreamError) -> Bool {
+    /// Handles the frames received so far. Returns false once the connection is closed.
+    package func processIncoming() async throws(StreamError) -> Bool {
         while !self.isOver {
             switch WebSocketFrame.parse(self.messages.received.bytes) {
             case .frame(let frame, let consumed):
@@ -48,7 +49,7 @@ package final class WebSocketConnection {
                 }
             case .refused:
                 self.isOver = true
-                // 1002: a protocol error (RFC 6455 §7.4.1).
+                // Status 1002 is a protocol error (RFC 6455 §7.4.1).
                 try await self.send(WebSocketFrame(.close, [0x03, 0xea]))
             case .needMore:
                 guard let count = try self.messages.fillNow() else { return true }
@@ -58,9 +59,11 @@ package final class WebSocketConnection {
         return false
     }
 
-    /// Waits for a text of the client. Nil when the connection is over.
+    /// Waits for the next text message. Returns `nil` once the connection is closed.
+    ///
+    /// - Throws: `StreamError.deadlineExceeded` if none arrives by `deadline`.
     package func nextText(by deadline: Instant) async throws(StreamError) -> String? {
-        while try await self.answer() {
+        while try await self.processIncoming() {
             if !self.texts.isEmpty { return self.texts.removeFirst() }
             try await self.messages.readable(by: deadline)
         }

@@ -1,23 +1,22 @@
 import CLinux
 import Primitives
 
-/// Memory that a device takes bytes from without a copy: it begins on a block's boundary and is whole
-/// blocks long. Zeros at first.
+/// A zeroed, block-aligned buffer for direct I/O.
 ///
-/// Unchecked, because it is plain memory with one owner at a time: whoever holds the buffer hands it
-/// to one piece of blocking work, and touches it again only behind that.
+/// `@unchecked Sendable`: it has one owner at a time, who passes it to a blocking job and does not
+/// touch it until that job has finished.
 package final class BlockBuffer: @unchecked Sendable {
-    /// What direct writes are aligned to: a multiple of every device's logical block.
+    /// The alignment for direct I/O, a multiple of every device's logical block size.
     package static let blockBytes = 4096
 
     package let bytes: UnsafeMutableRawBufferPointer
 
-    /// - Parameter capacityBytes: rounded up to whole blocks.
+    /// Allocates at least `capacityBytes`, rounded up to whole blocks.
     package init(capacityBytes: Int) {
-        invariant(capacityBytes > 0, "a buffer has room for something")
+        invariant(capacityBytes > 0, "a buffer must not be empty")
         let size = (capacityBytes + Self.blockBytes - 1) / Self.blockBytes * Self.blockBytes
         guard let base = holdfast_map_memory(size) else {
-            brokenInvariant("the system has \(size) bytes of memory for a buffer")
+            brokenInvariant("cannot allocate a buffer of \(size) bytes")
         }
         self.bytes = UnsafeMutableRawBufferPointer(start: base, count: size)
     }
@@ -30,6 +29,6 @@ package final class BlockBuffer: @unchecked Sendable {
         let isAligned =
             UInt(bitPattern: blocks.baseAddress) % UInt(Self.blockBytes) == 0
             && blocks.count % Self.blockBytes == 0 && offset % UInt64(Self.blockBytes) == 0
-        invariant(isAligned, "\(blocks.count) bytes at \(offset) are whole blocks")
+        invariant(isAligned, "\(blocks.count) bytes at \(offset) must be block-aligned")
     }
 }

@@ -3,16 +3,16 @@ import Glibc
 import Primitives
 import Synchronization
 
-/// Threads that may block, in front of one queue: first in, first started.
+/// A thread pool that runs blocking jobs in FIFO order.
 ///
-/// The queue has no bound of its own. Each piece in it is a suspended caller, so whoever bounds the
-/// number of tasks has bounded the queue; a refusal here could only be answered by waiting.
+/// The queue has no limit of its own. Each job belongs to a suspended task, so limits on tasks
+/// bound it, and a rejected caller could only wait anyway.
 final class BlockingPool: Sendable {
     private struct Queue {
         var arriving: [@Sendable () -> Void] = []
-        /// Last is next: what `arriving` was, in reverse.
+        /// The oldest jobs, in reverse order.
         var leaving: [@Sendable () -> Void] = []
-        /// Threads that wait for `bell` and are not yet called.
+        /// The number of threads waiting on `semaphore` that have not been signaled.
         var idleThreads = 0
         var isStopping = false
 
@@ -26,46 +26,46 @@ final class BlockingPool: Sendable {
     }
 
     private let queue = Mutex(Queue())
-    /// Counts calls to idle threads.
-    private let bell: Int32
+    /// An eventfd that wakes idle threads.
+    private let semaphore: Int32
     private let threadCount: Int
 
     init(name: String, threadCount: Int) {
-        self.bell = holdfast_eventfd(true)
+        self.semaphore = holdfast_eventfd(true)
         self.threadCount = threadCount
-        invariant(self.bell >= 0, "the system has a descriptor for a pool")
+        invariant(self.semaphore >= 0, "cannot create an eventfd for a thread pool")
         for number in 0..<threadCount {
             PosixThread.start(name: "\(name)-\(number)") { self.work() }
         }
     }
 
-    deinit { Glibc.close(self.bell) }
+    deinit { Glibc.close(self.semaphore) }
 
-    func submit(_ piece: @escaping @Sendable () -> Void) {
-        let mustCall = self.queue.withLock { queue in
-            queue.arriving.append(piece)
+    func submit(_ job: @escaping @Sendable () -> Void) {
+        let mustWake = self.queue.withLock { queue in
+            queue.arriving.append(job)
             guard queue.idleThreads > 0 else { return false }
             queue.idleThreads -= 1
             return true
         }
-        if mustCall { holdfast_eventfd_add(self.bell, 1) }
+        if mustWake { holdfast_eventfd_add(self.semaphore, 1) }
     }
 
-    /// Runs `work` on a thread of the pool and resumes the caller on the executor it came from.
+    /// Runs `work` on a pool thread and resumes the caller on its own executor.
     func run<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value {
         await withUnsafeContinuation { caller in
             self.submit { caller.resume(returning: work()) }
         }
     }
 
-    /// Ends the threads once the queue is empty.
+    /// Stops the threads once the queue is empty.
     func stop() {
         self.queue.withLock { $0.isStopping = true }
-        holdfast_eventfd_add(self.bell, UInt64(self.threadCount))
+        holdfast_eventfd_add(self.semaphore, UInt64(self.threadCount))
     }
 
     private enum Next {
-        case piece(@Sendable () -> Void)
+        case job(@Sendable () -> Void)
         case wait
         case end
     }
@@ -73,14 +73,14 @@ final class BlockingPool: Sendable {
     private func work() {
         while true {
             let next = self.queue.withLock { queue -> Next in
-                if let piece = queue.next() { return .piece(piece) }
+                if let job = queue.next() { return .job(job) }
                 if queue.isStopping { return .end }
                 queue.idleThreads += 1
                 return .wait
             }
             switch next {
-            case .piece(let piece): piece()
-            case .wait: holdfast_eventfd_take(self.bell)
+            case .job(let job): job()
+            case .wait: holdfast_eventfd_take(self.semaphore)
             case .end: return
             }
         }
@@ -88,12 +88,12 @@ final class BlockingPool: Sendable {
 }
 
 extension BlockingLane {
-    /// A disk of ours has room for about four calls at a time, the log for the call that is being
-    /// made and the next, and computing gains nothing from more threads than a small machine has
+    /// A disk handles about four concurrent calls. The log needs one thread for the current write
+    /// and one for the next. Computation gains nothing from more threads than a small machine has
     /// cores.
     static let diskThreads = 4
     static let logThreads = 2
-    /// One may be flushing a state for a while; the others apply and read.
+    /// One thread may be busy with a long flush while the others apply and read.
     static let metadataThreads = 3
     static let scanThreads = 2
     static let computeThreads = 2

@@ -1,14 +1,14 @@
 import Primitives
 import Synchronization
 
-/// A bound on bytes that a node holds together for one purpose: bodies that arrive at a door, or
-/// from its peers. Who needs bytes claims them under a ticket and gives the whole ticket back.
+/// Limits the memory that a node uses for one purpose, such as request bodies. Callers claim bytes
+/// under a ticket, and release the whole ticket.
 ///
-/// Claims are granted whole or not yet, first come first served. A ticket that is granted can grow
-/// while bytes are free and nobody waits; it never waits to grow, because tickets that wait for each
-/// other while they hold bytes would never end.
+/// Claims are granted in full and in FIFO order. A granted ticket can grow if bytes are free and no
+/// claim is waiting. It never waits to grow, because tickets that wait while holding bytes could
+/// deadlock.
 package final class ByteBudget: Sendable {
-    /// One claim on the budget; never used twice.
+    /// Identifies a claim. Tickets are never reused.
     package typealias Ticket = UInt64
 
     private struct Claim {
@@ -28,7 +28,7 @@ package final class ByteBudget: Sendable {
     private let state = Mutex(State())
 
     package init(limitBytes: Int) {
-        invariant(limitBytes > 0, "a budget has some bytes")
+        invariant(limitBytes > 0, "a budget must be positive")
         self.limitBytes = limitBytes
     }
 
@@ -38,11 +38,11 @@ package final class ByteBudget: Sendable {
 
     package var heldBytes: Int { self.state.withLock { $0.heldBytes } }
 
-    /// Whether somebody waits: who holds more than it needs should give it back.
-    package var isShort: Bool { self.state.withLock { !$0.waiting.isEmpty } }
+    /// Whether any claim is waiting. Holders should then release what they don't need.
+    package var hasWaiters: Bool { self.state.withLock { !$0.waiting.isEmpty } }
 
-    /// Calls `grant` once there is room, perhaps before it returns. A claim larger than the whole
-    /// budget gets it alone.
+    /// Calls `grant` once the bytes are available, possibly before returning. A claim larger than
+    /// the limit is granted when nothing else is held.
     package func claim(
         _ sizeBytes: Int, as ticket: Ticket, grant: @escaping @Sendable () -> Void
     ) {
@@ -53,7 +53,7 @@ package final class ByteBudget: Sendable {
         for claim in granted { claim.grant() }
     }
 
-    /// Adds to what `ticket` holds; false when there is no room, or somebody waits for it.
+    /// Adds bytes to a granted ticket. Returns false if they are unavailable or a claim is waiting.
     package func extend(_ ticket: Ticket, by sizeBytes: Int) -> Bool {
         self.state.withLock { state in
             guard state.waiting.isEmpty, let held = state.held[ticket],
@@ -65,7 +65,7 @@ package final class ByteBudget: Sendable {
         }
     }
 
-    /// Gives back what `ticket` holds, or its place in the line. Fine when it has neither.
+    /// Releases a ticket's bytes or cancels its waiting claim. An unknown ticket is ignored.
     package func release(_ ticket: Ticket) {
         let granted = self.state.withLock { state -> [Claim] in
             if let size = state.held.removeValue(forKey: ticket) {
@@ -82,7 +82,7 @@ package final class ByteBudget: Sendable {
         var granted: [Claim] = []
         while let claim = state.waiting.popFirst() {
             guard state.heldBytes == 0 || state.heldBytes + claim.sizeBytes <= limitBytes else {
-                state.waiting.prependFirst(claim)
+                state.waiting.prepend(claim)
                 break
             }
             state.heldBytes += claim.sizeBytes
@@ -94,10 +94,9 @@ package final class ByteBudget: Sendable {
 }
 
 extension ByteBudget {
-    /// Waits for bytes under a fresh ticket. Nil when there were none by the deadline, or the
-    /// caller's task was cancelled: then nothing is held.
+    /// Waits for bytes and returns their ticket, or `nil` on timeout or cancellation.
     ///
-    /// - Parameter loop: the caller's.
+    /// - Parameter loop: The caller's loop.
     package func take(
         _ sizeBytes: Int, on loop: any EventLoop, by deadline: Instant
     ) async -> Ticket? {
@@ -117,13 +116,13 @@ extension ByteBudget {
         }
         timer.cancel()
         if isGranted { return ticket }
-        // The grant may have come right behind the deadline.
+        // The claim may have been granted just after the deadline.
         self.release(ticket)
         return nil
     }
 }
 
-/// What becomes of one wait for bytes; the first to decide decides.
+/// The outcome of a wait for bytes. The first decision wins.
 private final class GrantOutcome: Sendable {
     private enum State {
         case open
@@ -133,7 +132,7 @@ private final class GrantOutcome: Sendable {
 
     private let state = Mutex(State.open)
 
-    /// Nil while nothing is decided.
+    /// The decision, or `nil` if there is none yet.
     var isGranted: Bool? {
         self.state.withLock { state in
             guard case .decided(let isGranted) = state else { return nil }

@@ -1,7 +1,6 @@
 import Primitives
 
-/// Where a TCP connection goes. `host` is a numeric address or, where the system resolves names, a
-/// name.
+/// A TCP endpoint. `host` is an IP address or, for outgoing connections, a host name.
 package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
     package var host: String
     package var port: UInt16
@@ -10,7 +9,7 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
         self.port = port
     }
 
-    /// Reads `host:port` or `[v6]:port`.
+    /// Parses `host:port` or `[v6]:port`.
     package init?(_ text: String) {
         guard let colon = text.lastIndex(of: ":"),
             let port = UInt16(text[text.index(after: colon)...])
@@ -21,7 +20,7 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
         self.init(host: String(host), port: port)
     }
 
-    /// Whether only this machine itself can be at the other end (RFC 1122 §3.2.1.3, RFC 4291 §2.5.3).
+    /// Whether the host is a loopback address (RFC 1122 §3.2.1.3, RFC 4291 §2.5.3).
     package var isLoopback: Bool {
         self.host == "::1" || self.host == "localhost" || self.host.hasPrefix("127.")
     }
@@ -31,34 +30,36 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// A connected, ordered stream of bytes. Non-blocking: try, and wait when there is nothing to do.
+/// A connected, non-blocking byte stream.
 ///
-/// A stream belongs to the loop it was made on and is used from there only. One reader and one
-/// writer may wait at a time. After `close` every call throws `.closed`, and who waits is woken.
+/// A stream must be used only on its own loop. At most one reader and one writer may wait at a
+/// time. Calls throw a `StreamError` if the connection fails, `.deadlineExceeded` if a wait times
+/// out, and `.closed` after `close`.
 package protocol ByteStream: AnyObject, Sendable {
-    /// Reads what has arrived, up to the buffer's size. Nil: nothing yet. 0: the peer has ended.
+    /// Reads available bytes and returns their number: `nil` if there are none yet, or 0 at the end
+    /// of the stream.
     func readNow(into buffer: UnsafeMutableRawBufferPointer) throws(StreamError) -> Int?
 
-    /// Returns when `readNow` may return something else than nil.
+    /// Waits until `readNow` may return a result other than `nil`.
     func readable(by deadline: Instant) async throws(StreamError)
 
-    /// Takes bytes of `buffers` in order and says how many; 0 when none can leave now.
+    /// Writes from `buffers` in order and returns the number of bytes, or 0 if it would block.
     func writeNow(_ buffers: [UnsafeRawBufferPointer]) throws(StreamError) -> Int
 
-    /// Returns when `writeNow` may take bytes again.
+    /// Waits until `writeNow` may accept bytes.
     func writable(by deadline: Instant) async throws(StreamError)
 
-    /// Says that no more will be written, once what was taken has left.
+    /// Shuts down the write side after the accepted bytes have been sent.
     func finishWriting()
 
-    /// Gives the stream up, in both directions, at once. Idempotent.
+    /// Closes both directions immediately and wakes any waiters. It is idempotent.
     func close()
 
     var remoteAddress: SocketAddress { get }
     var loop: any EventLoop { get }
 
-    /// Tells the peer at once what has arrived. A peer that sends a small message in two pieces, and holds the second back
-    /// until the first is acknowledged, waits 40 ms otherwise (RFC 896, RFC 1122 §4.2.3.2).
+    /// Sends a TCP ACK now. Otherwise Nagle's algorithm and delayed ACKs add 40 ms for a peer that
+    /// writes a small message in two pieces (RFC 896, RFC 1122 §4.2.3.2).
     func acknowledge()
 }
 
@@ -66,34 +67,55 @@ extension ByteStream {
     package func acknowledge() {}
 }
 
+/// A listening socket.
 package protocol Listener: AnyObject, Sendable {
-    /// The next connection. Throws `.closed` after `close`.
+    /// Waits for the next connection.
+    ///
+    /// - Throws: `StreamError.closed` after `close`.
     func accept() async throws(StreamError) -> any ByteStream
-    /// With the port that the system chose.
+    /// The bound address, with the actual port if 0 was requested.
     var address: SocketAddress { get }
     func close()
 }
 
+/// An error of a stream or listener.
 package enum StreamError: Error, Equatable, Sendable {
-    /// Nobody listens there: what a peer process that has ended looks like.
+    /// The connection was refused, which usually means that the peer's process has exited.
     case refused(SocketAddress)
-    /// The peer gave the connection up in the middle.
+    /// The peer reset the connection.
     case reset
     case unreachable(SocketAddress, errno: Int32)
     case deadlineExceeded
-    /// This side has closed the stream.
+    /// The stream was closed locally.
     case closed
-    /// The peer ended the stream where the protocol goes on.
+    /// The peer closed the stream in the middle of the protocol.
     case endedEarly
-    /// The address cannot be listened on.
+    /// Another socket is already listening on the address.
     case addressInUse(SocketAddress)
-    /// The secure channel could not be made or was broken; what the other side did or was.
+    /// The TLS handshake failed, or the peer violated the protocol.
     case insecure(String)
     case system(call: String, errno: Int32)
 }
 
+extension StreamError: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .refused(let address): "connection to \(address) refused"
+        case .reset: "connection reset by peer"
+        case .unreachable(let address, let errno):
+            "cannot reach \(address): \(errnoDescription(errno))"
+        case .deadlineExceeded: "timed out"
+        case .closed: "connection closed"
+        case .endedEarly: "connection closed unexpectedly by peer"
+        case .addressInUse(let address): "address \(address) is already in use"
+        case .insecure(let reason): "TLS error: \(reason)"
+        case .system(let call, let errno): "\(call) failed: \(errnoDescription(errno))"
+        }
+    }
+}
+
 extension ByteStream {
-    /// Writes all of `bytes`, waiting as often as needed.
+    /// Writes all of `bytes`, waiting as necessary.
     package func write(_ bytes: [UInt8], by deadline: Instant) async throws(StreamError) {
         var written = 0
         while written < bytes.count {

@@ -3,25 +3,25 @@ import Glibc
 import Primitives
 import Synchronization
 
-/// What to start: a program (looked up in PATH when it has no slash), and where its output goes.
+/// A program to run, and where its output goes. A name without a slash is looked up in PATH.
 package struct ChildCommand: Sendable {
     package enum Output: Sendable, Equatable {
-        /// Ours.
+        /// Shared with this process.
         case inherited
         case discarded
-        /// Appended to the file, which is made when it is not there.
+        /// Appended to a file, which is created if necessary.
         case appended(path: String)
-        /// Kept in memory; what goes over the limit is read and dropped.
+        /// Captured in memory. Output beyond the limit is discarded.
         case captured(limitBytes: Int)
     }
 
     package var program: String
     package var arguments: [String]
-    /// Nil: ours.
+    /// The environment variables, or `nil` to inherit them.
     package var environment: [String: String]?
-    /// Nil: ours.
+    /// The working directory, or `nil` to inherit it.
     package var workingDirectory: String?
-    /// What the program reads from its standard input.
+    /// The content of the program's standard input.
     package var input: [UInt8] = []
     package var output: Output
     package var errors: Output
@@ -39,7 +39,7 @@ package struct ChildCommand: Sendable {
     }
 }
 
-/// A process that we have started. It lives on when nobody holds this any more.
+/// A child process. It keeps running if this object is released.
 package final class ChildProcess: Sendable {
     package enum ExitStatus: Equatable, Sendable {
         case exited(Int32)
@@ -49,16 +49,16 @@ package final class ChildProcess: Sendable {
     private static let pauseWhenFull = Duration.milliseconds(50)
 
     package let processID: Int32
-    /// A pidfd, which names the process also after its number has been given to another.
+    /// A pidfd, which is immune to the reuse of process IDs.
     private let handle: Int32
     private let loop: EpollLoop
     private let exit = Mutex<ExitStatus?>(nil)
     private let output: CapturedOutput?
     private let errors: CapturedOutput?
 
-    /// The caller is on `loop`.
+    /// Starts the process. Must be called on `loop`.
     ///
-    /// - Parameter input: a descriptor; -1: the child reads nothing.
+    /// - Parameter input: The descriptor for standard input, or -1 for none.
     init(
         _ command: ChildCommand, input: Int32, on loop: EpollLoop
     ) throws(ProcessError) {
@@ -72,7 +72,7 @@ package final class ChildProcess: Sendable {
         self.processID = try Self.spawn(
             command, input: input, output: output.number, errors: errors.number)
         self.handle = holdfast_open_process(self.processID)
-        invariant(self.handle >= 0, "a child that was not waited for has a pidfd")
+        invariant(self.handle >= 0, "cannot open a pidfd for a child process")
     }
 
     deinit {
@@ -82,20 +82,20 @@ package final class ChildProcess: Sendable {
 
     package var isRunning: Bool { !holdfast_is_readable(self.handle) }
 
-    /// False when the process has ended already.
+    /// Sends a signal. Returns false if the process no longer exists.
     @discardableResult
     package func send(_ signal: ProcessSignal) -> Bool {
         holdfast_signal_process(self.handle, signal.rawValue) == 0
     }
 
-    /// Waits for the end. Use `exitStatus(by:)` for a child that may hang.
+    /// Waits for the process to exit. Use `exitStatus(by:)` if it may hang.
     package func exitStatus() async -> ExitStatus {
         while true {
             if let status = await self.exitStatus(by: .never) { return status }
         }
     }
 
-    /// Waits for the end; nil when the deadline comes first.
+    /// Waits for the process to exit. Returns `nil` on timeout.
     package func exitStatus(by deadline: Instant) async -> ExitStatus? {
         while true {
             if let status = self.statusNow() { return status }
@@ -104,9 +104,9 @@ package final class ChildProcess: Sendable {
         }
     }
 
-    /// Returns at the end, at the deadline, or earlier.
+    /// Waits for the exit or the deadline. It may return early.
     private func ended(by deadline: Instant) async {
-        // A copy, so that any number of tasks can wait.
+        // Duplicate the pidfd, so that several tasks can wait.
         let copy = holdfast_duplicate(self.handle)
         do throws(StreamError) {
             guard copy >= 0 else { throw .system(call: "fcntl", errno: -copy) }
@@ -114,12 +114,12 @@ package final class ChildProcess: Sendable {
             defer { end.close() }
             try await end.ready(.reading, by: deadline)
         } catch {
-            // Out of descriptors: look again in a while.
+            // Out of descriptors. Poll again later.
             if error != .deadlineExceeded { await self.loop.pause(for: Self.pauseWhenFull) }
         }
     }
 
-    /// What the child has written, up to the limit, once it and its heirs have closed the stream.
+    /// Returns the captured output, once the child and its descendants have closed the stream.
     package func capturedOutput() async -> [UInt8] { await self.output?.finished() ?? [] }
     package func capturedErrors() async -> [UInt8] { await self.errors?.finished() ?? [] }
 
@@ -153,13 +153,36 @@ package final class ChildProcess: Sendable {
     }
 }
 
+extension ChildProcess.ExitStatus: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .exited(let status): "exit status \(status)"
+        case .signalled(let signal): "killed by signal \(signal)"
+        }
+    }
+}
+
 package enum ProcessError: Error, Equatable, Sendable {
     case notStarted(program: String, errno: Int32)
     case input(call: String, errno: Int32)
     case output(call: String, errno: Int32)
 }
 
+extension ProcessError: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .notStarted(let program, let errno):
+            "cannot start \(program): \(errnoDescription(errno))"
+        case .input(let call, let errno), .output(let call, let errno):
+            "cannot redirect a child process: \(call) failed: \(errnoDescription(errno))"
+        }
+    }
+}
+
 extension RealEnvironment {
+    /// Starts a child process.
+    ///
+    /// - Throws: `ProcessError` if the program cannot be run or its streams cannot be set up.
     package func start(_ command: ChildCommand) async throws(ProcessError) -> ChildProcess {
         let loop = self.ours(self.loops[0])
         var input: Int32 = -1
@@ -177,7 +200,7 @@ extension RealEnvironment {
     }
 }
 
-/// Where the child writes: a descriptor that is ours until the child has its copy.
+/// The descriptor for a child's output. The parent closes it once the child has its copy.
 private struct OutputTarget {
     let number: Int32
     private let isOwned: Bool
@@ -208,10 +231,10 @@ private struct OutputTarget {
 
     func close() { if self.isOwned { Glibc.close(self.number) } }
 
-    /// Begins to read what the child will write.
+    /// Starts capturing the output, if that was requested.
     func capture(on loop: EpollLoop) throws(ProcessError) -> CapturedOutput? {
         guard let reader = self.reader else { return nil }
-        // The child's end must block as a terminal or a file would.
+        // The child expects its end to block, like a terminal or file.
         _ = holdfast_set_blocking(self.number)
         do throws(StreamError) {
             let descriptor = try Descriptor(adopting: reader, on: loop)
@@ -220,7 +243,7 @@ private struct OutputTarget {
     }
 }
 
-/// Reads a pipe to its end, as a task of the loop.
+/// Reads a pipe to its end in a task on the loop.
 private final class CapturedOutput: Sendable {
     private let task: Task<[UInt8], Never>
 

@@ -1,10 +1,10 @@
 /// The addresses that limits count as one client: an IPv4 address, or an IPv6 /64 network, in which
 /// one machine can choose any address (RFC 8981).
 package struct ClientNetwork: Hashable, Sendable {
-    /// The same for all addresses of the network.
+    /// The address or network prefix as text.
     package let text: String
 
-    /// - Parameter host: An IP address as the system prints it. Any other text stands for itself.
+    /// Creates the network of an IP address as the system formats it. Other text is kept unchanged.
     package init(_ host: String) {
         let colon = UInt8(ascii: ":")
         // An address with dots is IPv4, or IPv4 mapped into IPv6.

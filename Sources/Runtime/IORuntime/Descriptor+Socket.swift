@@ -3,11 +3,11 @@ import Glibc
 import Primitives
 
 extension Descriptor {
-    /// recv(2); see `ByteStream.readNow`.
+    /// Implements `ByteStream.readNow` with recv(2).
     func receive(
         into buffer: UnsafeMutableRawBufferPointer, from peer: SocketAddress
     ) throws(StreamError) -> Int? {
-        invariant(buffer.count > 0, "a read asks for something, as 0 means the end")
+        invariant(buffer.count > 0, "a read buffer must not be empty")
         guard try self.mayTry(.reading) else { return nil }
         while true {
             let count = recv(self.number, buffer.baseAddress, buffer.count, 0)
@@ -16,7 +16,7 @@ extension Descriptor {
                 return count
             }
             if count == 0 {
-                // What arrived before the stream broke has been read by now.
+                // Report an earlier failure only after the data before it has been read.
                 if let failure = self.failure { throw failure }
                 return 0
             }
@@ -25,12 +25,12 @@ extension Descriptor {
             case EAGAIN:
                 self.wouldBlock(.reading)
                 return nil
-            case let error: throw self.broke(call: "recv", error, peer)
+            case let error: throw self.recordFailure(call: "recv", error, peer)
             }
         }
     }
 
-    /// sendmsg(2) of buffers of `total` bytes; see `ByteStream.writeNow`.
+    /// Implements `ByteStream.writeNow` with sendmsg(2). `total` is the size of all buffers.
     func send(
         _ buffers: UnsafeBufferPointer<iovec>, total: Int, to peer: SocketAddress
     ) throws(StreamError) -> Int {
@@ -48,16 +48,16 @@ extension Descriptor {
             case EAGAIN:
                 self.wouldBlock(.writing)
                 return 0
-            case let error: throw self.broke(call: "sendmsg", error, peer)
+            case let error: throw self.recordFailure(call: "sendmsg", error, peer)
             }
         }
     }
 
-    /// See `ByteStream.acknowledge`. The system goes back to its own ways soon.
+    /// Implements `ByteStream.acknowledge`. The kernel resets TCP_QUICKACK by itself.
     func acknowledge() {
         guard self.number >= 0 else { return }
         var one: Int32 = 1
-        // A stream that is broken needs no acknowledgement.
+        // Errors don't matter: a broken stream needs no ACK.
         _ = setsockopt(
             self.number, Int32(IPPROTO_TCP), TCP_QUICKACK, &one, socklen_t(MemoryLayout<Int32>.size)
         )
@@ -66,12 +66,12 @@ extension Descriptor {
     func finishWriting() {
         self.loop.execute {
             guard self.number >= 0 else { return }
-            // ENOTCONN: the peer was faster and has reset the stream, which reads will say.
+            // ENOTCONN means that the peer has already reset the stream, which reads report.
             _ = shutdown(self.number, Int32(SHUT_WR))
         }
     }
 
-    private func broke(call: String, _ error: Int32, _ peer: SocketAddress) -> StreamError {
+    private func recordFailure(call: String, _ error: Int32, _ peer: SocketAddress) -> StreamError {
         let failure = StreamError(call: call, errno: error, peer: peer)
         self.failure = failure
         return failure
@@ -79,7 +79,7 @@ extension Descriptor {
 }
 
 extension StreamError {
-    /// What the error of a call on a socket means to a protocol.
+    /// Classifies the errno of a socket call.
     init(call: String, errno error: Int32, peer: SocketAddress) {
         switch error {
         case ECONNREFUSED: self = .refused(peer)

@@ -2,16 +2,16 @@ import CLinux
 import Glibc
 import Primitives
 
-/// A file descriptor that a loop watches, with what is known of its readiness and who waits for it.
+/// A file descriptor registered with a loop, with its readiness and waiting tasks.
 ///
-/// Edge-triggered: an event sets a flag, and only a call that found nothing left takes it back. A
-/// read that returns less than was asked for has emptied the socket, and a write that takes less has
-/// filled it (epoll(7), "Questions and answers", 9), which saves the call that would say so.
+/// It is edge-triggered: an event sets a readiness flag, and only a call that exhausts the
+/// descriptor clears it. A short read or write counts as exhausting it (epoll(7), "Questions and
+/// answers", 9), which saves a system call.
 ///
-/// Unchecked for the reason that `EpollLoop` gives: used on its thread only, but for `close`.
+/// `@unchecked Sendable`: except for `close`, it is used only on the loop's thread.
 final class Descriptor: TimerTarget, @unchecked Sendable {
-    /// Bytes that one descriptor may move in one turn of its loop, each way, before the others have
-    /// theirs: a peer as fast as we are would never let the loop go.
+    /// The bytes that a descriptor may transfer in each direction per loop turn, so that a fast
+    /// peer cannot monopolize the loop.
     static let bytesPerTurn = 512 << 10
     private static let closedNumber: Int32 = -1
 
@@ -24,7 +24,7 @@ final class Descriptor: TimerTarget, @unchecked Sendable {
         var turn: UInt64 = 0
         var bytesLeftInTurn = 0
         var waiter: UnsafeContinuation<Wake, Never>?
-        /// Of `waiter`; the latest instant while nobody waits.
+        /// The waiter's deadline, or `.never` if there is no waiter.
         var deadline = Instant.never
 
         mutating func takeWaiter() -> UnsafeContinuation<Wake, Never>? {
@@ -36,19 +36,19 @@ final class Descriptor: TimerTarget, @unchecked Sendable {
     }
 
     let loop: EpollLoop
-    /// For the system calls of `Descriptor`'s extensions; negative once closed.
+    /// The raw descriptor, or -1 once it is closed.
     private(set) var number: Int32
     private var token: UInt64 = 0
     private var reading = Side(isReady: false)
     private var writing: Side
-    /// The peer has said its last, or the descriptor has failed: no further event will come, so a
-    /// short read does not mean that there is nothing to learn.
+    /// Whether the peer has shut down or the descriptor has failed. No further event will arrive,
+    /// so a short read must not clear readiness.
     private(set) var hasEnded = false
-    /// What broke the stream. The kernel tells it once, to whichever call comes first.
+    /// The error that broke the stream. It is saved because the kernel reports it only once.
     var failure: StreamError?
-    var timerPosition = TimerHeap.nowhere
+    var timerPosition = TimerHeap.unarmed
 
-    /// Takes `number` over, also when this fails. The caller is on `loop`.
+    /// Takes ownership of `number`, even on failure. Must be called on `loop`.
     init(
         adopting number: Int32, on loop: EpollLoop, isWritable: Bool = false
     ) throws(StreamError) {
@@ -61,14 +61,14 @@ final class Descriptor: TimerTarget, @unchecked Sendable {
         }
     }
 
-    /// Gives the descriptor back to the system; whoever waits wakes to `.closed`. From any thread.
+    /// Closes the descriptor, from any thread. Waiters throw `.closed`.
     func close() {
         self.loop.execute { self.closeNow() }
     }
 
     private func closeNow() {
         guard self.number != Self.closedNumber else { return }
-        self.loop.forget(self.token, self.number)
+        self.loop.unwatch(self.token, self.number)
         self.loop.disarm(self)
         Glibc.close(self.number)
         self.number = Self.closedNumber
@@ -80,7 +80,7 @@ final class Descriptor: TimerTarget, @unchecked Sendable {
 // MARK: - Trying
 
 extension Descriptor {
-    /// Checks that the caller may try at all. False: there is nothing to do now.
+    /// Returns whether the descriptor is ready and has budget left in this turn.
     func mayTry(_ direction: Direction) throws(StreamError) -> Bool {
         self.loop.checkIsolated()
         guard self.number != Self.closedNumber else { throw .closed }
@@ -93,7 +93,7 @@ extension Descriptor {
         }
     }
 
-    /// `moved` of the `wanted` bytes went through.
+    /// Records that a call transferred `moved` of `wanted` bytes.
     func tried(_ direction: Direction, moved: Int, wanted: Int) {
         let mayGoOn = moved == wanted || (direction == .reading && self.hasEnded)
         self.withSide(direction) { side in
@@ -102,10 +102,10 @@ extension Descriptor {
         }
     }
 
-    /// Nothing could be done, and an event will say when that changes.
+    /// Clears readiness until the next event.
     func wouldBlock(_ direction: Direction) { self.withSide(direction) { $0.isReady = false } }
 
-    /// Nothing says so, but trying again makes sense.
+    /// Sets readiness without an event, to force a retry.
     func assumeReady(_ direction: Direction) { self.withSide(direction) { $0.isReady = true } }
 
     private func withSide<Value>(_ direction: Direction, _ body: (inout Side) -> Value) -> Value {
@@ -119,7 +119,7 @@ extension Descriptor {
 // MARK: - Waiting
 
 extension Descriptor {
-    /// Returns when trying makes sense; one waiter for each direction.
+    /// Waits until the descriptor is ready. Each direction allows one waiter.
     func ready(_ direction: Direction, by deadline: Instant) async throws(StreamError) {
         if try self.mayTry(direction) { return }
         if self.withSide(direction, { $0.isReady }) {
@@ -136,20 +136,20 @@ extension Descriptor {
         }
     }
 
-    /// Looks again, as a task may pass through the loop's queue on its way to suspension.
+    /// Registers a waiter. It checks again, because other jobs may have run before the suspension.
     private func wait(
         _ direction: Direction, _ waiter: UnsafeContinuation<Wake, Never>, by deadline: Instant
     ) {
         guard self.number != Self.closedNumber else { return waiter.resume(returning: .closed) }
         let isReady = self.withSide(direction) { side in
-            invariant(side.waiter == nil, "one task waits for a direction of a stream")
+            invariant(side.waiter == nil, "only one task may wait in each direction")
             if side.isReady { return true }
             side.waiter = waiter
             side.deadline = deadline
             return false
         }
         if isReady { return waiter.resume(returning: .ready) }
-        if deadline != .never { self.loop.expect(deadline, self) }
+        if deadline != .never { self.loop.schedule(deadline, self) }
     }
 
     func becameReady(_ events: UInt32) {
@@ -174,15 +174,15 @@ extension Descriptor {
             self.writing.takeWaiter()?.resume(returning: .deadlineExceeded)
         }
         let next = min(self.reading.deadline, self.writing.deadline)
-        if next != .never { self.loop.expect(next, self) }
+        if next != .never { self.loop.schedule(next, self) }
     }
 }
 
 extension Instant {
-    /// The deadline of a wait that something else ends.
+    /// A deadline that never passes.
     static let never = Instant(nanoseconds: .max)
 
-    /// 0 when the deadline has passed; cut at 292 years.
+    /// Returns the time until `deadline`, clamped to between 0 and 292 years.
     func nanoseconds(until deadline: Instant) -> Int64 {
         deadline > self ? Int64(clamping: deadline.nanoseconds - self.nanoseconds) : 0
     }

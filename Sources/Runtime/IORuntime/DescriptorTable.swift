@@ -1,7 +1,7 @@
 import Primitives
 
-/// What a loop watches, by slot. A token carries the slot's generation too, so that an event for a
-/// descriptor that has gone finds nothing, also when the slot is in use again.
+/// The descriptors of a loop, by slot. A token includes the slot's generation, so a stale event
+/// finds nothing even if the slot has been reused.
 struct DescriptorTable {
     private struct Slot {
         var generation: UInt32 = 0
@@ -29,7 +29,7 @@ struct DescriptorTable {
     var all: [Descriptor] { self.slots.compactMap(\.descriptor) }
 
     mutating func remove(_ token: UInt64) {
-        invariant(self[token] != nil, "a descriptor leaves the table once")
+        invariant(self[token] != nil, "a descriptor was removed twice")
         let slot = UInt32(truncatingIfNeeded: token)
         self.slots[Int(slot)].descriptor = nil
         self.slots[Int(slot)].generation &+= 1

@@ -1,102 +1,114 @@
+// IORuntime is the interface between Holdfast and the operating system. Start with the protocols
+// `Environment`, `EventLoop`, `ByteStream` and `FileSystem`, which the simulator also implements.
+// `RealEnvironment` implements them on Linux, with `EpollLoop` as the executor for tasks and
+// `BlockingPool` for disk I/O.
+
 import Primitives
 
-/// The one door to the outside world: time, randomness, network, files, blocking work. Production
-/// code above this seam runs unchanged in the simulator, where a seed decides everything.
+/// A node's only interface to the outside world: time, randomness, network, files and blocking
+/// work. Code written against it runs unchanged in the deterministic simulator.
 ///
-/// An environment belongs to one node. Its real form is epoll loops and threads; its simulated form
-/// is one seeded run queue for all nodes.
+/// `RealEnvironment` implements it with epoll loops and threads. The simulator uses one seeded run
+/// queue for all nodes.
 package protocol Environment: AnyObject, Sendable {
-    /// The loops that tasks run on; never empty. A loop runs one job at a time.
+    /// The event loops that tasks run on. There is at least one.
     var loops: [any EventLoop] { get }
 
-    /// The clock that only goes forward.
+    /// The monotonic clock.
     var now: Instant { get }
 
     /// The wall clock, which may jump.
     var wallClock: Timestamp { get }
 
-    /// Unpredictable bytes, fit for keys and nonces (in simulation: from the seed).
+    /// Returns cryptographically secure random bytes. In simulation they come from the seed.
     func randomBytes(_ count: Int) -> [UInt8]
 
-    /// Runs `work` on a thread where it may block, and resumes the caller on its own loop.
-    /// In simulation it runs inline, at a later time that the seed decides.
+    /// Runs `work` on a thread that may block, and resumes the caller on its own loop. The
+    /// simulator runs it inline after a seeded delay.
     func blocking<Value: Sendable>(
         _ lane: BlockingLane, _ work: @escaping @Sendable () -> Value
     ) async -> Value
 
-    /// Calls to be made inside `blocking`.
+    /// The file system. Call it inside `blocking`.
     var files: any FileSystem { get }
 
-    /// Opens a TCP connection, served by `loop`. Small writes leave at once (TCP_NODELAY).
+    /// Opens a TCP connection on `loop`, with TCP_NODELAY.
+    ///
+    /// - Throws: `StreamError.refused`, `.unreachable` or `.deadlineExceeded` if that fails.
     func connect(
         to address: SocketAddress, on loop: any EventLoop, deadline: Instant
     ) async throws(StreamError) -> any ByteStream
 
-    /// Listens for TCP connections; accepted streams are served by `loop`. Several loops may listen
-    /// on one address, and the system spreads connections over them. Port 0 picks a free port.
+    /// Listens for TCP connections on `loop`. Several loops may listen on one address, and the
+    /// kernel distributes connections among them. Port 0 picks a free port.
+    ///
+    /// - Throws: `StreamError.addressInUse` if another process or environment has the address.
     func listen(
         on address: SocketAddress, loop: any EventLoop
     ) throws(StreamError) -> any Listener
 
-    /// Has another process do work on bytes that nobody trusts. It can do nothing but compute, within limits.
+    /// Processes untrusted input in a sandboxed child process with resource limits.
     func isolate(_ work: IsolatedWork, by deadline: Instant) async -> IsolatedResult
 
-    /// Writes one log line, without blocking for long and without failing.
+    /// Writes a log line. It never fails or blocks for long.
     func log(_ line: String)
 
-    /// Ends the process at once with `status`: for faults after which running on could lose data.
-    /// Nothing of the process runs after the call. (`async` because a simulated process cannot take
-    /// the simulator with it: its caller is suspended for ever.)
+    /// Exits immediately with `status`, for errors after which continuing could lose data. It is
+    /// `async` because a simulated process cannot exit; its caller is suspended forever instead.
     func terminate(status: Int32, reason: String) async -> Never
 }
 
-/// Ends the process for good, because running on could lose data: the status and the reason. Whoever
-/// assembles the process decides what is noted down first.
-package typealias ProcessEnd = @Sendable (_ status: Int32, _ reason: String) async -> Never
+/// Exits the process after an error that makes it unsafe to continue. The code that starts the node
+/// supplies it, and can record the failure first.
+package typealias FatalExit = @Sendable (_ status: Int32, _ reason: String) async -> Never
 
-/// The queues of blocking work. Work of one lane may run on several threads at once; a caller that
-/// needs order waits for one piece before it hands in the next.
+/// The queues for blocking work. A lane has several threads, so a caller that needs ordering must
+/// wait for each job before submitting the next.
 package enum BlockingLane: Sendable, CaseIterable {
-    /// Reads and writes of files and of chunks.
+    /// I/O on files and chunks.
     case disk
-    /// Reads and writes of metadata, which must not queue behind chunks on a slow disk.
+    /// I/O on metadata, which must not queue behind chunks on a slow disk.
     case metadata
     /// Queries that scan many rows. However slow they are, they must not delay applying the log.
     case scan
     /// Synced writes of the Raft log, which must never queue behind other work.
     case log
-    /// Long computation: hashing and sealing of large bodies.
+    /// CPU-heavy work, such as hashing and encrypting large bodies.
     case compute
 }
 
-/// A thread that runs tasks one job at a time and waits for sockets and timers between them. Give
-/// it to an actor as `unownedExecutor`, and start work on it with `spawn`.
+/// A thread that runs tasks one job at a time, and waits for sockets and timers in between. Use it
+/// as an actor's `unownedExecutor`, and start tasks on it with `spawn`.
 package protocol EventLoop: TaskExecutor, SerialExecutor {
-    /// Suspends the caller for `span`; throws `CancellationError` at once when its task is cancelled.
+    /// Suspends the caller for `span`.
+    ///
+    /// - Throws: `CancellationError` as soon as the task is cancelled.
     func sleep(for span: Duration) async throws
 
     var now: Instant { get }
 }
 
 extension EventLoop {
-    /// Starts a task that stays on this loop with all its children. The only way to make an
-    /// unstructured task: any other would leave for the global pool, where the simulator cannot
-    /// follow and each wake-up costs two thread switches.
+    /// Starts a task that runs on this loop, as do its child tasks.
+    ///
+    /// Always use this instead of `Task`. Other tasks run on the global pool, which escapes the
+    /// simulator and costs two thread switches per wakeup.
     @discardableResult
     package func spawn(_ work: @escaping @Sendable () async -> Void) -> SpawnedTask {
         SpawnedTask(task: Task(executorPreference: self) { await work() })
     }
 }
 
-/// A handle on spawned work.
+/// A handle to a task started with `spawn`.
 package struct SpawnedTask: Sendable {
     let task: Task<Void, Never>
     package func cancel() { self.task.cancel() }
-    /// Waits for the end of the work.
+    /// Waits for the task to finish.
     package func finished() async { await self.task.value }
 }
 
 extension Environment {
+    /// Runs throwing work on a thread that may block, and rethrows its error.
     package func blocking<Value: Sendable, Failure: Error>(
         _ lane: BlockingLane, throwing work: @escaping @Sendable () throws(Failure) -> Value
     ) async throws(Failure) -> Value {
@@ -104,9 +116,5 @@ extension Environment {
             do throws(Failure) { return .success(try work()) } catch { return .failure(error) }
         }
         return try result.get()
-    }
-
-    package func sleep(for span: Duration, on loop: any EventLoop) async throws {
-        try await loop.sleep(for: span)
     }
 }

@@ -3,43 +3,42 @@ import Glibc
 import Primitives
 import Synchronization
 
-/// The real event loop: one thread that waits in epoll(7) and runs tasks between waits.
+/// The production event loop: one thread that waits in epoll(7) and runs jobs between waits.
 ///
-/// A *turn* is: wait for events, mark descriptors ready, let timers expire, take in what other
-/// threads have sent, run jobs. Jobs run after the whole batch of events, so that none of them can
-/// close what a queued event names; a name is a slot and a generation, never a pointer.
+/// Each *turn* waits for events, marks descriptors ready, fires timers, drains the inbox and runs
+/// jobs. Jobs run after the whole batch of events, so none can close a descriptor that still has an
+/// event in the batch. Events carry a slot and a generation, never a pointer.
 ///
-/// Unchecked, because the compiler cannot see that everything below `inbox` is touched by the
-/// loop's own thread only. What the loop owns (`Descriptor`, `Sleep`, `NameLookup`) is unchecked
-/// for the same reason; every way in either runs on the loop or goes through `execute`.
+/// `@unchecked Sendable`: the properties after `inbox` are accessed only on the loop's thread. The
+/// same holds for `Descriptor`, `Sleep` and `NameLookup`; other threads go through `execute`.
 package final class EpollLoop: EventLoop, @unchecked Sendable {
-    /// Jobs that run before the loop looks at its sockets and timers again.
+    /// The maximum number of jobs between two polls of sockets and timers.
     private static let jobsPerTurn = 256
-    /// Events taken from the kernel in one turn.
+    /// The maximum number of events per turn.
     private static let eventsPerTurn = 256
-    private static let alarmToken = UInt64.max
+    private static let wakeupToken = UInt64.max
 
-    /// A job, and whether it is an actor's (handed in through the serial executor) or a task's own.
+    /// A job, and whether it was enqueued through the serial executor (for an actor).
     ///
-    /// The two run under different marks. A task's own code under the actors' mark would be taken
-    /// for isolated code, and pass through the queue once more at every suspension.
+    /// Other jobs must not run as isolated to that executor, or they would be enqueued an extra
+    /// time at every suspension.
     private struct QueuedJob {
         let job: UnownedJob
         let isIsolated: Bool
     }
 
-    /// What other threads ask of the loop. Its length is bounded by the number of tasks that exist.
+    /// Work submitted by other threads. The number of tasks bounds its size.
     private struct Inbox {
         var jobs: [QueuedJob] = []
         var calls: [@Sendable () -> Void] = []
-        /// Set by the loop before it waits, taken back by whoever wakes it: one system call wakes it
-        /// for any number of jobs, and a loop that is busy costs none.
+        /// Set by the loop before it waits, and cleared by the thread that wakes it. A sleeping
+        /// loop then costs one system call for any number of jobs, and a busy loop none.
         var isAsleep = false
         var isEmpty: Bool { self.jobs.isEmpty && self.calls.isEmpty }
     }
 
     private let epoll: Int32
-    private let alarm: Int32
+    private let wakeup: Int32
     private let inbox = Mutex(Inbox())
 
     private var waitingJobs: [QueuedJob] = []
@@ -51,18 +50,19 @@ package final class EpollLoop: EventLoop, @unchecked Sendable {
     private var isStopping = false
     private let isolation = LoopIsolation()
 
-    /// Counts turns.
+    /// The number of turns so far.
     private(set) var turn: UInt64 = 0
-    /// The clock at the start of this turn: what timers are held against.
+    /// The time at the start of this turn, which timers are compared with.
     private(set) var turnTime = Instant(nanoseconds: holdfast_monotonic_time())
 
-    /// Starts the loop's thread, which lives until `stop`.
+    /// Starts the loop's thread, which runs until `stop`.
     init(name: String) {
         self.epoll = holdfast_epoll_create()
-        self.alarm = holdfast_eventfd(false)
-        invariant(self.epoll >= 0 && self.alarm >= 0, "the system has descriptors for a loop")
-        let added = holdfast_epoll_add(self.epoll, self.alarm, Self.alarmToken)
-        invariant(added == 0, "a loop can watch its alarm (error \(-added))")
+        self.wakeup = holdfast_eventfd(false)
+        invariant(
+            self.epoll >= 0 && self.wakeup >= 0, "cannot create an epoll or eventfd descriptor")
+        let added = holdfast_epoll_add(self.epoll, self.wakeup, Self.wakeupToken)
+        invariant(added == 0, "epoll_ctl failed (errno \(-added))")
         self.waitingJobs.reserveCapacity(1024)
         self.runningJobs.reserveCapacity(1024)
         self.isolation.loop = self
@@ -70,21 +70,21 @@ package final class EpollLoop: EventLoop, @unchecked Sendable {
     }
 
     deinit {
-        Glibc.close(self.alarm)
+        Glibc.close(self.wakeup)
         Glibc.close(self.epoll)
     }
 
-    /// Whether the caller runs on the loop's thread.
+    /// Whether the caller is running on the loop's thread.
     var isCurrent: Bool {
         holdfast_thread_mark() == Unmanaged.passUnretained(self).toOpaque()
     }
 
-    /// Reads the clock anew at each call (it costs about 25 ns), so that it never runs behind
+    /// The current time. It is not cached (a read costs about 25 ns), so that it never lags behind
     /// `Environment.now`.
     package var now: Instant { Instant(nanoseconds: holdfast_monotonic_time()) }
 
-    /// Closes all sockets and ends the thread after the current turn. Tasks of the loop never run
-    /// again, so this is for tests, which make many environments in one process.
+    /// Closes all sockets and stops the thread after the current turn. The loop's tasks never
+    /// resume, so use this only in tests.
     func stop() {
         self.execute { self.isStopping = true }
     }
@@ -114,12 +114,12 @@ extension EpollLoop {
     }
 
     package func checkIsolated() {
-        invariant(self.isCurrent, "code of this loop runs on its thread")
+        invariant(self.isCurrent, "must run on the loop's thread")
     }
 
     package func isIsolatingCurrentContext() -> Bool? { self.isCurrent }
 
-    /// Runs `call` on the loop: at once when that is where the caller is, else in its next turn.
+    /// Runs `call` on the loop: immediately if the caller is on it, or else in its next turn.
     func execute(_ call: @escaping @Sendable () -> Void) {
         if self.isCurrent {
             call()
@@ -128,18 +128,20 @@ extension EpollLoop {
         }
     }
 
-    /// Runs `work` as a task of this loop and resumes the caller where it was.
+    /// Runs `work` on this loop, then resumes the caller on its own executor.
     func run<Value: Sendable, Failure: Error>(
         _ work: @escaping @Sendable () async throws(Failure) -> Value
     ) async throws(Failure) -> Value {
         if self.isCurrent { return try await work() }
         let task = Task(executorPreference: self) { () async -> Result<Value, Failure> in
-            do throws(Failure) { return .success(try await work()) } catch { return .failure(error) }
+            do throws(Failure) { return .success(try await work()) } catch {
+                return .failure(error)
+            }
         }
         return try await task.value.get()
     }
 
-    /// Suspends the caller, who is on the loop, until every other socket and task has had its turn.
+    /// Suspends a task of this loop until the next turn.
     func nextTurn() async {
         await withUnsafeContinuation { self.nextTurnTasks.append($0) }
     }
@@ -151,7 +153,7 @@ extension EpollLoop {
             inbox.isAsleep = false
             return wasAsleep
         }
-        if wasAsleep { holdfast_eventfd_add(self.alarm, 1) }
+        if wasAsleep { holdfast_eventfd_add(self.wakeup, 1) }
     }
 }
 
@@ -163,7 +165,7 @@ extension EpollLoop {
         withUnsafeTemporaryAllocation(of: holdfast_readiness.self, capacity: Self.eventsPerTurn) {
             while !self.isStopping { self.takeTurn($0) }
         }
-        // Who is on the other side of a socket hears of the end as if the process had ended.
+        // Close the sockets, so that peers see the same as if the process had exited.
         for descriptor in self.descriptors.all { descriptor.close() }
         holdfast_set_thread_mark(nil)
     }
@@ -172,7 +174,7 @@ extension EpollLoop {
         guard let space = events.baseAddress else { return }
         let count = holdfast_epoll_wait(
             self.epoll, space, Int32(events.count), self.nanosecondsToWait())
-        invariant(count >= 0, "epoll_wait on a loop's own descriptor (error \(-count))")
+        invariant(count >= 0, "epoll_wait failed (errno \(-count))")
         self.turn += 1
         self.turnTime = self.now
 
@@ -191,7 +193,7 @@ extension EpollLoop {
         self.runJobs()
     }
 
-    /// 0 when there is work, negative when nothing is due at any time.
+    /// Returns the epoll timeout: 0 if there is work, or -1 if no timer is set.
     private func nanosecondsToWait() -> Int64 {
         let isBusy =
             !self.waitingJobs.isEmpty || self.runningPosition < self.runningJobs.count
@@ -238,10 +240,10 @@ extension EpollLoop {
     }
 }
 
-// MARK: - What the loop watches
+// MARK: - Descriptors and timers
 
 extension EpollLoop {
-    /// Watches `number` for `descriptor`; the result names it until `forget`.
+    /// Registers a descriptor and returns its token, which is valid until `unwatch`.
     func watch(_ number: Int32, for descriptor: Descriptor) throws(StreamError) -> UInt64 {
         self.checkIsolated()
         let token = self.descriptors.insert(descriptor)
@@ -253,31 +255,31 @@ extension EpollLoop {
         return token
     }
 
-    /// Events of `token` that are already on their way are dropped.
-    func forget(_ token: UInt64, _ number: Int32) {
+    /// Deregisters a descriptor. Pending events for `token` are dropped.
+    func unwatch(_ token: UInt64, _ number: Int32) {
         self.checkIsolated()
         self.descriptors.remove(token)
-        // The kernel would do it at close, but not while a child between fork and exec shares it.
+        // Closing would not remove it while a child between fork and exec shares the descriptor.
         _ = holdfast_epoll_remove(self.epoll, number)
     }
 
-    /// Calls `target.timerExpired` in the first turn at or after `deadline`, unless that was asked
-    /// for an earlier time already. (An early call finds nothing due and asks again: a deadline that
-    /// moves forward with each message costs nothing until the first of them passes.)
-    func expect(_ deadline: Instant, _ target: any TimerTarget) {
+    /// Calls `target.timerExpired` in the first turn at or after `deadline`, unless the target has
+    /// an earlier timer. Targets reschedule when they are called early, so postponing a deadline
+    /// with every message costs nothing.
+    func schedule(_ deadline: Instant, _ target: any TimerTarget) {
         self.timers.arm(target, at: deadline)
     }
 
     func disarm(_ target: any TimerTarget) { self.timers.disarm(target) }
 }
 
-/// The loop as the executor of its actors. Unchecked, as `loop` is written before anyone else sees
-/// this; unowned, as nobody runs on a loop that is gone.
+/// The serial executor for actors on a loop. `@unchecked Sendable`: `loop` is set before this
+/// object is shared. It is unowned because no job runs after its loop is gone.
 private final class LoopIsolation: SerialExecutor, @unchecked Sendable {
     unowned(unsafe) var loop: EpollLoop?
 
     func enqueue(_ job: consuming ExecutorJob) {
-        guard let loop = self.loop else { brokenInvariant("a loop is made before it is used") }
+        guard let loop = self.loop else { brokenInvariant("the loop is not initialized") }
         loop.enqueueIsolated(job)
     }
 

@@ -1,30 +1,34 @@
 import Primitives
 
-/// The files of a node. Every call may block. Nothing is durable before the `sync` that covers it:
-/// bytes by `File.sync`, names by `syncDirectory`.
+/// A node's file system. Every call may block, and throws a `FileError` if the system call fails.
+///
+/// File contents are durable only after `File.sync`, and directory entries only after
+/// `syncDirectory`.
 package protocol FileSystem: AnyObject, Sendable {
     func open(_ path: String, _ mode: FileMode) throws(FileError) -> any File
-    /// The names in a directory, sorted, without `.` and `..`.
+    /// Returns the sorted names in a directory, without `.` and `..`.
     func list(_ directory: String) throws(FileError) -> [String]
-    /// Nil when nothing is there.
+    /// Returns a file's metadata, or `nil` if it does not exist.
     func status(_ path: String) throws(FileError) -> FileStatus?
-    /// What has this very name: a symbolic link is not followed. Nil when nothing is there.
+    /// Returns a file's type without following a symbolic link, or `nil` if it does not exist.
     func kind(_ path: String) throws(FileError) -> FileKind?
-    /// Makes a directory and those above it; fine when it is there already.
+    /// Creates a directory and any missing parents. It succeeds if the directory exists.
     func makeDirectory(_ path: String) throws(FileError)
-    /// Replaces what has the name `to`.
+    /// Renames a file or directory, replacing `to` if it exists.
     func rename(_ from: String, to: String) throws(FileError)
     /// Removes a file.
     func remove(_ path: String) throws(FileError)
-    /// Removes a directory with all that it holds; fine when it is not there.
+    /// Removes a directory recursively. It succeeds if the directory does not exist.
     func removeTree(_ path: String) throws(FileError)
     func syncDirectory(_ path: String) throws(FileError)
-    /// Reads a pipe or a device to its end. Nil for anything else. Throws if there are more than `limit` bytes.
+    /// Reads a pipe or device to its end, or returns `nil` for any other file.
+    ///
+    /// - Throws: `FileError.system` if there are more than `limit` bytes.
     func streamedContents(of path: String, limit: Int) throws(FileError) -> [UInt8]?
     func makeExecutable(_ path: String) throws(FileError)
-    /// Sets when a file was last modified.
+    /// Sets a file's modification time.
     func setModified(_ path: String, to time: Timestamp) throws(FileError)
-    /// Bytes that the file system of `path` has, and has free for us.
+    /// Returns the total and available size of the file system that contains `path`.
     func space(_ path: String) throws(FileError) -> (totalBytes: UInt64, freeBytes: UInt64)
 }
 
@@ -32,9 +36,9 @@ package enum FileMode: Sendable, Equatable {
     case read
     /// Reads and writes an existing file.
     case update
-    /// Reads and writes; makes the file when it is not there.
+    /// Reads and writes, creating the file if necessary.
     case openOrCreate
-    /// Makes the file; a fault when it is there already.
+    /// Creates the file, and fails if it exists.
     case create
 }
 
@@ -42,7 +46,7 @@ package enum FileKind: Sendable, Equatable {
     case file
     case directory
     case symbolicLink
-    /// A device, a socket, a named pipe.
+    /// A device, socket or named pipe.
     case special
 }
 
@@ -50,7 +54,7 @@ package struct FileStatus: Sendable, Equatable {
     package var isDirectory: Bool
     package var sizeBytes: UInt64
     package var modified: Timestamp
-    /// Permission bits, as in POSIX.
+    /// The POSIX permission bits.
     package var permissions: UInt16
     package init(
         isDirectory: Bool, sizeBytes: UInt64, modified: Timestamp = Timestamp(milliseconds: 0),
@@ -63,47 +67,60 @@ package struct FileStatus: Sendable, Equatable {
     }
 }
 
-/// An open file. Positions are explicit, so that several threads may use it at once.
+/// An open file. Offsets are explicit, so several threads may use it at once.
 package protocol File: AnyObject, Sendable {
-    /// Reads up to `buffer.count` bytes at `offset`; fewer only at the end of the file.
+    /// Reads into `buffer` at `offset`. The result is short only at the end of the file.
     func read(
         into buffer: UnsafeMutableRawBufferPointer, at offset: UInt64
     ) throws(FileError) -> Int
-    /// Reads whole blocks from the device itself, whatever the system's cache holds for clean; where
-    /// the file system cannot do so, as `read` does. Fewer bytes only at the end of the file.
+    /// Reads with direct I/O, bypassing the page cache, or like `read` if the file system does not
+    /// support that. The result is short only at the end of the file.
     ///
-    /// - Precondition: address, size and offset are multiples of `BlockBuffer.blockBytes`.
+    /// - Precondition: The address, size and offset are multiples of `BlockBuffer.blockBytes`.
     func readBlocks(
         into blocks: UnsafeMutableRawBufferPointer, at offset: UInt64
     ) throws(FileError) -> Int
-    /// Writes all buffers one behind the other at `offset`, extending the file as needed.
+    /// Writes all buffers consecutively at `offset`, extending the file as necessary.
     func write(_ buffers: [UnsafeRawBufferPointer], at offset: UInt64) throws(FileError)
-    /// Writes whole blocks, taken by the device from where they lie, without a copy in the system's
-    /// cache; where the file system cannot do so, as `write` does. No more durable than `write`.
+    /// Writes with direct I/O, or like `write` if the file system does not support that. The data
+    /// still needs a `sync`.
     ///
-    /// - Precondition: address, size and offset are multiples of `BlockBuffer.blockBytes`.
+    /// - Precondition: The address, size and offset are multiples of `BlockBuffer.blockBytes`.
     func writeBlocks(_ blocks: UnsafeRawBufferPointer, at offset: UInt64) throws(FileError)
-    /// Makes the bytes, and the size needed to read them, survive a power cut (fdatasync).
-    /// After a fault from here the file's contents on disk are unknown: never call it again.
+    /// Makes the contents and size durable (fdatasync). After an error the contents on disk are
+    /// unknown, so never retry.
     func sync() throws(FileError)
-    /// Asks the system to begin writing the range out, without waiting.
+    /// Starts writeback of a range without waiting for it.
     func startWriteback(_ range: Range<UInt64>) throws(FileError)
     func truncate(to sizeBytes: UInt64) throws(FileError)
-    /// Reserves disk space for the range without changing the size.
+    /// Reserves disk space for a range without changing the file's size.
     func preallocate(_ range: Range<UInt64>) throws(FileError)
-    /// Gives the range's disk space back; it reads as zeros.
+    /// Deallocates a range, which then reads as zeros.
     func punchHole(_ range: Range<UInt64>) throws(FileError)
     func sizeBytes() throws(FileError) -> UInt64
-    /// Takes an exclusive lock that ends with the process; false when another process holds it.
+    /// Takes an exclusive lock until the file is closed. Returns false if it is already locked.
     func tryLock() throws(FileError) -> Bool
     func close()
 }
 
+/// An error of a file operation.
 package enum FileError: Error, Equatable, Sendable {
     case notFound(path: String)
     case exists(path: String)
     case full(path: String)
     case system(call: String, path: String, errno: Int32)
+}
+
+extension FileError: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .notFound(let path): "\(path): no such file or directory"
+        case .exists(let path): "\(path): already exists"
+        case .full(let path): "\(path): the disk is full"
+        case .system(let call, let path, let errno):
+            "\(path): \(call) failed: \(errnoDescription(errno))"
+        }
+    }
 }
 
 extension File {
@@ -114,7 +131,8 @@ extension File {
         return try self.read(into: blocks, at: offset)
     }
 
-    /// Reads `count` bytes at `offset` from the device itself; fewer only at the end of the file.
+    /// Reads `count` bytes at any `offset`, bypassing the page cache. The result is short only at
+    /// the end of the file.
     package func readDirectly(_ count: Int, at offset: UInt64) throws(FileError) -> [UInt8] {
         guard count > 0 else { return [] }
         let before = Int(offset % UInt64(BlockBuffer.blockBytes))
@@ -139,7 +157,7 @@ extension File {
         try result.get()
     }
 
-    /// Reads `count` bytes at `offset`; fewer only at the end of the file.
+    /// Reads `count` bytes at `offset`. The result is short only at the end of the file.
     package func read(_ count: Int, at offset: UInt64) throws(FileError) -> [UInt8] {
         var failure: FileError?
         let bytes = [UInt8](unsafeUninitializedCapacity: count) { buffer, initialized in
@@ -153,13 +171,13 @@ extension File {
 }
 
 extension FileSystem {
-    /// For file systems that have only files.
+    /// The default for file systems without pipes or devices.
     package func streamedContents(of path: String, limit: Int) throws(FileError) -> [UInt8]? { nil }
 
-    /// Makes a directory and those above it so that a power cut does not take their names away.
+    /// Creates a directory and any missing parents, and makes their entries durable.
     ///
-    /// The name in the directory above is synced even where it was there already: a process that
-    /// died between making and syncing has left it.
+    /// The parent is synced even if the directory exists, because an earlier process may have
+    /// crashed between creating and syncing it.
     package func makeDirectoryDurably(_ path: String) throws(FileError) {
         let slash = path.lastByteIndex(of: "/")
         let parent = slash.map { String(path[..<$0]) } ?? "."
@@ -170,9 +188,11 @@ extension FileSystem {
         try self.syncDirectory(parent.isEmpty ? "/" : parent)
     }
 
-    /// The whole content of a file of at most `limit` bytes, or what a pipe has until its end.
+    /// Reads a whole file or pipe.
+    ///
+    /// - Throws: `FileError.system` if it has more than `limit` bytes.
     package func contents(of path: String, limit: Int = 16 << 20) throws(FileError) -> [UInt8] {
-        // Pipes have neither a size nor positions.
+        // Pipes have no size and cannot seek.
         if let bytes = try self.streamedContents(of: path, limit: limit) { return bytes }
         let file = try self.open(path, .read)
         defer { file.close() }
@@ -183,8 +203,8 @@ extension FileSystem {
         return try file.read(Int(size), at: 0)
     }
 
-    /// Replaces a small file so that a crash leaves the old content or the new, never a mixture:
-    /// a temporary file beside it, sync, rename, sync of the directory.
+    /// Replaces a small file atomically and durably: writes a temporary file, syncs it, renames it
+    /// and syncs the directory.
     package func replace(_ path: String, with bytes: [UInt8]) throws(FileError) {
         let temporary = path + ".new"
         if try self.status(temporary) != nil { try self.remove(temporary) }

@@ -1,7 +1,8 @@
 import Glibc
 import Primitives
 
-/// Work for a process without rights. The process is this program with the name of the work as its only argument.
+/// A job for a sandboxed child process, which runs this executable with `name` as its only
+/// argument.
 package struct IsolatedWork: Sendable {
     package let name: String
     package let input: [UInt8]
@@ -14,17 +15,18 @@ package struct IsolatedWork: Sendable {
     }
 }
 
+/// The outcome of `Environment.isolate`.
 package enum IsolatedResult: Equatable, Sendable {
     case done([UInt8])
-    /// The work can't be done with these bytes, however often it is tried.
-    case impossible
-    /// The process could not start, or had no time.
+    /// The input cannot be processed, and retrying will not help.
+    case invalidInput
+    /// The process could not start or timed out. A retry may succeed.
     case unavailable
 }
 
 extension RealEnvironment {
     package func isolate(_ work: IsolatedWork, by deadline: Instant) async -> IsolatedResult {
-        // An upgrade may have replaced the file of this program.
+        // Use /proc, because an upgrade may have replaced the executable on disk.
         var command = ChildCommand(program: "/proc/self/exe", arguments: [work.name])
         command.environment = [:]
         command.input = work.input
@@ -41,10 +43,10 @@ extension RealEnvironment {
         }
         switch status {
         case .exited(0): return .done(await child.capturedOutput())
-        case .exited(1): return .impossible
-        // The system kills with SIGKILL when its memory is used up. All other signals are faults of the process or its
-        // limits.
-        case .signalled(let signal) where signal != SIGKILL: return .impossible
+        case .exited(1): return .invalidInput
+        // SIGKILL comes from the OOM killer. Any other signal means that the input crashed the
+        // process or exceeded its limits.
+        case .signalled(let signal) where signal != SIGKILL: return .invalidInput
         case .exited, .signalled: return .unavailable
         }
     }

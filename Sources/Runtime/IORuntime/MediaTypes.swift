@@ -38,10 +38,10 @@ package struct MediaTypes: Sendable {
 
     package var isEmpty: Bool { self.typeByExtension.isEmpty }
 
-    /// The media type of a file, or `nil` if neither its name nor its uploader tells it.
+    /// Returns a file's media type, or `nil` if neither its name nor its uploader gives one.
     ///
-    /// - Parameter stated: The `Content-Type` of the upload. It counts if the table doesn't know the
-    ///   extension, or if it only adds parameters such as a charset to the table's type.
+    /// - Parameter stated: The `Content-Type` of the upload. It is used if the extension is
+    ///   unknown, or if it only adds parameters such as a charset to the table's type.
     package func type(ofFileNamed name: String, stated: String? = nil) -> String? {
         guard let known = name.fileExtension.flatMap({ self.typeByExtension[$0] }) else {
             return stated

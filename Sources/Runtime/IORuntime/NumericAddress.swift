@@ -2,23 +2,23 @@ import CLinux
 import Glibc
 import Primitives
 
-/// An IPv4 or IPv6 address and a port, as the kernel takes them.
+/// An IPv4 or IPv6 socket address in the kernel's representation.
 struct NumericAddress: Sendable {
-    /// Addresses of one name that are tried.
+    /// The maximum number of addresses tried for a host name.
     private static let addressesPerName = 8
 
     private let packed: holdfast_address
 
     init(_ packed: holdfast_address) { self.packed = packed }
 
-    /// Nil when the host is a name.
+    /// Returns `nil` if the host is not an IP address.
     init?(_ address: SocketAddress) {
         guard case .success(let found) = Self.resolve(address, numeric: true) else { return nil }
         guard let first = found.first else { return nil }
         self = first
     }
 
-    /// Asks the system's resolver, which may block for many seconds. Empty when it knows none.
+    /// Resolves a host name, which may block for many seconds. The result is empty on failure.
     static func resolveBlocking(_ address: SocketAddress) -> [NumericAddress] {
         switch Self.resolve(address, numeric: false) {
         case .success(let found): found
@@ -57,22 +57,22 @@ struct NumericAddress: Sendable {
     }
 }
 
-/// A look-up of a name that ends at its deadline whatever the resolver does. Unchecked for the
-/// reason that `EpollLoop` gives: used on its thread only.
+/// A DNS lookup with a deadline that does not depend on the resolver. `@unchecked Sendable`: it is
+/// used only on its loop's thread.
 final class NameLookup: TimerTarget, @unchecked Sendable {
-    var timerPosition = TimerHeap.nowhere
+    var timerPosition = TimerHeap.unarmed
     private var waiter: UnsafeContinuation<[NumericAddress]?, Never>?
 
     private init() {}
 
-    /// The addresses of `name`. The caller is on `loop`; the resolver blocks a thread of `pool`.
+    /// Resolves `name` on a thread of `pool`. Must be called on `loop`.
     static func addresses(
         of name: SocketAddress, on loop: EpollLoop, pool: BlockingPool, deadline: Instant
     ) async throws(StreamError) -> [NumericAddress] {
         let lookup = NameLookup()
         let found = await withUnsafeContinuation { waiter in
             lookup.waiter = waiter
-            loop.expect(deadline, lookup)
+            loop.schedule(deadline, lookup)
             pool.submit {
                 let found = NumericAddress.resolveBlocking(name)
                 loop.execute {
@@ -96,6 +96,6 @@ final class NameLookup: TimerTarget, @unchecked Sendable {
 }
 
 extension SocketAddress {
-    /// Whether the host is an address, and no name that somebody would have to be asked for.
+    /// Whether the host is an IP address, and needs no DNS lookup.
     package var isNumeric: Bool { NumericAddress(self) != nil }
 }

@@ -3,10 +3,9 @@ import Glibc
 import Primitives
 import Synchronization
 
-/// An open file of the operating system. Calls may block; several threads may use it at once, but
-/// none after `close`.
+/// An open file. It is thread-safe, but must not be used after `close`.
 final class PosixFile: File {
-    /// Buffers that go into one system call (Linux's IOV_MAX).
+    /// The maximum number of buffers per system call (IOV_MAX on Linux).
     private static let buffersPerWrite = 1024
 
     private let number: Int32
@@ -14,17 +13,17 @@ final class PosixFile: File {
     private let isOpen = Atomic(true)
     private let direct = Mutex(Direct())
 
-    /// A second descriptor of the same file, whose writes pass by the system's cache. Reads go on
-    /// through the cache: the kernel drops what it holds of a range that is written directly.
+    /// A second descriptor for the file, opened with O_DIRECT. Buffered reads stay coherent,
+    /// because a direct write invalidates the cached range.
     private struct Direct {
-        /// Opened at the first use.
+        /// The descriptor, opened on first use.
         var number: Int32?
-        /// False once the file system has refused. The descriptor is then closed with the file:
-        /// another thread may be using it.
+        /// False once the file system has rejected direct I/O. The descriptor stays open until
+        /// `close`, because another thread may be using it.
         var isUsable = true
     }
 
-    /// Takes `number` over.
+    /// Takes ownership of `number`.
     init(adopting number: Int32, path: String) {
         self.number = number
         self.path = path
@@ -72,14 +71,14 @@ final class PosixFile: File {
                 if errno == EINTR { continue }
                 throw self.failure("pwritev")
             }
-            // POSIX leaves open what a write of some bytes that takes none means; never forever.
+            // POSIX does not define a write that makes no progress. Fail instead of spinning.
             guard count > 0 else { throw self.failure("pwritev", EIO) }
             position += off_t(count)
             Self.drop(count, from: &vectors)
         }
     }
 
-    /// Takes the first `count` bytes off.
+    /// Removes the first `count` bytes from `vectors`.
     private static func drop(_ count: Int, from vectors: inout ArraySlice<iovec>) {
         var left = count
         while let first = vectors.first, left >= first.iov_len {
@@ -98,7 +97,7 @@ final class PosixFile: File {
         self.checkOpen()
         var done = 0
         while done < blocks.count, let base = blocks.baseAddress {
-            // At the end of the file a device gives less than a block.
+            // A read at the end of the file may return a partial block.
             guard done % BlockBuffer.blockBytes == 0, let number = self.directNumber() else {
                 let rest = UnsafeMutableRawBufferPointer(rebasing: blocks[done...])
                 return done + (try self.read(into: rest, at: offset + UInt64(done)))
@@ -123,7 +122,7 @@ final class PosixFile: File {
         self.checkOpen()
         var done = 0
         while done < blocks.count, let base = blocks.baseAddress {
-            // A write that a full disk has cut short may end inside a block.
+            // A short write on a full disk may end inside a block.
             guard done % BlockBuffer.blockBytes == 0, let number = self.directNumber() else {
                 let rest = UnsafeRawBufferPointer(rebasing: blocks[done...])
                 return try self.write([rest], at: offset + UInt64(done))
@@ -152,11 +151,11 @@ final class PosixFile: File {
         }
     }
 
-    /// Some file systems open a file so and find out at the first write that they cannot.
+    /// Disables direct I/O. Some file systems accept O_DIRECT at open and reject it on use.
     private func refuseDirect() { self.direct.withLock { $0.isUsable = false } }
 
-    // Not repeated after EINTR or any other error: once it has failed, the kernel may have dropped
-    // the pages it could not write, and the next call would report success.
+    // Never retried, even after EINTR. After a failure the kernel may have dropped the dirty pages,
+    // and a second call would report success.
     func sync() throws(FileError) {
         self.checkOpen()
         if fdatasync(self.number) != 0 { throw self.failure("fdatasync") }
@@ -178,7 +177,7 @@ final class PosixFile: File {
         _ range: Range<UInt64>, _ name: String, _ call: (Int32, off_t, off_t) -> Int32
     ) throws(FileError) {
         self.checkOpen()
-        // A length of 0 is an error to some of these calls, and "to the end" to others.
+        // Some of these calls reject a length of 0, and others take it to mean "to the end".
         guard !range.isEmpty else { return }
         let result = call(self.number, off_t(range.lowerBound), off_t(range.count))
         if result != 0 { throw self.failure(name, -result) }
@@ -207,9 +206,9 @@ final class PosixFile: File {
         return true
     }
 
-    /// Without this the number could be another file's by now, and a write would destroy it.
+    /// Traps after `close`, when the descriptor could refer to another file and corrupt it.
     private func checkOpen() {
-        invariant(self.isOpen.load(ordering: .relaxed), "\(self.path) is used while open")
+        invariant(self.isOpen.load(ordering: .relaxed), "\(self.path) was used after it was closed")
     }
 
     private func failure(_ call: String, _ error: Int32 = errno) -> FileError {

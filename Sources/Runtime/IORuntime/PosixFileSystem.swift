@@ -2,7 +2,7 @@ import CLinux
 import Glibc
 import Primitives
 
-/// The files of the machine. What it makes has the permissions that the process's umask leaves.
+/// The real file system. New files get the permissions that the umask allows.
 final class PosixFileSystem: FileSystem {
     func open(_ path: String, _ mode: FileMode) throws(FileError) -> any File {
         let flags =
@@ -64,7 +64,7 @@ final class PosixFileSystem: FileSystem {
     func rename(_ from: String, to: String) throws(FileError) {
         guard Glibc.rename(from, to) != 0 else { return }
         let error = errno
-        // These are about the new name.
+        // These errors concern the new name.
         let isAboutName = [EINVAL, ENAMETOOLONG, EILSEQ].contains(error)
         throw FileError(call: "rename", path: isAboutName ? to : from, errno: error)
     }
@@ -113,7 +113,7 @@ final class PosixFileSystem: FileSystem {
         }
     }
 
-    /// For everybody who may read the file.
+    /// Grants execute permission to all who have read permission.
     func makeExecutable(_ path: String) throws(FileError) {
         guard let status = try self.status(path) else { throw .notFound(path: path) }
         let mode = mode_t(status.permissions | (status.permissions & 0o444) >> 2)
@@ -144,7 +144,7 @@ final class PosixFileSystem: FileSystem {
             modified: Timestamp(milliseconds: modified), permissions: found.permissions)
     }
 
-    /// Nil for a name without one: its parent is where we are, which exists.
+    /// Returns the parent of a path, or `nil` if that is the root or the working directory.
     private static func parent(of path: String) -> String? {
         let trimmed = path.withoutTrailingSlash
         guard let slash = trimmed.lastByteIndex(of: "/"), slash != trimmed.startIndex else {

@@ -2,7 +2,7 @@ import CLinux
 import Glibc
 import Primitives
 
-/// Threads of our own: loops and pools. Nothing else starts one.
+/// Starts the threads of event loops and pools. No other code starts threads.
 enum PosixThread {
     private final class Work: Sendable {
         let name: String
@@ -13,7 +13,7 @@ enum PosixThread {
         }
     }
 
-    /// Runs `body` on a new thread, detached, that is called `name` (15 bytes count).
+    /// Runs `body` on a new detached thread. `name` is truncated to 15 characters.
     static func start(name: String, _ body: @escaping @Sendable () -> Void) {
         let work = Unmanaged.passRetained(Work(name: String(name.prefix(15)), body: body))
         var thread = pthread_t()
@@ -26,7 +26,7 @@ enum PosixThread {
                 work.body()
                 return nil
             }, work.toOpaque())
-        invariant(result == 0, "the system has a thread for \(name) (error \(result))")
+        invariant(result == 0, "cannot start thread \(name) (errno \(result))")
         pthread_detach(thread)
     }
 }

@@ -3,12 +3,13 @@ import Glibc
 import Primitives
 import Synchronization
 
-/// The environment of a process on Linux: epoll loops, blocking threads, the machine's files and
-/// clocks. Needs Linux 5.11 or later (epoll_pwait2).
+/// The production `Environment`: epoll loops, thread pools, and the machine's files and clocks. It
+/// requires Linux 5.11 or later, for epoll_pwait2.
 package final class RealEnvironment: Environment {
-    /// Threads that wait for the system's resolver, apart from the lanes: it may take many seconds.
+    /// DNS lookups have their own threads, because they can block for many seconds.
     private static let resolverThreads = 2
-    /// A longer log line is cut. PIPE_BUF: so many bytes reach a pipe in one piece or not at all.
+    /// Longer log lines are truncated. This is PIPE_BUF, the size up to which pipe writes are
+    /// atomic.
     private static let logLineBytes = 4096
 
     private let epollLoops: [EpollLoop]
@@ -25,8 +26,8 @@ package final class RealEnvironment: Environment {
     package var loops: [any EventLoop] { self.epollLoops }
 
     package init(loopCount: Int = 2) {
-        invariant(loopCount > 0, "an environment has a loop")
-        // A peer that has gone is an error of the call, not of the process.
+        invariant(loopCount > 0, "an environment needs at least one loop")
+        // Writing to a closed connection should fail the call, not kill the process.
         _ = holdfast_ignore_signal(SIGPIPE)
         self.epollLoops = (0..<loopCount).map { EpollLoop(name: "loop-\($0)") }
         self.disk = BlockingPool(lane: .disk)
@@ -37,8 +38,7 @@ package final class RealEnvironment: Environment {
         self.resolver = BlockingPool(name: "resolver", threadCount: Self.resolverThreads)
     }
 
-    /// Closes all sockets and ends all threads. Tasks of the loops never run again, so this is for
-    /// tests, which make many environments in one process; a program ends with its process.
+    /// Closes all sockets and stops all threads. Tasks never resume, so use this only in tests.
     package func stop() {
         for loop in self.epollLoops { loop.stop() }
         for pool in [
@@ -55,7 +55,7 @@ package final class RealEnvironment: Environment {
         [UInt8](unsafeUninitializedCapacity: count) { buffer, initialized in
             guard let base = buffer.baseAddress else { return }
             let result = holdfast_random(base, count)
-            invariant(result == 0, "getrandom does not fail (error \(-result))")
+            invariant(result == 0, "getrandom failed (errno \(-result))")
             initialized = count
         }
     }
@@ -93,7 +93,8 @@ extension RealEnvironment {
         }
     }
 
-    /// The address must be numeric: a name could block the caller, and could mean several.
+    /// Listens on an IP address. Host names are rejected, because resolving one could block or
+    /// yield several addresses.
     package func listen(
         on address: SocketAddress, loop: any EventLoop
     ) throws(StreamError) -> any Listener {
@@ -102,15 +103,15 @@ extension RealEnvironment {
 
     func ours(_ loop: any EventLoop) -> EpollLoop {
         for ours in self.epollLoops where ours === loop { return ours }
-        brokenInvariant("a loop belongs to the environment that is asked to use it")
+        brokenInvariant("the loop belongs to another environment")
     }
 }
 
-// MARK: - Log and end
+// MARK: - Logging and exit
 
 extension RealEnvironment {
-    /// One write(2) to standard error. When it is a pipe that nobody empties, lines are dropped, and
-    /// the next one that fits says how many.
+    /// Writes a line to standard error with one write(2). If that would block, the line is dropped,
+    /// and the next line that is written reports the number dropped.
     package func log(_ line: String) {
         self.droppedLogLines.withLock { dropped in
             guard holdfast_is_writable(STDERR_FILENO) else {
@@ -130,13 +131,12 @@ extension RealEnvironment {
 
     package func terminate(status: Int32, reason: String) -> Never {
         Terminal.write("error: \(reason)\n", to: .errors)
-        // Not exit(3): its handlers would run under threads that are still at work.
+        // exit(3) would run its handlers while other threads are still working.
         _exit(status)
     }
 
-    /// The whole of a program: runs `main` on the first loop of a new environment and ends the
-    /// process with the status it returns, at once: what `print` still holds is lost, so programs
-    /// write through `Terminal`.
+    /// Runs a program's `main` on the first loop of a new environment, and exits with its result.
+    /// Output buffered by `print` is lost, so write through `Terminal`.
     package static func run(
         loopCount: Int = 2, _ main: @escaping @Sendable (RealEnvironment) async -> Int32
     ) -> Never {

@@ -2,28 +2,40 @@ import CLinux
 import Glibc
 import Primitives
 
-/// The signals that we send and catch.
+/// The signals that Holdfast sends or catches.
 package enum ProcessSignal: Int32, Sendable, CaseIterable {
     case hangUp = 1
     case interrupt = 2
-    case quit = 3
     case kill = 9
     case user1 = 10
-    case user2 = 12
     case terminate = 15
     case `continue` = 18
     case stop = 19
 }
 
-/// Signals that reach this process, one after the other, on a loop. While a stream is open its
-/// signals no longer do what they do by default; a later stream for the same signal takes it over.
+extension ProcessSignal: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .hangUp: "SIGHUP"
+        case .interrupt: "SIGINT"
+        case .kill: "SIGKILL"
+        case .user1: "SIGUSR1"
+        case .terminate: "SIGTERM"
+        case .continue: "SIGCONT"
+        case .stop: "SIGSTOP"
+        }
+    }
+}
+
+/// Delivers signals to a task in order. While the stream is open, their default actions are
+/// disabled. A later stream for the same signal replaces an earlier one.
 package final class SignalStream: Sendable {
     private let loop: EpollLoop
     private let signals: [ProcessSignal]
     private let reader: Descriptor
     private let writer: Int32
 
-    /// A pipe, because a handler may write(2) and little else (signal-safety(7)).
+    /// Uses a self-pipe, because a signal handler can do little but write(2) (signal-safety(7)).
     fileprivate init(
         _ signals: [ProcessSignal], on loop: EpollLoop
     ) throws(StreamError) {
@@ -39,7 +51,7 @@ package final class SignalStream: Sendable {
         }
         for signal in signals {
             let caught = holdfast_catch_signal(signal.rawValue, writer)
-            invariant(caught == 0, "\(signal) can be caught (error \(-caught))")
+            invariant(caught == 0, "cannot catch \(signal) (errno \(-caught))")
         }
     }
 
@@ -48,7 +60,7 @@ package final class SignalStream: Sendable {
         Glibc.close(self.writer)
     }
 
-    /// The next signal; nil after `close`. One caller at a time.
+    /// Waits for the next signal, or returns `nil` after `close`. Only one task may wait.
     package func next() async -> ProcessSignal? {
         await self.loop.run {
             var byte: UInt8 = 0
@@ -64,7 +76,7 @@ package final class SignalStream: Sendable {
         }
     }
 
-    /// Gives the signals their default meaning again.
+    /// Restores the signals' default actions.
     package func close() {
         for signal in self.signals { _ = holdfast_release_signal(signal.rawValue, self.writer) }
         self.reader.close()
@@ -72,7 +84,7 @@ package final class SignalStream: Sendable {
 }
 
 extension RealEnvironment {
-    /// Catches `signals`, which arrive at the stream from now on.
+    /// Returns a stream that receives `signals` from now on.
     package func catchSignals(
         _ signals: [ProcessSignal]
     ) async throws(StreamError) -> SignalStream {
@@ -80,15 +92,5 @@ extension RealEnvironment {
         return try await loop.run { () async throws(StreamError) -> SignalStream in
             try SignalStream(signals, on: loop)
         }
-    }
-
-    /// Waits for the first of `signals`, which mean what they mean by default again afterwards.
-    package func awaitSignal(
-        _ signals: [ProcessSignal] = [.terminate, .interrupt]
-    ) async throws(StreamError) -> ProcessSignal {
-        let stream = try await self.catchSignals(signals)
-        defer { stream.close() }
-        guard let signal = await stream.next() else { throw .closed }
-        return signal
     }
 }

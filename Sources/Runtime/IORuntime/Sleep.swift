@@ -1,8 +1,8 @@
 import Primitives
 
 extension EpollLoop {
-    /// Also for callers on other loops; they resume where they were. Ends in the first turn of this
-    /// loop at or after the time.
+    /// Sleeps until the first turn of this loop at or after the deadline. Callers on other loops
+    /// resume on their own.
     package func sleep(for span: Duration) async throws {
         let deadline = self.now + span
         let sleep = Sleep()
@@ -16,7 +16,7 @@ extension EpollLoop {
         if wasCancelled { throw CancellationError() }
     }
 
-    /// A sleep that cancellation does not end.
+    /// Sleeps, ignoring cancellation.
     func pause(for span: Duration) async {
         let deadline = self.now + span
         let sleep = Sleep()
@@ -26,19 +26,19 @@ extension EpollLoop {
     }
 }
 
-/// One call of `sleep`. Unchecked for the reason that `EpollLoop` gives: used on its thread only.
+/// The state of one sleep. `@unchecked Sendable`: it is used only on its loop's thread.
 private final class Sleep: TimerTarget, @unchecked Sendable {
-    var timerPosition = TimerHeap.nowhere
+    var timerPosition = TimerHeap.unarmed
     private var sleeper: UnsafeContinuation<Bool, Never>?
     private var isCancelled = false
 
     func begin(
         _ sleeper: UnsafeContinuation<Bool, Never>, until deadline: Instant, on loop: EpollLoop
     ) {
-        // A task that was cancelled before it slept has its handler run first.
+        // If the task was already cancelled, its cancellation handler has run first.
         guard !self.isCancelled else { return sleeper.resume(returning: true) }
         self.sleeper = sleeper
-        loop.expect(deadline, self)
+        loop.schedule(deadline, self)
     }
 
     func timerExpired(at now: Instant) { self.end(wasCancelled: false) }

@@ -5,29 +5,29 @@ import Synchronization
 
 /// A listening TCP socket for one loop.
 ///
-/// Each loop has a socket of its own (SO_REUSEPORT): the kernel spreads connections over them by a
-/// hash. One socket in several epolls would wake the loop that waits last, which at moderate load
-/// gets nearly all connections, and keeps them.
+/// Each loop has its own socket (SO_REUSEPORT), and the kernel distributes connections by hash. A
+/// socket shared between epoll instances wakes the most recent waiter, so at moderate load one loop
+/// would get nearly all connections.
 final class TCPListener: Listener {
-    /// Connections that the kernel keeps for us; cut to net.core.somaxconn.
+    /// The length of the accept queue. The kernel caps it at net.core.somaxconn.
     private static let backlog: Int32 = 4096
-    /// Connections that one loop takes in one turn, so that a flood leaves time for those it has.
+    /// The maximum accepts per turn, so that a flood cannot starve existing connections.
     private static let acceptsPerTurn = 64
-    /// After running out of descriptors or memory.
+    /// The delay after running out of descriptors or memory.
     private static let pauseWhenFull = Duration.milliseconds(100)
 
     private enum State {
-        /// From the start, so that any thread can listen for any loop.
+        /// The initial state. The socket is not registered yet, so any thread can create it.
         case listening(Int32)
-        /// From the first `accept`, which is on the loop.
+        /// Registered with the loop by the first `accept`.
         case watched(Descriptor)
-        /// From `close`, or when the loop could not watch.
+        /// Entered by `close`, or if registration fails.
         case closed
     }
 
     private enum Attempt {
         case stream(TCPStream)
-        /// Nothing came of it; the descriptor's readiness says whether to try again.
+        /// No connection was accepted. The descriptor's readiness decides when to retry.
         case nothing
         case full
     }
@@ -115,7 +115,7 @@ final class TCPListener: Listener {
         case EAGAIN:
             descriptor.wouldBlock(.reading)
             return .nothing
-        // What the connection met before we came (accept(2), "Error handling").
+        // Errors of the pending connection, not the listener (accept(2), "Error handling").
         case EINTR, ECONNABORTED, EPROTO, ENOPROTOOPT, ENETDOWN, EHOSTDOWN, ENONET, EHOSTUNREACH,
             ENETUNREACH, ETIMEDOUT, EPERM:
             return .nothing
@@ -124,8 +124,8 @@ final class TCPListener: Listener {
         }
     }
 
-    /// Lets descriptors be closed elsewhere: the connection that could not be taken stays queued, and
-    /// trying at once would keep the loop busy with failures.
+    /// Waits for descriptors to be freed. The connection stays queued, so retrying immediately
+    /// would spin.
     private func pause(_ descriptor: Descriptor) async throws(StreamError) {
         descriptor.wouldBlock(.reading)
         do throws(StreamError) {
@@ -137,13 +137,13 @@ final class TCPListener: Listener {
     }
 }
 
-/// The addresses that this environment listens on. Only listeners of one environment share a port;
-/// to anyone else, in this process or another, the address is in use.
+/// The addresses that an environment listens on. Only its own listeners can share a port; for any
+/// other, in this process or not, the address is in use.
 final class ListenerRegistry: Sendable {
     private let listenerCounts = Mutex<[SocketAddress: Int]>([:])
 
-    /// Binds a socket through `bind`, which is told whether it joins others of ours, and returns it
-    /// with its address, the port filled in.
+    /// Binds a socket by calling `bind`, whose argument says whether the address is already shared.
+    /// Returns the socket and its address with the actual port.
     func join(
         _ address: SocketAddress, bind: (Bool) -> Int32
     ) throws(StreamError) -> (number: Int32, bound: SocketAddress) {

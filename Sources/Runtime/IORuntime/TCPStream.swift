@@ -2,10 +2,9 @@ import CLinux
 import Glibc
 import Primitives
 
-/// A TCP connection on its loop. `close` may be called from anywhere; a stream that nobody holds any
-/// more closes itself.
+/// A TCP connection. It can be closed from any thread, and closes itself when released.
 final class TCPStream: ByteStream {
-    /// Buffers that go into one system call (Linux's IOV_MAX); the rest waits for the next.
+    /// The maximum number of buffers per system call (IOV_MAX on Linux).
     private static let buffersPerWrite = 1024
 
     private let descriptor: Descriptor
@@ -56,8 +55,8 @@ final class TCPStream: ByteStream {
 }
 
 extension TCPStream {
-    /// Connects to one of `addresses`, in their order; each has an even share of the time left. The
-    /// caller is on `loop`. `name` is what faults are about.
+    /// Tries `addresses` in order, giving each an equal share of the remaining time. `name` appears
+    /// in errors. Must be called on `loop`.
     static func connect(
         to addresses: [NumericAddress], named name: SocketAddress, on loop: EpollLoop,
         deadline: Instant

@@ -1,7 +1,7 @@
 import CLinux
 import Glibc
 
-/// The streams that a command writes for users and pipes.
+/// The standard streams of a command-line program.
 package enum Terminal {
     package enum Stream: Sendable {
         case output
@@ -16,26 +16,26 @@ package enum Terminal {
 
     package static func isTerminal(_ stream: Stream) -> Bool { isatty(stream.number) == 1 }
 
-    /// In columns; nil when the stream is not a terminal.
+    /// Returns the width in columns, or `nil` if the stream is not a terminal.
     package static func width(_ stream: Stream) -> Int? {
         let columns = holdfast_terminal_columns(stream.number)
         return columns > 0 ? Int(columns) : nil
     }
 
-    /// Reads so many bytes of the standard input, blocking as long as it takes; fewer at its end alone.
-    /// Nil when it cannot be read.
+    /// Reads `count` bytes from standard input, blocking as necessary. The result is short only at
+    /// the end of the input, and `nil` on an error.
     package static func readInput(_ count: Int) -> [UInt8]? {
         var isBroken = false
         let bytes = [UInt8](unsafeUninitializedCapacity: count) { buffer, filled in
             while filled < count {
-                let room = UnsafeMutableRawBufferPointer(
+                let destination = UnsafeMutableRawBufferPointer(
                     rebasing: UnsafeMutableRawBufferPointer(buffer)[filled...])
-                let got = Glibc.read(STDIN_FILENO, room.baseAddress, room.count)
+                let got = Glibc.read(STDIN_FILENO, destination.baseAddress, destination.count)
                 if got == 0 { return }
                 if got > 0 {
                     filled += got
                 } else if errno == EAGAIN {
-                    // Another program that shares the input has made it non-blocking.
+                    // Another program that shares the input has set O_NONBLOCK.
                     usleep(1000)
                 } else if errno != EINTR {
                     isBroken = true
@@ -46,7 +46,7 @@ package enum Terminal {
         return isBroken ? nil : bytes
     }
 
-    /// Reads a line that a user types, without showing it. Nil at the end of the input.
+    /// Reads a line without echoing it. Returns `nil` at the end of the input.
     package static func readSecret(prompt: String) -> String? {
         var settings = termios()
         let isTerminal = tcgetattr(STDIN_FILENO, &settings) == 0
@@ -65,8 +65,8 @@ package enum Terminal {
         return readLine()
     }
 
-    /// Writes all of `text`, blocking as long as it takes. False when the stream is broken: its
-    /// reader has gone, or the disk under it is full.
+    /// Writes all of `text`, blocking as necessary. Returns false on an error, such as a closed
+    /// pipe or a full disk.
     @discardableResult
     package static func write(_ text: String, to stream: Stream) -> Bool {
         Self.write(Array(text.utf8), to: stream)
@@ -82,7 +82,7 @@ package enum Terminal {
                 if count >= 0 {
                     rest = rest.dropFirst(count)
                 } else if errno == EAGAIN {
-                    // A terminal that another program has left in non-blocking mode.
+                    // Another program has left the terminal in non-blocking mode.
                     usleep(1000)
                 } else if errno != EINTR {
                     return false

@@ -1,16 +1,16 @@
 import Primitives
 
-/// Something that waits for a time. Belongs to one loop and has at most one place in its heap.
+/// An object with a timer. It belongs to one loop and has at most one entry in its heap.
 package protocol TimerTarget: AnyObject {
-    /// Where the target stands in the heap, or `TimerHeap.nowhere`. Written by the heap only.
+    /// The target's index in the heap, or `TimerHeap.unarmed`. Only the heap writes it.
     var timerPosition: Int { get set }
     func timerExpired(at now: Instant)
 }
 
-/// A binary heap of deadlines; those of the same time come in the order they were set. Targets know
-/// their place, so that one can leave, or move forward, in logarithmic time.
+/// A binary heap of deadlines. Equal deadlines fire in the order they were set. Targets store their
+/// index, so removing or advancing a timer is O(log n).
 package struct TimerHeap {
-    package static let nowhere = -1
+    package static let unarmed = -1
 
     private struct Entry {
         var deadline: Instant
@@ -29,25 +29,25 @@ package struct TimerHeap {
 
     package var firstDeadline: Instant? { self.entries.first?.deadline }
 
-    /// Sets the target's deadline, if it has none that is as early.
+    /// Sets the target's deadline, unless it already has an earlier one.
     package mutating func arm(_ target: any TimerTarget, at deadline: Instant) {
         let position = target.timerPosition
-        if position != Self.nowhere {
+        if position != Self.unarmed {
             guard deadline < self.entries[position].deadline else { return }
             self.entries[position].deadline = deadline
-            self.rise(from: position)
+            self.siftUp(from: position)
             return
         }
         self.entries.append(
             Entry(deadline: deadline, sequence: self.nextSequence, target: target))
         self.nextSequence += 1
         target.timerPosition = self.entries.count - 1
-        self.rise(from: self.entries.count - 1)
+        self.siftUp(from: self.entries.count - 1)
     }
 
     package mutating func disarm(_ target: any TimerTarget) {
         let position = target.timerPosition
-        if position != Self.nowhere { self.remove(at: position) }
+        if position != Self.unarmed { self.remove(at: position) }
     }
 
     package mutating func removeFirst(dueAt now: Instant) -> (any TimerTarget)? {
@@ -57,15 +57,15 @@ package struct TimerHeap {
     }
 
     private mutating func remove(at position: Int) {
-        self.entries[position].target.timerPosition = Self.nowhere
+        self.entries[position].target.timerPosition = Self.unarmed
         let last = self.entries.removeLast()
         guard position < self.entries.count else { return }
         self.place(last, at: position)
-        self.rise(from: position)
-        self.sink(from: position)
+        self.siftUp(from: position)
+        self.siftDown(from: position)
     }
 
-    private mutating func rise(from start: Int) {
+    private mutating func siftUp(from start: Int) {
         var position = start
         let entry = self.entries[position]
         while position > 0, entry < self.entries[(position - 1) / 2] {
@@ -75,7 +75,7 @@ package struct TimerHeap {
         self.place(entry, at: position)
     }
 
-    private mutating func sink(from start: Int) {
+    private mutating func siftDown(from start: Int) {
         var position = start
         let entry = self.entries[position]
         while true {

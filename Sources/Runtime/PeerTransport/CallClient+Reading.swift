@@ -3,9 +3,9 @@ import Primitives
 import Wire
 
 extension CallClient {
-    /// Takes one frame from the answering end. Frames of calls that were given up are passed over.
+    /// Handles a frame from the server. Frames of abandoned calls are ignored.
     mutating func receive(
-        _ frame: Frame, now: Instant, budget: ByteBudget, into effects: inout AskingEffects
+        _ frame: Frame, now: Instant, budget: ByteBudget, into effects: inout ClientEffects
     ) throws(LinkError) {
         switch frame.kind {
         case .responseHead: try self.receiveHead(frame, budget: budget, into: &effects)
@@ -19,7 +19,7 @@ extension CallClient {
         case .credit:
             guard case .parked(let stream)? = self.calls[frame.call]?.stage else { return }
             self.calls[frame.call]?.stage = .sending
-            self.outbox.append(body: stream)
+            self.sendQueue.append(body: stream)
         case .ping: break
         case .hello, .requestHead, .requestPart, .message, .cancel:
             throw .unexpected(frame.kind)
@@ -29,12 +29,12 @@ extension CallClient {
     }
 
     private mutating func receiveHead(
-        _ frame: Frame, budget: ByteBudget, into effects: inout AskingEffects
+        _ frame: Frame, budget: ByteBudget, into effects: inout ClientEffects
     ) throws(LinkError) {
         guard let call = self.calls[frame.call] else { return }
         guard call.response == nil else { throw .unexpected(frame.kind) }
-        let head: ResponseHead
-        do throws(FormatError) { head = try ResponseHead(reading: frame.payload) } catch {
+        let head: CallResponseHead
+        do throws(FormatError) { head = try CallResponseHead(reading: frame.payload) } catch {
             self.finish(frame.call, .failure(.malformed(error)), into: &effects)
             throw .format(error)
         }
@@ -45,7 +45,7 @@ extension CallClient {
         }
         let size = head.body.sizeBytes
         var response = Response(
-            head: Array(head.head), missingBytes: size, mayArrive: !head.body.waitsForCredit)
+            head: Array(head.head), missingBytes: size, hasCredit: !head.body.waitsForCredit)
         if head.body.waitsForCredit {
             let ticket = budget.newTicket()
             response.ticket = ticket
@@ -54,19 +54,19 @@ extension CallClient {
         self.calls[frame.call]?.response = response
     }
 
-    /// An answer ends the request: a service may answer before it has all of the body.
+    /// Stops sending the request body, since a server may respond before it has all of it.
     private mutating func stopSending(_ id: UInt64) {
         switch self.calls[id]?.stage {
-        case .sending: self.outbox.removeBody(of: id)
+        case .sending: self.sendQueue.removeBody(of: id)
         case .parked, .waiting, .sent, nil: break
         }
     }
 
     private mutating func receivePart(
-        _ frame: Frame, into effects: inout AskingEffects
+        _ frame: Frame, into effects: inout ClientEffects
     ) throws(LinkError) {
         guard self.calls[frame.call] != nil else { return }
-        guard self.calls[frame.call]?.response?.mayArrive == true,
+        guard self.calls[frame.call]?.response?.hasCredit == true,
             let missing = self.calls[frame.call]?.response?.missingBytes,
             frame.payload.count <= missing, frame.isLast == (frame.payload.count == missing)
         else { throw .unexpected(frame.kind) }
@@ -77,15 +77,15 @@ extension CallClient {
         self.finish(frame.call, .success(result), into: &effects)
     }
 
-    /// The budget has room for the body of this call's response.
+    /// Handles a budget grant for a response body.
     ///
-    /// - Returns: false when the call is over, so that the claim must be released.
+    /// - Returns: False if the call has ended, in which case the claim must be released.
     mutating func granted(
-        _ ticket: ByteBudget.Ticket, to id: UInt64, into effects: inout AskingEffects
+        _ ticket: ByteBudget.Ticket, to id: UInt64, into effects: inout ClientEffects
     ) -> Bool {
         guard self.calls[id]?.response?.ticket == ticket else { return false }
-        self.calls[id]?.response?.mayArrive = true
-        self.outbox.stage(.credit, call: id)
+        self.calls[id]?.response?.hasCredit = true
+        self.sendQueue.stage(.credit, call: id)
         self.wakeWriterIfNeeded(into: &effects)
         return true
     }

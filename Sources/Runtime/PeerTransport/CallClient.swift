@@ -2,35 +2,35 @@ import IORuntime
 import Primitives
 import Wire
 
-/// Resumes a caller with what became of its call.
+/// The outcome of a call.
 typealias CallResult = Result<PeerResponse, CallError>
 typealias CallContinuation = UnsafeContinuation<CallResult, Never>
 
-/// What an end of a connection wants done outside its lock, in this order.
-struct AskingEffects {
+/// The actions that a `CallClient` requests. They are performed outside its lock, in this order.
+struct ClientEffects {
     var wakeWriter: UnsafeContinuation<Void, Never>?
     var dial = false
-    /// Call `deadlinePassed` then.
+    /// The time at which to call `deadlinePassed`.
     var armDeadline: Instant?
     var claims: [(ticket: ByteBudget.Ticket, sizeBytes: Int, call: UInt64)] = []
     var releases: [ByteBudget.Ticket] = []
     var finished: [(caller: CallContinuation, result: CallResult)] = []
 }
 
-/// The calls of this node on one lane of one peer, as a value: which wait, which are under way,
-/// what is to be written. Inputs in, effects out; no clock and no socket.
+/// The client state machine for one lane to one peer: its queued and in-flight calls, and its
+/// output. It has no clock or socket.
 struct CallClient: Sendable {
-    /// What the connection is doing.
+    /// The state of the connection.
     enum Phase {
-        /// Never used yet. The first call or message dials.
+        /// The initial state. The first call or message starts a dial.
         case idle
-        /// A first dial, or the one right after a loss: calls wait for its outcome.
+        /// The first dial, or the one right after a disconnect. Calls wait for its outcome.
         case dialing
-        /// Frames flow.
+        /// Connected.
         case up
-        /// The last dial has failed and others follow at intervals: calls fail at once.
+        /// The last dial failed, and is retried with backoff. Calls fail immediately.
         case down
-        /// This side shuts down; for ever.
+        /// Shut down permanently.
         case closed
     }
 
@@ -43,13 +43,13 @@ struct CallClient: Sendable {
     }
 
     enum Stage {
-        /// For the connection, or for room in the write queue.
+        /// Waiting for the connection, or for space in the write queue.
         case waiting(PeerRequest)
-        /// The head is staged, the body waits for credit.
+        /// The head is queued, and the body is waiting for credit.
         case parked(OutgoingStream)
-        /// Parts of the body are still to be taken.
+        /// The body is being sent.
         case sending
-        /// All is staged; it has left when more batches were taken than this.
+        /// Completely queued. It has been written once `batchesTaken` exceeds this value.
         case sent(batchesBefore: UInt64)
     }
 
@@ -58,19 +58,19 @@ struct CallClient: Sendable {
         var body: [[UInt8]] = []
         var missingBytes: Int
         var ticket: ByteBudget.Ticket?
-        /// Parts before the credit that they were to wait for are a violation.
-        var mayArrive: Bool
+        /// Whether the body may be sent. Parts that arrive earlier violate the protocol.
+        var hasCredit: Bool
     }
 
     private let node: NodeID
     private let limits: PeerLimits
     private(set) var phase = Phase.idle
-    var outbox = Outbox()
+    var sendQueue = SendQueue()
     var calls: [UInt64: Call] = [:]
     var waiting = Fifo<UInt64>()
     private var eagerBytes = 0
     private var writer: UnsafeContinuation<Void, Never>?
-    /// When the deadline timer goes off next; nil when it is not set.
+    /// The deadline that the timer is set to, if any.
     private var armedDeadline: Instant?
 
     init(node: NodeID, limits: PeerLimits) {
@@ -84,7 +84,7 @@ struct CallClient: Sendable {
 
     mutating func begin(
         _ id: UInt64, _ request: PeerRequest, deadline: Instant, now: Instant,
-        caller: CallContinuation, into effects: inout AskingEffects
+        caller: CallContinuation, into effects: inout ClientEffects
     ) {
         if let error = self.refusal(of: request, deadline: deadline, now: now) {
             effects.finished.append((caller, .failure(error)))
@@ -111,15 +111,15 @@ struct CallClient: Sendable {
         return self.calls.count >= self.limits.callsInFlight ? .overloaded : nil
     }
 
-    /// Stages calls that wait, in order, as long as the write queue has room for them.
-    mutating func admit(now: Instant, into effects: inout AskingEffects) {
+    /// Moves waiting calls to the write queue, in order, while they fit.
+    mutating func admit(now: Instant, into effects: inout ClientEffects) {
         guard self.phase == .up else { return }
         while let id = self.waiting.popFirst() {
             guard case .waiting(let request)? = self.calls[id]?.stage else { continue }
             let size = request.head.count + request.bodyBytes
-            let queued = self.outbox.callBytes
+            let queued = self.sendQueue.callBytes
             guard queued == 0 || queued + size <= self.limits.writeQueueBytes else {
-                self.waiting.prependFirst(id)
+                self.waiting.prepend(id)
                 break
             }
             self.stage(id, request, now: now)
@@ -134,11 +134,11 @@ struct CallClient: Sendable {
             && self.eagerBytes + size <= self.limits.eagerWindowBytes
         let body = BodyAnnouncement(sizeBytes: size, waitsForCredit: !isEager)
         let timeLeft = (self.calls[id]?.deadline ?? now) - now
-        self.outbox.stage(.requestHead, isLast: size == 0, tag: request.kind, call: id) {
-            RequestHead.append(timeLeft: timeLeft, body: body, head: request.head, to: &$0)
+        self.sendQueue.stage(.requestHead, isLast: size == 0, tag: request.kind, call: id) {
+            CallRequestHead.append(timeLeft: timeLeft, body: body, head: request.head, to: &$0)
         }
         guard size > 0 else {
-            self.calls[id]?.stage = .sent(batchesBefore: self.outbox.batchesTaken)
+            self.calls[id]?.stage = .sent(batchesBefore: self.sendQueue.batchesTaken)
             return
         }
         let stream = OutgoingStream(
@@ -148,20 +148,20 @@ struct CallClient: Sendable {
             self.eagerBytes += size
             self.calls[id]?.eagerBytes = size
             self.calls[id]?.stage = .sending
-            self.outbox.append(body: stream)
+            self.sendQueue.append(body: stream)
         } else {
             self.calls[id]?.stage = .parked(stream)
         }
     }
 
-    /// The caller's task was cancelled.
-    mutating func cancel(_ id: UInt64, now: Instant, into effects: inout AskingEffects) {
+    /// Handles the cancellation of the caller's task.
+    mutating func cancel(_ id: UInt64, now: Instant, into effects: inout ClientEffects) {
         self.abandon(id, into: &effects) { .cancelled(mayHaveRun: $0) }
         self.admit(now: now, into: &effects)
     }
 
-    /// The timer that `armDeadline` asked for has gone off.
-    mutating func deadlinePassed(now: Instant, into effects: inout AskingEffects) {
+    /// Handles the timer requested by `armDeadline`.
+    mutating func deadlinePassed(now: Instant, into effects: inout ClientEffects) {
         self.armedDeadline = nil
         let late = self.calls.filter { $0.value.deadline <= now }.keys.sorted()
         for id in late {
@@ -171,9 +171,9 @@ struct CallClient: Sendable {
         self.admit(now: now, into: &effects)
     }
 
-    /// Ends a call that the caller does not wait for any longer, and tells the other side.
+    /// Ends a call that was cancelled or timed out, and notifies the server.
     private mutating func abandon(
-        _ id: UInt64, into effects: inout AskingEffects, error: (_ mayHaveRun: Bool) -> CallError
+        _ id: UInt64, into effects: inout ClientEffects, error: (_ mayHaveRun: Bool) -> CallError
     ) {
         guard let call = self.calls[id] else { return }
         let mayHaveRun: Bool
@@ -181,18 +181,18 @@ struct CallClient: Sendable {
         case .waiting: mayHaveRun = false
         case .parked, .sending:
             mayHaveRun = false
-            self.outbox.removeBody(of: id)
-            self.outbox.stage(.cancel, call: id)
-        // Staged frames are not taken back, so what has not left yet still will.
+            self.sendQueue.removeBody(of: id)
+            self.sendQueue.stage(.cancel, call: id)
+        // Queued frames are not withdrawn, so the request will still be sent.
         case .sent:
             mayHaveRun = true
-            self.outbox.stage(.cancel, call: id)
+            self.sendQueue.stage(.cancel, call: id)
         }
         self.finish(id, .failure(error(mayHaveRun)), into: &effects)
     }
 
     mutating func finish(
-        _ id: UInt64, _ result: CallResult, into effects: inout AskingEffects
+        _ id: UInt64, _ result: CallResult, into effects: inout ClientEffects
     ) {
         guard let call = self.calls.removeValue(forKey: id) else { return }
         self.eagerBytes -= call.eagerBytes
@@ -200,7 +200,7 @@ struct CallClient: Sendable {
         effects.finished.append((call.caller, result))
     }
 
-    private mutating func arm(_ deadline: Instant, into effects: inout AskingEffects) {
+    private mutating func arm(_ deadline: Instant, into effects: inout ClientEffects) {
         if let armed = self.armedDeadline, armed <= deadline { return }
         self.armedDeadline = deadline
         effects.armDeadline = deadline
@@ -208,9 +208,9 @@ struct CallClient: Sendable {
 
     // MARK: Messages
 
-    /// - Returns: false when the message was dropped.
+    /// Queues a one-way message. Returns false if it was dropped.
     mutating func send(
-        _ message: [UInt8], kind: UInt16, isUrgent: Bool, into effects: inout AskingEffects
+        _ message: [UInt8], kind: UInt16, isUrgent: Bool, into effects: inout ClientEffects
     ) -> Bool {
         switch self.phase {
         case .idle:
@@ -220,44 +220,44 @@ struct CallClient: Sendable {
         case .down, .closed: return false
         }
         guard message.count <= PeerLimits.messageLimitBytes,
-            self.outbox.messageBytes + message.count <= self.limits.messageQueueBytes
+            self.sendQueue.messageBytes + message.count <= self.limits.messageQueueBytes
         else { return false }
-        self.outbox.append(message: message, kind: kind, isUrgent: isUrgent)
+        self.sendQueue.append(message: message, kind: kind, isUrgent: isUrgent)
         self.wakeWriterIfNeeded(into: &effects)
         return true
     }
 
     // MARK: The connection
 
-    /// A connection stands: what waits may go.
-    mutating func connected(now: Instant, into effects: inout AskingEffects) {
+    /// Handles an established connection by admitting the waiting calls.
+    mutating func connected(now: Instant, into effects: inout ClientEffects) {
         guard self.phase != .closed else { return }
         self.phase = .up
         self.admit(now: now, into: &effects)
     }
 
-    /// The connection is no more, and is dialed anew at once. What has left may have run; what
-    /// waits goes on waiting.
-    mutating func disconnected(into effects: inout AskingEffects) {
+    /// Handles a lost connection, which is redialed immediately. Calls that were sent fail and may
+    /// have run. Waiting calls continue to wait.
+    mutating func disconnected(into effects: inout ClientEffects) {
         guard self.phase == .up else { return }
         self.phase = .dialing
         self.failStarted(into: &effects)
         effects.wakeWriter = self.writer.take()
     }
 
-    /// A dial has failed.
-    mutating func dialFailed(into effects: inout AskingEffects) {
+    /// Fails all calls after a failed dial.
+    mutating func dialFailed(into effects: inout ClientEffects) {
         guard self.phase != .closed else { return }
         self.phase = .down
         for id in self.calls.keys.sorted() {
             self.finish(id, .failure(.unreachable(self.node)), into: &effects)
         }
         self.waiting = Fifo()
-        self.outbox = Outbox()
+        self.sendQueue = SendQueue()
     }
 
-    /// This side shuts down.
-    mutating func close(into effects: inout AskingEffects) {
+    /// Shuts down and fails all calls.
+    mutating func close(into effects: inout ClientEffects) {
         self.phase = .closed
         self.failStarted(into: &effects)
         for id in self.calls.keys.sorted() {
@@ -266,28 +266,29 @@ struct CallClient: Sendable {
         effects.wakeWriter = self.writer.take()
     }
 
-    private mutating func failStarted(into effects: inout AskingEffects) {
+    private mutating func failStarted(into effects: inout ClientEffects) {
         for id in self.calls.keys.sorted() {
             switch self.calls[id]?.stage {
             case .waiting, nil: continue
             case .parked, .sending:
                 self.finish(id, .failure(.connectionLost(mayHaveRun: false)), into: &effects)
             case .sent(let batchesBefore):
-                let hasLeft = self.outbox.batchesTaken > batchesBefore
+                let hasLeft = self.sendQueue.batchesTaken > batchesBefore
                 self.finish(id, .failure(.connectionLost(mayHaveRun: hasLeft)), into: &effects)
             }
         }
-        self.outbox = Outbox()
+        self.sendQueue = SendQueue()
         self.eagerBytes = 0
     }
 
     // MARK: Writing
 
     mutating func writerStep(
-        spare: inout [UInt8], checksParts: Bool, now: Instant, into effects: inout AskingEffects
+        spare: inout [UInt8], needsChecksums: Bool, now: Instant, into effects: inout ClientEffects
     ) -> WriterStep {
         guard self.phase == .up else { return .stop }
-        guard let batch = self.outbox.takeBatch(spare: &spare, checksParts: checksParts) else {
+        guard let batch = self.sendQueue.takeBatch(spare: &spare, needsChecksums: needsChecksums)
+        else {
             return .wait
         }
         if let id = batch.finishedBody, self.calls[id] != nil {
@@ -297,21 +298,21 @@ struct CallClient: Sendable {
         return .write(batch)
     }
 
-    /// Keeps the writer until there is something to do, or resumes it at once.
-    mutating func park(writer: UnsafeContinuation<Void, Never>, into effects: inout AskingEffects) {
-        if self.outbox.isEmpty, self.phase == .up {
+    /// Suspends the writer until there is output, or resumes it immediately.
+    mutating func park(writer: UnsafeContinuation<Void, Never>, into effects: inout ClientEffects) {
+        if self.sendQueue.isEmpty, self.phase == .up {
             self.writer = writer
         } else {
             effects.wakeWriter = writer
         }
     }
 
-    mutating func ping(into effects: inout AskingEffects) {
-        self.outbox.stage(.ping)
+    mutating func ping(into effects: inout ClientEffects) {
+        self.sendQueue.stage(.ping)
         self.wakeWriterIfNeeded(into: &effects)
     }
 
-    mutating func wakeWriterIfNeeded(into effects: inout AskingEffects) {
-        if !self.outbox.isEmpty, let writer = self.writer.take() { effects.wakeWriter = writer }
+    mutating func wakeWriterIfNeeded(into effects: inout ClientEffects) {
+        if !self.sendQueue.isEmpty, let writer = self.writer.take() { effects.wakeWriter = writer }
     }
 }

@@ -1,13 +1,13 @@
 import Primitives
 import Wire
 
-/// What both ends say first. Not to be trusted: it is held against the certificate.
+/// The first message in each direction. Its claims are checked against the certificate.
 ///
-///     version UInt16 · lane UInt8 · sender UInt32 · addressee UInt32 · cluster 16 bytes
+/// version UInt16 · lane UInt8 · sender UInt32 · addressee UInt32 · cluster 16 bytes
 struct Hello: WireMessage, Equatable {
-    /// The version of all that follows the hello, and of what the nodes make of it. Each release raises it
-    /// that changes a message, or what applying a command of the log does: nodes that would make different
-    /// things of one log must not share it, so they do not talk to each other at all.
+    /// The protocol version. Increase it in any release that changes a message or the effect of a
+    /// logged command. Nodes that would interpret a log differently must not share it, so different
+    /// versions refuse to connect.
     static let currentVersion: UInt16 = 3
 
     var version = Self.currentVersion
@@ -50,18 +50,18 @@ struct Hello: WireMessage, Equatable {
     }
 }
 
-/// What a head says about the body behind it.
+/// The description of a body in a request or response head.
 struct BodyAnnouncement: Equatable {
     var sizeBytes: Int
-    /// The sender sends nothing of the body before it is given credit.
+    /// Whether the sender waits for credit before sending the body.
     var waitsForCredit: Bool
 
     static let none = BodyAnnouncement(sizeBytes: 0, waitsForCredit: false)
 }
 
 /// The payload of a request head: remaining microseconds UInt64 · body bytes UInt32 · waits for
-/// credit UInt8 · head. The time left travels, not the deadline, because clocks differ.
-struct RequestHead: Equatable {
+/// credit UInt8 · head. It carries a timeout rather than a deadline, because clocks differ.
+struct CallRequestHead: Equatable {
     var timeLeft: Duration
     var body: BodyAnnouncement
     var head: ArraySlice<UInt8>
@@ -71,13 +71,13 @@ struct RequestHead: Equatable {
     ) {
         let microseconds = UInt64(max(0, timeLeft.wholeNanoseconds / 1_000))
         bytes.appendLittleEndian(microseconds)
-        ResponseHead.append(body: body, head: head, to: &bytes)
+        CallResponseHead.append(body: body, head: head, to: &bytes)
     }
 
     init(reading payload: [UInt8]) throws(FormatError) {
         var reader = ByteReader(payload)
         let microseconds = try reader.read(UInt64.self)
-        // An hour: more is no deadline.
+        // Timeouts are capped at an hour.
         self.timeLeft = .microseconds(Int64(min(microseconds, 3_600_000_000)))
         self.body = try BodyAnnouncement(from: &reader)
         self.head = reader.readRest()
@@ -85,7 +85,7 @@ struct RequestHead: Equatable {
 }
 
 /// The payload of a response head: body bytes UInt32 · waits for credit UInt8 · head.
-struct ResponseHead: Equatable {
+struct CallResponseHead: Equatable {
     var body: BodyAnnouncement
     var head: ArraySlice<UInt8>
 
@@ -109,23 +109,23 @@ extension BodyAnnouncement {
             throw .tooLarge(field: "body", size: size, limit: PeerLimits.bodyLimitBytes)
         }
         self.init(sizeBytes: size, waitsForCredit: try reader.readBool(field: "credit"))
-        // What is sent unasked is small; anything else asks.
+        // Only small bodies may be sent without credit.
         guard self.waitsForCredit || size <= PeerLimits.eagerBodyBytes else {
-            throw .tooLarge(field: "unasked body", size: size, limit: PeerLimits.eagerBodyBytes)
+            throw .tooLarge(field: "eager body", size: size, limit: PeerLimits.eagerBodyBytes)
         }
     }
 }
 
 /// The payload of a refusal: cause UInt8 · UTF-8 message. The code is the frame's tag.
 enum RefusalCause: UInt8 {
-    /// The service said no.
-    case answer = 0
-    /// The other node has too many calls of ours under way.
+    /// The responder refused the call.
+    case application = 0
+    /// The server has too many calls in flight on this connection.
     case overloaded = 1
-    /// The other node is going down.
+    /// The server is shutting down.
     case shuttingDown = 2
 
-    /// The longest message; what is longer is cut.
+    /// Longer messages are truncated to this size.
     static let messageLimitBytes = 4_096
 
     static func error(code: UInt16, payload: [UInt8]) throws(FormatError) -> CallError {
@@ -134,7 +134,7 @@ enum RefusalCause: UInt8 {
             throw .invalid(field: "cause", offset: 0)
         }
         switch cause {
-        case .answer:
+        case .application:
             let message = String(decoding: reader.readRest(), as: UTF8.self)
             return .refused(code: code, message: message)
         case .overloaded: return .overloaded

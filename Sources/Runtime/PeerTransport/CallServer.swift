@@ -2,8 +2,8 @@ import IORuntime
 import Primitives
 import Wire
 
-/// What the answering end of a connection wants done outside its lock, in this order.
-struct AnsweringEffects {
+/// The actions that a `CallServer` requests. They are performed outside its lock, in this order.
+struct ServerEffects {
     var wakeWriter: UnsafeContinuation<Void, Never>?
     var claims: [(ticket: ByteBudget.Ticket, sizeBytes: Int, call: UInt64)] = []
     var releases: [ByteBudget.Ticket] = []
@@ -12,8 +12,8 @@ struct AnsweringEffects {
     var starts: [(call: UInt64, request: PeerRequest)] = []
 }
 
-/// A peer's calls to this node over one connection, as a value: which still arrive, which are being
-/// answered, which answers are to be written. Inputs in, effects out; no clock and no socket.
+/// The server state machine for one connection: its incoming and running calls, and its output. It
+/// has no clock or socket.
 struct CallServer: Sendable {
     private struct Incoming {
         let kind: UInt16
@@ -23,12 +23,12 @@ struct CallServer: Sendable {
         var missingBytes: Int
         let eagerBytes: Int
         let ticket: ByteBudget.Ticket?
-        /// Parts before the credit that they were to wait for are a violation.
-        var mayArrive: Bool
+        /// Whether the body may be sent. Parts that arrive earlier violate the protocol.
+        var hasCredit: Bool
     }
 
     private struct Running {
-        /// Nil for the moment between the decision to start and the start.
+        /// The responder's task, or `nil` until it has been spawned.
         var task: SpawnedTask?
         let eagerBytes: Int
         let ticket: ByteBudget.Ticket?
@@ -36,29 +36,29 @@ struct CallServer: Sendable {
 
     private let limits: PeerLimits
     private(set) var isOpen = true
-    /// No new calls are taken; those under way are answered.
+    /// Whether new calls are refused while those in flight finish.
     private(set) var isDraining = false
-    private var outbox = Outbox()
+    private var sendQueue = SendQueue()
     private var incoming: [UInt64: Incoming] = [:]
     private var running: [UInt64: Running] = [:]
-    /// Response bodies that wait for the asker's credit.
+    /// Response bodies that are waiting for the client's credit.
     private var parked: [UInt64: OutgoingStream] = [:]
-    /// Of bodies that came unasked and are not answered yet.
+    /// The total size of eager request bodies whose calls have not finished.
     private var eagerBytes = 0
     private var message: (kind: UInt16, bytes: [UInt8])?
     private var writer: UnsafeContinuation<Void, Never>?
 
     init(limits: PeerLimits) { self.limits = limits }
 
-    /// Calls that have no complete answer yet.
-    var callsUnderWay: Int { self.incoming.count + self.running.count }
-    var hasUnwritten: Bool { !self.outbox.isEmpty || !self.parked.isEmpty }
+    /// The number of calls that are being received or are running.
+    var callsInFlight: Int { self.incoming.count + self.running.count }
+    var hasUnwritten: Bool { !self.sendQueue.isEmpty || !self.parked.isEmpty }
 
     // MARK: Reading
 
-    /// Takes one frame from the asking end.
+    /// Handles a frame from the client.
     mutating func receive(
-        _ frame: Frame, now: Instant, budget: ByteBudget, into effects: inout AnsweringEffects
+        _ frame: Frame, now: Instant, budget: ByteBudget, into effects: inout ServerEffects
     ) throws(LinkError) {
         switch frame.kind {
         case .requestHead: try self.receiveHead(frame, now: now, budget: budget, into: &effects)
@@ -67,7 +67,7 @@ struct CallServer: Sendable {
         case .cancel: self.cancel(frame.call, into: &effects)
         case .credit:
             if let stream = self.parked.removeValue(forKey: frame.call) {
-                self.outbox.append(body: stream)
+                self.sendQueue.append(body: stream)
             }
         case .ping: break
         case .hello, .responseHead, .responsePart, .refusal: throw .unexpected(frame.kind)
@@ -76,19 +76,19 @@ struct CallServer: Sendable {
     }
 
     private mutating func receiveHead(
-        _ frame: Frame, now: Instant, budget: ByteBudget, into effects: inout AnsweringEffects
+        _ frame: Frame, now: Instant, budget: ByteBudget, into effects: inout ServerEffects
     ) throws(LinkError) {
         let id = frame.call
         guard self.incoming[id] == nil, self.running[id] == nil else {
             throw .unexpected(frame.kind)
         }
-        let head: RequestHead
-        do throws(FormatError) { head = try RequestHead(reading: frame.payload) } catch {
+        let head: CallRequestHead
+        do throws(FormatError) { head = try CallRequestHead(reading: frame.payload) } catch {
             throw .format(error)
         }
         guard frame.isLast == (head.body.sizeBytes == 0) else { throw .unexpected(frame.kind) }
         if self.isDraining { return self.refuse(id, .shuttingDown) }
-        guard self.callsUnderWay < self.limits.callsInFlight else {
+        guard self.callsInFlight < self.limits.callsInFlight else {
             return self.refuse(id, .overloaded)
         }
         let isEager = !head.body.waitsForCredit
@@ -99,7 +99,7 @@ struct CallServer: Sendable {
         let incoming = Incoming(
             kind: frame.tag, head: Array(head.head), deadline: now + head.timeLeft,
             missingBytes: head.body.sizeBytes, eagerBytes: eager,
-            ticket: isEager ? nil : budget.newTicket(), mayArrive: isEager)
+            ticket: isEager ? nil : budget.newTicket(), hasCredit: isEager)
         self.eagerBytes += eager
         if let ticket = incoming.ticket {
             effects.claims.append((ticket, head.body.sizeBytes, id))
@@ -109,11 +109,11 @@ struct CallServer: Sendable {
     }
 
     private mutating func receivePart(
-        _ frame: Frame, now: Instant, into effects: inout AnsweringEffects
+        _ frame: Frame, now: Instant, into effects: inout ServerEffects
     ) throws(LinkError) {
-        // Of a call that was refused or cancelled: its last parts were already under way.
+        // Parts of a refused or cancelled call may still have been in transit.
         guard let missing = self.incoming[frame.call]?.missingBytes else { return }
-        guard self.incoming[frame.call]?.mayArrive == true, frame.payload.count <= missing,
+        guard self.incoming[frame.call]?.hasCredit == true, frame.payload.count <= missing,
             frame.isLast == (frame.payload.count == missing)
         else { throw .unexpected(frame.kind) }
         self.incoming[frame.call]?.missingBytes -= frame.payload.count
@@ -121,10 +121,10 @@ struct CallServer: Sendable {
         if frame.isLast { self.start(frame.call, now: now, into: &effects) }
     }
 
-    private mutating func start(_ id: UInt64, now: Instant, into effects: inout AnsweringEffects) {
+    private mutating func start(_ id: UInt64, now: Instant, into effects: inout ServerEffects) {
         guard let whole = self.incoming.removeValue(forKey: id) else { return }
         guard now < whole.deadline else {
-            // Late work: the caller has given up by now, and no answer would be heard.
+            // The caller has already timed out, so don't run the call.
             self.eagerBytes -= whole.eagerBytes
             if let ticket = whole.ticket { effects.releases.append(ticket) }
             return
@@ -136,10 +136,10 @@ struct CallServer: Sendable {
     }
 
     private mutating func receiveMessage(
-        _ frame: Frame, into effects: inout AnsweringEffects
+        _ frame: Frame, into effects: inout ServerEffects
     ) throws(LinkError) {
-        guard frame.call == Outbox.messageInParts else {
-            guard frame.call == Outbox.wholeMessage, frame.isLast else {
+        guard frame.call == SendQueue.messageInParts else {
+            guard frame.call == SendQueue.wholeMessage, frame.isLast else {
                 throw .unexpected(frame.kind)
             }
             effects.messages.append((frame.tag, frame.payload))
@@ -160,7 +160,7 @@ struct CallServer: Sendable {
         if frame.isLast, let whole = self.message.take() { effects.messages.append(whole) }
     }
 
-    private mutating func cancel(_ id: UInt64, into effects: inout AnsweringEffects) {
+    private mutating func cancel(_ id: UInt64, into effects: inout ServerEffects) {
         if let incoming = self.incoming.removeValue(forKey: id) {
             self.eagerBytes -= incoming.eagerBytes
             if let ticket = incoming.ticket { effects.releases.append(ticket) }
@@ -170,42 +170,42 @@ struct CallServer: Sendable {
             if let task = running.task { effects.cancels.append(task) }
         }
         self.parked[id] = nil
-        self.outbox.removeBody(of: id)
+        self.sendQueue.removeBody(of: id)
     }
 
-    /// The budget has room for the body of this call.
+    /// Handles a budget grant for a request body.
     ///
-    /// - Returns: false when the call is over, so that the claim must be released.
+    /// - Returns: False if the call has ended, in which case the claim must be released.
     mutating func granted(
-        _ ticket: ByteBudget.Ticket, to id: UInt64, into effects: inout AnsweringEffects
+        _ ticket: ByteBudget.Ticket, to id: UInt64, into effects: inout ServerEffects
     ) -> Bool {
         guard self.incoming[id]?.ticket == ticket else { return false }
-        self.incoming[id]?.mayArrive = true
-        self.outbox.stage(.credit, call: id)
+        self.incoming[id]?.hasCredit = true
+        self.sendQueue.stage(.credit, call: id)
         self.wakeWriterIfNeeded(into: &effects)
         return true
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
-    /// The answer's task runs.
+    /// Records the responder's task.
     ///
-    /// - Returns: false when the call was cancelled meanwhile, so that the task must be too.
+    /// - Returns: False if the call was cancelled meanwhile, in which case the task must be too.
     mutating func started(_ id: UInt64, _ task: SpawnedTask) -> Bool {
         guard self.running[id] != nil else { return false }
         self.running[id]?.task = task
         return true
     }
 
-    mutating func answered(
-        _ id: UInt64, _ answer: PeerAnswer, into effects: inout AnsweringEffects
+    mutating func responded(
+        _ id: UInt64, _ reply: PeerReply, into effects: inout ServerEffects
     ) {
         guard self.isOpen, let running = self.running.removeValue(forKey: id) else { return }
         self.eagerBytes -= running.eagerBytes
         if let ticket = running.ticket { effects.releases.append(ticket) }
-        switch answer {
+        switch reply {
         case .response(let response): self.stage(response, to: id)
-        case .refused(let code, let message): self.refuse(id, .answer, code: code, message)
+        case .refused(let code, let message): self.refuse(id, .application, code: code, message)
         }
         self.wakeWriterIfNeeded(into: &effects)
     }
@@ -214,23 +214,23 @@ struct CallServer: Sendable {
         let size = response.body.reduce(0) { $0 + $1.count }
         invariant(
             response.head.count <= PeerLimits.headLimitBytes && size <= PeerLimits.bodyLimitBytes,
-            "a service answers within the bounds of a response")
+            "a response exceeds the size limits")
         let waits = size > PeerLimits.eagerBodyBytes
         let body = BodyAnnouncement(sizeBytes: size, waitsForCredit: waits)
-        self.outbox.stage(.responseHead, isLast: size == 0, call: id) {
-            ResponseHead.append(body: body, head: response.head, to: &$0)
+        self.sendQueue.stage(.responseHead, isLast: size == 0, call: id) {
+            CallResponseHead.append(body: body, head: response.head, to: &$0)
         }
         guard size > 0 else { return }
         let stream = OutgoingStream(
             kind: .responsePart, call: id, pieces: response.body, sizeBytes: size,
             isSealed: response.isSealed)
-        if waits { self.parked[id] = stream } else { self.outbox.append(body: stream) }
+        if waits { self.parked[id] = stream } else { self.sendQueue.append(body: stream) }
     }
 
     private mutating func refuse(
         _ id: UInt64, _ cause: RefusalCause, code: UInt16 = 0, _ message: String = ""
     ) {
-        self.outbox.stage(.refusal, tag: code, call: id) {
+        self.sendQueue.stage(.refusal, tag: code, call: id) {
             $0.append(cause.rawValue)
             $0.append(contentsOf: message.utf8.prefix(RefusalCause.messageLimitBytes))
         }
@@ -240,45 +240,46 @@ struct CallServer: Sendable {
 
     mutating func drain() { self.isDraining = true }
 
-    /// The connection is no more: nobody waits for these answers.
-    mutating func close(into effects: inout AnsweringEffects) {
+    /// Handles a closed connection by cancelling all calls.
+    mutating func close(into effects: inout ServerEffects) {
         guard self.isOpen else { return }
         self.isOpen = false
         for id in Set(self.incoming.keys).union(self.running.keys).sorted() {
             self.cancel(id, into: &effects)
         }
         self.parked = [:]
-        self.outbox = Outbox()
+        self.sendQueue = SendQueue()
         effects.wakeWriter = self.writer.take()
     }
 
-    mutating func writerStep(spare: inout [UInt8], checksParts: Bool) -> WriterStep {
+    mutating func writerStep(spare: inout [UInt8], needsChecksums: Bool) -> WriterStep {
         guard self.isOpen else { return .stop }
-        guard let batch = self.outbox.takeBatch(spare: &spare, checksParts: checksParts) else {
+        guard let batch = self.sendQueue.takeBatch(spare: &spare, needsChecksums: needsChecksums)
+        else {
             return .wait
         }
         return .write(batch)
     }
 
-    /// Keeps the writer until there is something to do, or resumes it at once.
+    /// Suspends the writer until there is output, or resumes it immediately.
     mutating func park(
-        writer: UnsafeContinuation<Void, Never>, into effects: inout AnsweringEffects
+        writer: UnsafeContinuation<Void, Never>, into effects: inout ServerEffects
     ) {
-        if self.outbox.isEmpty, self.isOpen {
+        if self.sendQueue.isEmpty, self.isOpen {
             self.writer = writer
         } else {
             effects.wakeWriter = writer
         }
     }
 
-    mutating func ping(into effects: inout AnsweringEffects) {
-        self.outbox.stage(.ping)
+    mutating func ping(into effects: inout ServerEffects) {
+        self.sendQueue.stage(.ping)
         self.wakeWriterIfNeeded(into: &effects)
     }
 
-    var batchesTaken: UInt64 { self.outbox.batchesTaken }
+    var batchesTaken: UInt64 { self.sendQueue.batchesTaken }
 
-    private mutating func wakeWriterIfNeeded(into effects: inout AnsweringEffects) {
-        if !self.outbox.isEmpty, let writer = self.writer.take() { effects.wakeWriter = writer }
+    private mutating func wakeWriterIfNeeded(into effects: inout ServerEffects) {
+        if !self.sendQueue.isEmpty, let writer = self.writer.take() { effects.wakeWriter = writer }
     }
 }

@@ -2,15 +2,15 @@ import IORuntime
 import Primitives
 import Synchronization
 
-/// One timer for the deadlines of many calls: set to the earliest, set anew when it has gone off.
-/// A timer for each call would cost more than the call.
+/// One timer for the earliest deadline of many calls. A timer per call would cost more than the
+/// call itself.
 final class DeadlineTimer: Sendable {
     private let loop: any EventLoop
     private let sleeping = Mutex<SpawnedTask?>(nil)
 
     init(loop: any EventLoop) { self.loop = loop }
 
-    /// Calls `passed` at `deadline`, instead of what was armed before.
+    /// Calls `passed` at `deadline`, replacing any earlier timer.
     func arm(_ deadline: Instant, passed: @escaping @Sendable () -> Void) {
         let loop = self.loop
         let task = loop.spawn {

@@ -3,47 +3,49 @@ import IORuntime
 import Primitives
 import Wire
 
-/// What the writer of a connection does next.
+/// The next action of a connection's writer.
 enum WriterStep {
     case write(OutgoingBatch)
-    /// Nothing to write: park.
+    /// There is no output, so the writer suspends.
     case wait
-    /// The connection is over.
+    /// The connection is closed.
     case stop
 }
 
-/// The end of a connection, asking or answering, as the link below it sees it.
-protocol LinkEnd: AnyObject, Sendable {
-    /// - Parameter checksParts: whether parts of bodies and messages carry a checksum.
-    func writerStep(spare: inout [UInt8], checksParts: Bool) -> WriterStep
+/// The client or server side of a connection, as `FrameLink` sees it.
+protocol LinkEndpoint: AnyObject, Sendable {
+    /// Returns the writer's next action.
+    ///
+    /// - Parameter needsChecksums: Whether parts of bodies and messages carry a checksum.
+    func writerStep(spare: inout [UInt8], needsChecksums: Bool) -> WriterStep
     func park(writer: UnsafeContinuation<Void, Never>)
     func receive(_ frame: Frame) throws(LinkError)
     func ping()
-    /// How many batches the writer has taken: whether anything was written lately.
+    /// The number of batches taken by the writer, which shows whether it has been idle.
     var batchesTaken: UInt64 { get }
-    /// The link is over; its writer must not wait any longer. Called at least once.
+    /// Reports that the link has closed, and must wake the writer. It is called at least once.
     func disconnected()
 }
 
-/// Moves frames between a secure channel and one end, until either is over.
+/// Transfers frames between a secure channel and an endpoint until either closes.
 struct FrameLink {
     let channel: any SecureChannel
-    let end: any LinkEnd
+    let end: any LinkEndpoint
     let limits: PeerLimits
 
-    /// After so many bytes in one go, others get their turn on the loop.
+    /// The reader and the writer each yield after this many bytes.
     private static let turnBytes = 1 << 20
 
-    /// Returns when the connection is over, and why.
+    /// Runs the connection and returns the error that ended it.
     ///
-    /// - Parameter decoder: what has read the hello, and perhaps what stands behind it.
+    /// - Parameter decoder: The decoder that read the hello. It may hold further frames.
     func run(_ decoder: FrameDecoder) async -> LinkError {
         await withTaskGroup(of: LinkError?.self) { group in
             group.addTask {
-                await self.untilOver { () throws(LinkError) in try await self.read(decoder) }
+                await self.runAndClose { () throws(LinkError) in try await self.read(decoder) }
             }
             group.addTask {
-                await self.untilOver { () throws(LinkError) in try await self.write() }
+                await self.runAndClose { () throws(LinkError) in try await self.write() }
             }
             group.addTask {
                 await self.keepAlive()
@@ -59,8 +61,8 @@ struct FrameLink {
         }
     }
 
-    /// Whoever ends first ends the others: the channel is closed, the parked writer resumed.
-    private func untilOver(_ work: () async throws(LinkError) -> Void) async -> LinkError {
+    /// Runs the reader or writer, then stops the other by closing the channel and the endpoint.
+    private func runAndClose(_ work: () async throws(LinkError) -> Void) async -> LinkError {
         var failure = LinkError.stream(.closed)
         do throws(LinkError) { try await work() } catch { failure = error }
         self.channel.close()
@@ -72,17 +74,17 @@ struct FrameLink {
 
     private func read(_ first: FrameDecoder) async throws(LinkError) {
         var decoder = first
-        decoder.takesUncheckedPayloads = self.channel.sealedPassage != nil
+        decoder.allowsUncheckedPayloads = self.channel.sealedRecords != nil
         var turn = 0
         try self.deliver(from: &decoder)
         while true {
             let count = try await Self.readMore(
-                from: self.channel, into: &decoder, by: self.limits.silenceLimit)
+                from: self.channel, into: &decoder, by: self.limits.idleTimeout)
             try self.deliver(from: &decoder)
             turn += count
             if turn >= Self.turnBytes {
                 turn = 0
-                await self.letOthersRun()
+                await self.yield()
             }
         }
     }
@@ -95,7 +97,7 @@ struct FrameLink {
         do throws(FormatError) { return try decoder.next() } catch { throw .format(error) }
     }
 
-    /// Reads once, waiting at most `limit` for something to read; says how many bytes came.
+    /// Reads once, waiting at most `limit`, and returns the number of bytes.
     private static func readMore(
         from channel: any SecureChannel, into decoder: inout FrameDecoder, by limit: Duration
     ) async throws(LinkError) -> Int {
@@ -115,17 +117,17 @@ struct FrameLink {
     private static func readNow(
         from channel: any SecureChannel, into decoder: inout FrameDecoder
     ) throws(StreamError) -> Int? {
-        if decoder.awaitsSealed, let passage = channel.sealedPassage {
+        if decoder.awaitsSealed, let transport = channel.sealedRecords {
             return try decoder.fillSealed { payload, filled throws(StreamError) -> Int? in
-                try passage.readSealedNow(into: payload, from: filled)
+                try transport.readSealedNow(into: payload, from: filled)
             }
         }
-        return try decoder.fill { room throws(StreamError) -> Int? in
-            try channel.readNow(into: room)
+        return try decoder.fill { destination throws(StreamError) -> Int? in
+            try channel.readNow(into: destination)
         }
     }
 
-    /// The first frame of a connection.
+    /// Reads the first frame of a connection.
     static func firstFrame(
         from channel: any SecureChannel, into decoder: inout FrameDecoder, deadline: Instant
     ) async throws(LinkError) -> Frame {
@@ -139,11 +141,11 @@ struct FrameLink {
     // MARK: Writing
 
     private func write() async throws(LinkError) {
-        let checksParts = self.channel.sealedPassage == nil
+        let needsChecksums = self.channel.sealedRecords == nil
         var spare: [UInt8] = []
         var turn = 0
         while true {
-            switch self.end.writerStep(spare: &spare, checksParts: checksParts) {
+            switch self.end.writerStep(spare: &spare, needsChecksums: needsChecksums) {
             case .stop: return
             case .wait: await withUnsafeContinuation { self.end.park(writer: $0) }
             case .write(let batch):
@@ -154,7 +156,7 @@ struct FrameLink {
                 spare = batch.frames
                 if turn >= Self.turnBytes {
                     turn = 0
-                    await self.letOthersRun()
+                    await self.yield()
                 }
             }
         }
@@ -162,11 +164,11 @@ struct FrameLink {
 
     private func write(_ batch: OutgoingBatch) async throws(StreamError) {
         var written = 0
-        if batch.isPartSealed, let passage = self.channel.sealedPassage {
-            // The end of the frames is the header of the part.
+        if batch.isPartSealed, let transport = self.channel.sealedRecords {
+            // `frames` ends with the header of the sealed part.
             let ahead = min(batch.frames.count, SealedRecord.plainLimitBytes)
             try await self.write(batch, from: &written, to: batch.frames.count - ahead)
-            while try !Self.writeSealedNow(batch, from: written, through: passage) {
+            while try !Self.writeSealedNow(batch, from: written, through: transport) {
                 try await self.writable()
             }
         } else {
@@ -175,7 +177,7 @@ struct FrameLink {
     }
 
     private func writable() async throws(StreamError) {
-        try await self.channel.writable(by: self.channel.loop.now + self.limits.silenceLimit)
+        try await self.channel.writable(by: self.channel.loop.now + self.limits.idleTimeout)
     }
 
     private func write(
@@ -189,13 +191,13 @@ struct FrameLink {
     }
 
     private static func writeSealedNow(
-        _ batch: OutgoingBatch, from start: Int, through passage: any SealedPassage
+        _ batch: OutgoingBatch, from start: Int, through transport: any SealedRecordTransport
     ) throws(StreamError) -> Bool {
         let result: Result<Bool, StreamError> = batch.frames.withUnsafeBytes { frames in
             batch.part.withUnsafeBytes { part in
                 let ahead = UnsafeRawBufferPointer(rebasing: frames[start...])
                 do throws(StreamError) {
-                    return .success(try passage.writeNow(ahead, thenSealed: part))
+                    return .success(try transport.writeNow(ahead, thenSealed: part))
                 } catch { return .failure(error) }
             }
         }
@@ -221,10 +223,10 @@ struct FrameLink {
         return try result.get()
     }
 
-    /// Says that this side is there whenever it has said nothing for a while. Each side does so,
-    /// so that nobody needs to answer.
+    /// Sends a ping whenever nothing was written for an interval. Both sides do this, so pings need
+    /// no reply.
     ///
-    /// Links look at the same moments, and so do all nodes of one machine: one wake-up serves many.
+    /// The checks are aligned to the clock, so that one wakeup serves all links on a machine.
     private func keepAlive() async {
         var batchesBefore = self.end.batchesTaken
         let interval = UInt64(self.limits.pingInterval.wholeNanoseconds)
@@ -239,8 +241,8 @@ struct FrameLink {
         }
     }
 
-    /// Cancellation shows at the next read or write, on the closed channel.
-    private func letOthersRun() async {
+    /// Yields to other tasks. After cancellation, the next read or write finds the channel closed.
+    private func yield() async {
         do { try await self.channel.loop.sleep(for: .zero) } catch { return }
     }
 }

@@ -4,8 +4,8 @@ import Primitives
 import Wire
 
 extension Hello {
-    /// What the other end says when all is well.
-    var answer: Hello {
+    /// The hello that the peer is expected to reply with.
+    var reply: Hello {
         Hello(
             lane: self.lane, sender: self.addressee, addressee: self.sender,
             cluster: self.cluster)
@@ -26,7 +26,9 @@ extension Hello {
             from: channel, into: &decoder, deadline: deadline)
         guard frame.kind == .hello else { throw .unexpected(frame.kind) }
         do throws(FormatError) { return try Hello(decoding: frame.payload) } catch {
-            if case .unknownVersion(let version) = error { throw .otherRelease(version: version) }
+            if case .unknownVersion(let version) = error {
+                throw .versionMismatch(version: version)
+            }
             throw .format(error)
         }
     }

@@ -2,16 +2,32 @@ import IORuntime
 import Primitives
 import Wire
 
-/// Why a connection between nodes was given up.
+/// The reason that a connection between nodes was closed.
 enum LinkError: Error, Equatable {
     case stream(StreamError)
     case format(FormatError)
-    /// The frame is not one that its sender may send now.
+    /// The frame violates the protocol in the current state.
     case unexpected(FrameKind)
-    /// The other end is not who it should be.
+    /// The peer's identity does not match its certificate, or is not the expected one.
     case wrongPeer(claimed: NodeID)
-    /// The other end runs another release, which speaks this version.
-    case otherRelease(version: Int)
-    /// The other end is a node that was removed from the cluster.
+    /// The peer runs a release with a different protocol version.
+    case versionMismatch(version: Int)
+    /// The peer was removed from the cluster.
     case revoked(NodeID)
+}
+
+extension LinkError: CustomStringConvertible {
+    var description: String {
+        switch self {
+        case .stream(let error): "\(error)"
+        case .format(let error): "malformed frame: \(error)"
+        case .unexpected(let kind): "protocol violation: unexpected frame of type \(kind.rawValue)"
+        case .wrongPeer(let node):
+            "the identity of node \(node) does not match its certificate or address"
+        case .versionMismatch(let version):
+            "the peer uses protocol version \(version) and this node uses "
+                + "\(Hello.currentVersion); run the same release on all nodes"
+        case .revoked(let node): "node \(node) was removed from the cluster"
+        }
+    }
 }

@@ -3,8 +3,8 @@ import Primitives
 import Synchronization
 import Telemetry
 
-/// A node's calls and messages to itself: the same bounds, deadlines and faults as over a
-/// connection, without the connection.
+/// Delivers a node's calls and messages to itself, with the same limits, deadlines and errors as a
+/// connection.
 final class LocalLane: Sendable {
     private struct Call {
         let caller: CallContinuation
@@ -23,13 +23,13 @@ final class LocalLane: Sendable {
     }
 
     private let context: PeerContext
-    private let answerer: any PeerAnswerer
+    private let responder: any PeerResponder
     private let timer: DeadlineTimer
     private let state = Mutex(State())
 
-    init(context: PeerContext, answerer: any PeerAnswerer) {
+    init(context: PeerContext, responder: any PeerResponder) {
         self.context = context
-        self.answerer = answerer
+        self.responder = responder
         self.timer = DeadlineTimer(loop: context.loop)
     }
 
@@ -65,7 +65,7 @@ final class LocalLane: Sendable {
         if let refusal { return caller.resume(returning: .failure(refusal)) }
         self.arm(deadline)
         let task = self.context.loop.spawn {
-            switch await self.answerer.answer(request, from: self.context.node) {
+            switch await self.responder.respond(to: request, from: self.context.node) {
             case .response(let response): self.finish(id, .success(response))
             case .refused(let code, let message):
                 self.finish(id, .failure(.refused(code: code, message: message)))
@@ -107,8 +107,7 @@ final class LocalLane: Sendable {
 
     // MARK: Messages
 
-    /// Hands the message over from a task of its own: the sender may stand where the receiver must
-    /// not be entered.
+    /// Delivers a message from a separate task, so that the receiver is never called reentrantly.
     func send(_ message: [UInt8], kind: UInt16) {
         let (isQueued, begins) = self.state.withLock { state -> (Bool, Bool) in
             guard !state.isClosed, message.count <= PeerLimits.messageLimitBytes,
@@ -126,7 +125,7 @@ final class LocalLane: Sendable {
 
     private func deliver() {
         while let message = self.nextMessage() {
-            self.answerer.receive(message.bytes, kind: message.kind, from: self.context.node)
+            self.responder.receive(message.bytes, kind: message.kind, from: self.context.node)
         }
     }
 

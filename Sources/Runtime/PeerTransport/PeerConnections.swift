@@ -5,8 +5,8 @@ import Synchronization
 import Telemetry
 import Wire
 
-/// Who a node is in the transport, and what it uses.
-package struct PeerIdentityCard: Sendable {
+/// A node's identity, and the TLS configuration that proves it.
+package struct PeerCredentials: Sendable {
     package var node: NodeID
     package var cluster: ClusterID
     package var security: any ChannelSecurity
@@ -17,17 +17,17 @@ package struct PeerIdentityCard: Sendable {
     }
 }
 
-/// Connects the calls of one node: those to other nodes over two lanes each, those to itself
-/// straight to its own answerer, by the same rules. Also answers the calls of others.
+/// A node's connections to its peers. It makes calls over two lanes per peer, serves the peers'
+/// calls, and passes calls to itself directly to its responder.
 ///
-/// Callers may be on any loop. The connections live on `loop`, so callers there pay no thread
-/// switch; a node whose other loops make many calls gives each loop a switchboard of its own.
+/// It can be called from any loop. The connections run on `loop`, so callers there avoid a thread
+/// switch. A node that makes many calls from other loops should create an instance for each.
 package final class PeerConnections: Peers {
     private struct State {
         var peers: [NodeID: Peer] = [:]
         var sessions: [UInt64: PeerSession] = [:]
         var lastSession: UInt64 = 0
-        /// Nodes that are neither answered nor called.
+        /// The nodes that are neither served nor called.
         var revoked: Set<NodeID> = []
         var listeners: [any Listener] = []
         var isDraining = false
@@ -46,19 +46,21 @@ package final class PeerConnections: Peers {
     }
 
     private let context: PeerContext
-    private let answerer: any PeerAnswerer
+    private let responder: any PeerResponder
     private let local: LocalLane
     private let events: @Sendable (PeerEvent) -> Void
     private let requestBudget: ByteBudget
     private let responseBudget: ByteBudget
     private let state = Mutex(State())
 
+    /// Creates the transport. Call `listen` to serve peers, and `setAddresses` to call them.
+    ///
     /// - Parameters:
-    ///   - answerer: answers calls that arrive, and this node's own to itself.
-    ///   - events: told on `loop` of each change; must return at once.
+    ///   - responder: Serves incoming calls, including this node's own.
+    ///   - events: Called on `loop` when a connection changes state. It must not block.
     package init(
-        environment: any Environment, loop: any EventLoop, identity: PeerIdentityCard,
-        answerer: any PeerAnswerer, limits: PeerLimits = PeerLimits(),
+        environment: any Environment, loop: any EventLoop, identity: PeerCredentials,
+        responder: any PeerResponder, limits: PeerLimits = PeerLimits(),
         metrics: PeerMetrics = PeerMetrics(MetricsRegistry()), log: Logger = .silent,
         events: @escaping @Sendable (PeerEvent) -> Void = { _ in }
     ) {
@@ -66,14 +68,14 @@ package final class PeerConnections: Peers {
             environment: environment, loop: loop, security: identity.security,
             node: identity.node, cluster: identity.cluster, limits: limits, metrics: metrics,
             log: log.component("peer"))
-        self.answerer = answerer
-        self.local = LocalLane(context: self.context, answerer: answerer)
+        self.responder = responder
+        self.local = LocalLane(context: self.context, responder: responder)
         self.events = events
         self.requestBudget = ByteBudget(limitBytes: limits.requestBudgetBytes)
         self.responseBudget = ByteBudget(limitBytes: limits.responseBudgetBytes)
     }
 
-    // MARK: Asking
+    // MARK: Client
 
     package func call(
         _ node: NodeID, _ request: PeerRequest, lane: Lane, deadline: Instant
@@ -121,8 +123,8 @@ package final class PeerConnections: Peers {
         }
     }
 
-    /// Says where all other nodes are. Connections to nodes that are not listed are closed; the
-    /// others stay, and dial the new address when they next dial.
+    /// Sets the addresses of all other nodes. Connections to unlisted nodes are closed. The others
+    /// stay open, and use the new address at their next dial.
     package func setAddresses(_ addresses: [NodeID: SocketAddress]) {
         let closed = self.state.withLock { state -> [Peer] in
             guard !state.isClosed else { return [] }
@@ -145,8 +147,7 @@ package final class PeerConnections: Peers {
         }
     }
 
-    /// From now on these nodes, and those named before, are neither answered nor called: their
-    /// certificates are good for nothing any more.
+    /// Permanently disconnects and rejects these nodes, in addition to those revoked earlier.
     package func revoke(_ nodes: [NodeID]) {
         let (peers, sessions) = self.state.withLock { state -> ([Peer], [PeerSession]) in
             let new = nodes.filter { state.revoked.insert($0).inserted }
@@ -157,7 +158,7 @@ package final class PeerConnections: Peers {
         for peer in peers {
             for lane in Lane.allCases { peer.lane(lane).close() }
         }
-        // Sessions are closed on their loop.
+        // Sessions must be closed on their loop.
         self.context.loop.spawn { for session in sessions { session.close() } }
     }
 
@@ -170,9 +171,11 @@ package final class PeerConnections: Peers {
         return Peer(control: lane(.control), bulk: lane(.bulk))
     }
 
-    // MARK: Answering
+    // MARK: Server
 
-    /// Listens for the other nodes, and says on which address (port 0 asks for a free one).
+    /// Listens for peers and returns the bound address. Port 0 picks a free port.
+    ///
+    /// - Throws: `StreamError` if the address cannot be bound.
     @discardableResult
     package func listen(on address: SocketAddress) throws(StreamError) -> SocketAddress {
         let listener = try self.context.environment.listen(on: address, loop: self.context.loop)
@@ -190,8 +193,8 @@ package final class PeerConnections: Peers {
             let stream: any ByteStream
             do throws(StreamError) { stream = try await listener.accept() } catch {
                 if error == .closed { return }
-                // Out of descriptors, or a connection that ended before it was taken.
-                self.context.log.warning("cannot accept a peer", ["fault": "\(error)"])
+                // Out of descriptors, or the connection closed before it was accepted.
+                self.context.log.warning("cannot accept a peer connection", ["error": "\(error)"])
                 do { try await self.context.loop.sleep(for: .milliseconds(10)) } catch { return }
                 continue
             }
@@ -203,30 +206,32 @@ package final class PeerConnections: Peers {
         let from = stream.remoteAddress
         var decoder = FrameDecoder()
         do throws(LinkError) {
-            let (channel, hello) = try await self.greet(stream, &decoder)
+            let (channel, hello) = try await self.handshake(stream, &decoder)
             let session = PeerSession(
                 peer: hello.sender, channel: channel, context: self.context,
-                budget: self.requestBudget, answerer: self.answerer)
+                budget: self.requestBudget, responder: self.responder)
             guard let number = self.add(session) else { return session.close() }
-            // Who calls us can be called.
+            // The peer is evidently up, so redial it now.
             if let peer = self.state.withLock({ $0.peers[hello.sender] }) {
-                for lane in Lane.allCases { peer.lane(lane).nudge() }
+                for lane in Lane.allCases { peer.lane(lane).skipBackoff() }
             }
             let failure = await session.run(decoder)
             self.state.withLock { $0.sessions[number] = nil }
             self.context.log.debug(
-                "session ended", ["peer": hello.sender, "lane": hello.lane, "error": "\(failure)"])
+                "inbound connection closed",
+                ["peer": hello.sender, "lane": hello.lane, "error": "\(failure)"])
         } catch {
             if case .wrongPeer = error { self.context.metrics.refusedIdentities.add() }
             if case .revoked = error { self.context.metrics.refusedCertificates.add() }
-            self.context.log.warning("peer refused", ["address": from, "error": "\(error)"])
+            self.context.log.warning(
+                "peer connection rejected", ["address": from, "error": "\(error)"])
         }
     }
 
-    private func greet(
+    private func handshake(
         _ stream: any ByteStream, _ decoder: inout FrameDecoder
     ) async throws(LinkError) -> (any SecureChannel, Hello) {
-        let deadline = self.context.loop.now + self.context.limits.handshakeLimit
+        let deadline = self.context.loop.now + self.context.limits.handshakeTimeout
         let channel: any SecureChannel
         do throws(StreamError) {
             channel = try await self.context.security.secure(
@@ -240,7 +245,7 @@ package final class PeerConnections: Peers {
             guard !self.state.withLock({ $0.revoked.contains(hello.sender) }) else {
                 throw .revoked(hello.sender)
             }
-            try await hello.answer.write(to: channel, deadline: deadline)
+            try await hello.reply.write(to: channel, deadline: deadline)
             return (channel, hello)
         } catch {
             channel.close()
@@ -258,9 +263,9 @@ package final class PeerConnections: Peers {
         }
     }
 
-    // MARK: Ending
+    // MARK: Shutdown
 
-    /// Takes no new calls, lets those under way end until `deadline`, then closes everything.
+    /// Refuses new calls, waits until `deadline` for those in flight, and then closes everything.
     package func shutDown(by deadline: Instant) async {
         let (listeners, sessions) = self.state.withLock { state in
             state.isDraining = true
@@ -283,7 +288,7 @@ package final class PeerConnections: Peers {
             && sessions.allSatisfy(\.isIdle)
     }
 
-    /// Closes everything at once; calls under way fail.
+    /// Closes everything immediately. Calls in flight fail.
     package func close() {
         let (listeners, peers, sessions) = self.state.withLock { state in
             state.isDraining = true
@@ -303,7 +308,7 @@ package final class PeerConnections: Peers {
             for lane in Lane.allCases { peer.lane(lane).close() }
         }
         self.local.close()
-        // Sessions are closed on their loop.
+        // Sessions must be closed on their loop.
         self.context.loop.spawn { for session in sessions { session.close() } }
     }
 }

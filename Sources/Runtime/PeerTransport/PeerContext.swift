@@ -3,7 +3,7 @@ import IORuntime
 import Primitives
 import Telemetry
 
-/// What all parts of one node's transport share.
+/// The dependencies shared by all parts of a node's transport.
 struct PeerContext: Sendable {
     let environment: any Environment
     let loop: any EventLoop
@@ -19,39 +19,42 @@ struct PeerContext: Sendable {
     }
 }
 
-/// What the transport counts.
+/// The transport's metrics.
 package struct PeerMetrics: Sendable {
     package let calls: Counter
     package let failedCalls: Counter
-    package let answers: Counter
+    package let servedCalls: Counter
     package let messages: Counter
     package let droppedMessages: Counter
     package let connections: Counter
     package let lostConnections: Counter
-    /// Peers that showed no certificate, another node's, or another cluster's.
+    /// Connections whose peer had an unexpected identity.
     package let refusedIdentities: Counter
-    /// Connections of nodes that were removed from the cluster.
+    /// Connections from nodes that were removed from the cluster.
     package let refusedCertificates: Counter
 
     package init(_ registry: MetricsRegistry) {
         self.calls = registry.counter("holdfast_peer_calls_total", help: "Calls to other nodes.")
         self.failedCalls = registry.counter(
-            "holdfast_peer_calls_failed_total", help: "Calls to other nodes without a response.")
-        self.answers = registry.counter("holdfast_peer_answers_total", help: "Calls answered.")
+            "holdfast_peer_calls_failed_total", help: "Calls to other nodes that failed.")
+        self.servedCalls = registry.counter(
+            "holdfast_peer_calls_served_total", help: "Calls served for other nodes.")
         self.messages = registry.counter(
             "holdfast_peer_messages_total", help: "One-way messages sent.")
         self.droppedMessages = registry.counter(
             "holdfast_peer_messages_dropped_total",
-            help: "One-way messages dropped: peer not reachable or queue full.")
+            help: "One-way messages dropped because the peer was unreachable or the queue was full."
+        )
         self.connections = registry.counter(
-            "holdfast_peer_connections_total", help: "Connections to other nodes made.")
+            "holdfast_peer_connections_total", help: "Connections established to other nodes.")
         self.lostConnections = registry.counter(
-            "holdfast_peer_connections_lost_total", help: "Connections to other nodes that broke.")
+            "holdfast_peer_connections_lost_total",
+            help: "Connections to other nodes that were lost.")
         self.refusedIdentities = registry.counter(
             "holdfast_peer_identities_refused_total",
-            help: "Connections refused because the other end was not who it should be.")
+            help: "Connections rejected because the peer's identity did not match.")
         self.refusedCertificates = registry.counter(
             "holdfast_certificates_refused_total",
-            help: "Connections refused because the other node was removed from the cluster.")
+            help: "Connections rejected because the peer was removed from the cluster.")
     }
 }

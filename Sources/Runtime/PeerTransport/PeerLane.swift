@@ -5,11 +5,11 @@ import Synchronization
 import Telemetry
 import Wire
 
-/// The asking side of one lane to one peer: carries out what its `CallClient` decides, and keeps the
-/// connection up once it was needed.
+/// The client side of one lane to one peer. It performs the effects of its `CallClient`, and keeps
+/// the connection open after its first use.
 ///
-/// Callers come from any loop, so the end stands behind a lock that is held for a decision and
-/// never across a wait; the connection itself lives on the transport's loop.
+/// Callers may be on any loop, so the state machine is guarded by a lock that is never held across
+/// a wait. The connection runs on the transport's loop.
 final class PeerLane: Sendable {
     let node: NodeID
     let lane: Lane
@@ -54,7 +54,7 @@ final class PeerLane: Sendable {
                     $0.begin(
                         id, request, deadline: deadline, now: now, caller: caller, into: &$1)
                 }
-                // A cancellation before `begin` has found no call to cancel.
+                // A cancellation before `begin` found no call to cancel.
                 if Task.isCancelled { self.cancel(id) }
             }
         } onCancel: {
@@ -75,18 +75,18 @@ final class PeerLane: Sendable {
         if !isQueued { self.context.metrics.droppedMessages.add() }
     }
 
-    /// The peer is known to be there: the next dial need not wait.
-    func nudge() { self.dialing.withLock { $0.pause }?.cancel() }
+    /// Ends the backoff early, because the peer is known to be up.
+    func skipBackoff() { self.dialing.withLock { $0.pause }?.cancel() }
 
     func move(to address: SocketAddress) {
         let isNew = self.dialing.withLock { dialing in
             defer { dialing.address = address }
             return dialing.address != address
         }
-        if isNew { self.nudge() }
+        if isNew { self.skipBackoff() }
     }
 
-    /// Gives the lane up for ever; its calls fail.
+    /// Closes the lane permanently and fails its calls.
     func close() {
         self.change { $0.close(into: &$1) }
         let (task, channel) = self.dialing.withLock { dialing in
@@ -94,22 +94,23 @@ final class PeerLane: Sendable {
             return (dialing.task, dialing.channel)
         }
         task?.cancel()
-        self.nudge()
+        self.skipBackoff()
         self.timer.disarm()
-        // A channel is used on its loop only.
+        // A channel must be used on its own loop.
         if let channel { self.context.loop.spawn { channel.close() } }
     }
 
     // MARK: Effects
 
-    private func change<Value>(_ decide: (inout CallClient, inout AskingEffects) -> Value) -> Value {
-        var effects = AskingEffects()
+    private func change<Value>(_ decide: (inout CallClient, inout ClientEffects) -> Value) -> Value
+    {
+        var effects = ClientEffects()
         let value = self.end.withLock { decide(&$0, &effects) }
-        self.carryOut(effects)
+        self.perform(effects)
         return value
     }
 
-    private func carryOut(_ effects: AskingEffects) {
+    private func perform(_ effects: ClientEffects) {
         effects.wakeWriter?.resume()
         if effects.dial { self.startDialing() }
         if let deadline = effects.armDeadline {
@@ -145,7 +146,8 @@ final class PeerLane: Sendable {
         if isClosed { task.cancel() }
     }
 
-    /// Dials, serves, and dials again: at once after a loss, else after a pause that grows.
+    /// Dials and serves in a loop. It redials immediately after a disconnect, and with exponential
+    /// backoff after a failure.
     private func stayConnected() async {
         var failures = 0
         var isKnownGone = false
@@ -162,10 +164,10 @@ final class PeerLane: Sendable {
                 }
                 let start = self.context.loop.now
                 await self.serve(channel, decoder)
-                // One loss is followed at once, because the outcome of that dial tells whether the
-                // peer has ended. Connections that keep breaking are a failure like any other.
+                // Redial at once after a single disconnect, to learn whether the peer has exited.
+                // Repeated disconnects count as failures.
                 let lasted = self.context.loop.now - start
-                failures = lasted >= self.context.limits.silenceLimit ? 0 : failures + 1
+                failures = lasted >= self.context.limits.idleTimeout ? 0 : failures + 1
                 if failures <= 1 { continue }
             } catch {
                 failures += 1
@@ -173,7 +175,7 @@ final class PeerLane: Sendable {
                     reported = error
                     self.context.log.info(
                         "cannot reach peer",
-                        ["peer": self.node, "lane": self.lane, "fault": "\(error)"])
+                        ["peer": self.node, "lane": self.lane, "error": "\(error)"])
                 }
                 self.dialFailed(error, isKnownGone: &isKnownGone)
             }
@@ -191,7 +193,7 @@ final class PeerLane: Sendable {
         }
     }
 
-    /// Serves one connection to its end.
+    /// Serves a connection until it closes.
     private func serve(_ channel: any SecureChannel, _ decoder: FrameDecoder) async {
         let isClosed = self.dialing.withLock { dialing in
             dialing.channel = channel
@@ -207,14 +209,14 @@ final class PeerLane: Sendable {
         self.dialing.withLock { $0.channel = nil }
         self.context.metrics.lostConnections.add()
         self.context.log.info(
-            "connection ended", ["peer": self.node, "lane": self.lane, "fault": "\(error)"])
+            "connection lost", ["peer": self.node, "lane": self.lane, "error": "\(error)"])
         if self.lane == .control { self.events(.lost(self.node)) }
     }
 
     private func dial(_ decoder: inout FrameDecoder) async throws(LinkError) -> any SecureChannel {
         let context = self.context
         let address = self.dialing.withLock { $0.address }
-        let deadline = context.loop.now + context.limits.handshakeLimit
+        let deadline = context.loop.now + context.limits.handshakeTimeout
         let channel: any SecureChannel
         do throws(StreamError) {
             let stream = try await context.environment.connect(
@@ -231,8 +233,8 @@ final class PeerLane: Sendable {
                 lane: self.lane, sender: context.node, addressee: self.node,
                 cluster: context.cluster)
             try await hello.write(to: channel, deadline: deadline)
-            let answer = try await Hello.read(from: channel, &decoder, deadline: deadline)
-            guard answer == hello.answer else { throw .wrongPeer(claimed: answer.sender) }
+            let reply = try await Hello.read(from: channel, &decoder, deadline: deadline)
+            guard reply == hello.reply else { throw .wrongPeer(claimed: reply.sender) }
             return channel
         } catch {
             channel.close()
@@ -243,7 +245,7 @@ final class PeerLane: Sendable {
     private func pause(for span: Duration) async {
         let loop = self.context.loop
         let pause = loop.spawn {
-            // Cut short by a nudge.
+            // `skipBackoff` cancels this sleep.
             do { try await loop.sleep(for: span) } catch { return }
         }
         let isClosed = self.dialing.withLock { dialing in
@@ -256,11 +258,11 @@ final class PeerLane: Sendable {
     }
 }
 
-extension PeerLane: LinkEnd {
-    func writerStep(spare: inout [UInt8], checksParts: Bool) -> WriterStep {
+extension PeerLane: LinkEndpoint {
+    func writerStep(spare: inout [UInt8], needsChecksums: Bool) -> WriterStep {
         let now = self.context.loop.now
         return self.change {
-            $0.writerStep(spare: &spare, checksParts: checksParts, now: now, into: &$1)
+            $0.writerStep(spare: &spare, needsChecksums: needsChecksums, now: now, into: &$1)
         }
     }
 
@@ -281,7 +283,7 @@ extension PeerLane: LinkEnd {
 
     func ping() { self.change { $0.ping(into: &$1) } }
 
-    var batchesTaken: UInt64 { self.end.withLock { $0.outbox.batchesTaken } }
+    var batchesTaken: UInt64 { self.end.withLock { $0.sendQueue.batchesTaken } }
 
     func disconnected() { self.change { $0.disconnected(into: &$1) } }
 }

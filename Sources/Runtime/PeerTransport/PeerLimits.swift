@@ -1,47 +1,48 @@
 import Primitives
 
-/// The bounds of the transport between nodes. All nodes of a cluster use the same ones; a value, so
-/// that tests can make them small.
+/// The limits of the transport between nodes. All nodes of a cluster use the same values; tests use
+/// smaller ones.
 package struct PeerLimits: Sendable {
-    /// The longest head of a request or a response.
+    /// The maximum size of a request or response head.
     package static let headLimitBytes = 192 << 10
-    /// The longest body of a request or a response: a chunk and its framing, with room to spare.
+    /// The maximum size of a request or response body. It comfortably fits a chunk with its
+    /// framing.
     package static let bodyLimitBytes = 32 << 20
-    /// The longest message.
+    /// The maximum size of a message.
     package static let messageLimitBytes = 8 << 20
-    /// A request with a body from this size on travels on the bulk lane.
+    /// Requests with a body of at least this size use the bulk lane.
     package static let bulkSizeBytes = 64 << 10
-    /// What one frame carries of a body or a message, so that another call's turn comes soon.
+    /// The maximum part of a body or message per frame, which bounds the delay for other calls.
     package static let partSizeBytes = 128 << 10
-    /// A body up to this size may be sent unasked; for a larger one the receiver first gives credit.
+    /// Bodies up to this size may be sent eagerly. Larger ones wait for the receiver's credit.
     package static let eagerBodyBytes = 256 << 10
 
-    /// Bodies sent unasked and not yet answered, for each connection.
+    /// The maximum total size of eager bodies without a response, per connection.
     package var eagerWindowBytes = 4 << 20
-    /// Calls under way or waiting on one connection; one more is `overloaded`.
+    /// The maximum calls in flight or waiting per connection. Further calls fail as `overloaded`.
     package var callsInFlight = 4_096
-    /// Bytes of calls in one connection's write queue; calls beyond wait within their deadlines.
+    /// The maximum bytes of calls in a connection's write queue. Further calls wait.
     package var writeQueueBytes = 16 << 20
-    /// Bytes of messages in one connection's write queue; a message beyond is dropped.
+    /// The maximum bytes of messages in a connection's write queue. Further messages are dropped.
     package var messageQueueBytes = 16 << 20
-    /// Bodies of requests that a node holds credit out for or answers.
+    /// The memory for request bodies that a node has granted credit for or is serving.
     package var requestBudgetBytes = 64 << 20
-    /// Bodies of responses that a node holds credit out for.
+    /// The memory for response bodies that a node has granted credit for.
     package var responseBudgetBytes = 64 << 20
 
-    /// Making a connection, secure and introduced, takes at most so long.
-    package var handshakeLimit: Duration = .seconds(3)
-    /// Who has written nothing for so long says that it is still there.
+    /// The timeout for connecting, including the TLS handshake and the hello.
+    package var handshakeTimeout: Duration = .seconds(3)
+    /// A ping is sent after this long without a write.
     package var pingInterval: Duration = .seconds(1)
-    /// A connection on which nothing was heard, or nothing could be written, for so long is closed.
-    package var silenceLimit: Duration = .seconds(3)
-    /// The wait after the first failed dial; it doubles with each, and half of it is random.
+    /// A connection is closed if nothing is received, or a write is blocked, for this long.
+    package var idleTimeout: Duration = .seconds(3)
+    /// The backoff after the first failed dial. It doubles with each failure, up to the ceiling.
     package var backoffFloor: Duration = .milliseconds(50)
     package var backoffCeiling: Duration = .seconds(2)
 
     package init() {}
 
-    /// The wait before dial number `failures + 1`, half of it decided by `random` (any number).
+    /// Returns the backoff before dial number `failures + 1`. Half of it is jitter from `random`.
     func backoff(failures: Int, random: UInt64) -> Duration {
         let doubled = self.backoffFloor * (1 << min(failures, 16))
         let whole = min(doubled, self.backoffCeiling).wholeNanoseconds

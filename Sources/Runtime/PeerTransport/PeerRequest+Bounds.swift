@@ -1,7 +1,7 @@
 extension PeerRequest {
     var bodyBytes: Int { self.body.reduce(0) { $0 + $1.count } }
 
-    /// The fault of a request over the bounds of a call; nil when it is within.
+    /// The error for a request that exceeds the size limits, or `nil` if it does not.
     var tooLarge: CallError? {
         if self.head.count > PeerLimits.headLimitBytes {
             return .tooLarge(sizeBytes: self.head.count, limitBytes: PeerLimits.headLimitBytes)

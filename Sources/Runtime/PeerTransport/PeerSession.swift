@@ -5,55 +5,55 @@ import Synchronization
 import Telemetry
 import Wire
 
-/// The answering side of one connection that a peer has made: carries out what its `CallServer`
-/// decides, and runs the answerer.
+/// The server side of an incoming connection. It performs the effects of its `CallServer`, and runs
+/// the responder.
 final class PeerSession: Sendable {
     let peer: NodeID
     private let context: PeerContext
     private let budget: ByteBudget
-    private let answerer: any PeerAnswerer
+    private let responder: any PeerResponder
     private let channel: any SecureChannel
     private let end: Mutex<CallServer>
 
     init(
         peer: NodeID, channel: any SecureChannel, context: PeerContext, budget: ByteBudget,
-        answerer: any PeerAnswerer
+        responder: any PeerResponder
     ) {
         self.peer = peer
         self.channel = channel
         self.context = context
         self.budget = budget
-        self.answerer = answerer
+        self.responder = responder
         self.end = Mutex(CallServer(limits: context.limits))
     }
 
-    /// Serves the connection to its end, and says why it ended.
+    /// Serves the connection and returns the error that ended it.
     func run(_ decoder: FrameDecoder) async -> LinkError {
         await FrameLink(channel: self.channel, end: self, limits: self.context.limits).run(decoder)
     }
 
-    /// Takes no more calls.
+    /// Starts refusing new calls.
     func drain() { self.end.withLock { $0.drain() } }
 
-    /// Nothing is being answered and nothing waits to be written.
-    var isIdle: Bool { self.end.withLock { $0.callsUnderWay == 0 && !$0.hasUnwritten } }
+    /// Whether there are no calls in flight and no unsent output.
+    var isIdle: Bool { self.end.withLock { $0.callsInFlight == 0 && !$0.hasUnwritten } }
 
-    /// Gives the connection up. To be called on its loop.
+    /// Closes the connection. Must be called on its loop.
     func close() {
         self.channel.close()
         self.disconnected()
     }
 
     private func change<Value>(
-        _ decide: (inout CallServer, inout AnsweringEffects) -> Value
+        _ decide: (inout CallServer, inout ServerEffects) -> Value
     ) -> Value {
-        var effects = AnsweringEffects()
+        var effects = ServerEffects()
         let value = self.end.withLock { decide(&$0, &effects) }
-        self.carryOut(effects)
+        self.perform(effects)
         return value
     }
 
-    private func carryOut(_ effects: AnsweringEffects) {
+    private func perform(_ effects: ServerEffects) {
         effects.wakeWriter?.resume()
         for claim in effects.claims {
             self.budget.claim(claim.sizeBytes, as: claim.ticket) { [weak self] in
@@ -63,16 +63,16 @@ final class PeerSession: Sendable {
         for ticket in effects.releases { self.budget.release(ticket) }
         for task in effects.cancels { task.cancel() }
         for message in effects.messages {
-            self.answerer.receive(message.bytes, kind: message.kind, from: self.peer)
+            self.responder.receive(message.bytes, kind: message.kind, from: self.peer)
         }
         for (call, request) in effects.starts { self.start(call, request) }
     }
 
     private func start(_ call: UInt64, _ request: PeerRequest) {
         let task = self.channel.loop.spawn {
-            let answer = await self.answerer.answer(request, from: self.peer)
-            self.context.metrics.answers.add()
-            self.change { $0.answered(call, answer, into: &$1) }
+            let reply = await self.responder.respond(to: request, from: self.peer)
+            self.context.metrics.servedCalls.add()
+            self.change { $0.responded(call, reply, into: &$1) }
         }
         let isWanted = self.end.withLock { $0.started(call, task) }
         if !isWanted { task.cancel() }
@@ -84,9 +84,9 @@ final class PeerSession: Sendable {
     }
 }
 
-extension PeerSession: LinkEnd {
-    func writerStep(spare: inout [UInt8], checksParts: Bool) -> WriterStep {
-        self.end.withLock { $0.writerStep(spare: &spare, checksParts: checksParts) }
+extension PeerSession: LinkEndpoint {
+    func writerStep(spare: inout [UInt8], needsChecksums: Bool) -> WriterStep {
+        self.end.withLock { $0.writerStep(spare: &spare, needsChecksums: needsChecksums) }
     }
 
     func park(writer: UnsafeContinuation<Void, Never>) {

@@ -1,15 +1,20 @@
+// PeerTransport carries RPCs and one-way messages between nodes, multiplexed over mutual TLS, with
+// deadlines, cancellation and flow control. Start with `Peers` (the client interface) and
+// `PeerResponder` (the server interface). `PeerConnections` implements the transport around two
+// I/O-free state machines, `CallClient` and `CallServer`.
+
 import IORuntime
 import Primitives
 
-/// What one node asks of another. What the kinds and the bytes mean is between asker and answerer.
+/// A request to another node. The transport does not interpret its kind or bytes.
 package struct PeerRequest: Sendable, Equatable {
     package var kind: UInt16
-    /// At most `PeerLimits.headLimitBytes`.
+    /// The encoded request, at most `PeerLimits.headLimitBytes`.
     package var head: [UInt8]
-    /// Bulk pieces, sent one behind the other; where one ends and the next begins is not kept.
+    /// Bulk data, sent as one sequence of bytes. The boundaries between pieces are not preserved.
     package var body: [[UInt8]]
-    /// The body is ciphertext already, under a key that the other node does not need: it travels
-    /// proven, and is not encrypted once more. Only the sender knows.
+    /// Whether the body is already encrypted, so that the transport only authenticates it. The
+    /// receiver does not see this flag.
     package var isSealed: Bool
 
     package init(kind: UInt16, head: [UInt8], body: [[UInt8]] = [], isSealed: Bool = false) {
@@ -20,11 +25,12 @@ package struct PeerRequest: Sendable, Equatable {
     }
 }
 
+/// The response to a `PeerRequest`.
 package struct PeerResponse: Sendable, Equatable {
     package var head: [UInt8]
-    /// Received in one or several pieces, in order.
+    /// Bulk data, which may be received in several pieces.
     package var body: [[UInt8]]
-    /// As in `PeerRequest`.
+    /// Whether the body is already encrypted. See `PeerRequest.isSealed`.
     package var isSealed: Bool
 
     package init(head: [UInt8] = [], body: [[UInt8]] = [], isSealed: Bool = false) {
@@ -34,27 +40,28 @@ package struct PeerResponse: Sendable, Equatable {
     }
 }
 
-package enum PeerAnswer: Sendable, Equatable {
+/// A responder's result: a response or a refusal.
+package enum PeerReply: Sendable, Equatable {
     case response(PeerResponse)
-    /// No, for a reason that asker and answerer know by its code.
+    /// The call was refused. The application defines the codes.
     case refused(code: UInt16, message: String)
 }
 
-/// The answering side, one for each node. A node's own calls to itself come here too.
-package protocol PeerAnswerer: Sendable {
-    /// Answers one call. Runs in a task of its own on the connection's loop, which is cancelled
-    /// when the caller gives up or its deadline has passed.
-    func answer(_ request: PeerRequest, from peer: NodeID) async -> PeerAnswer
+/// Serves a node's incoming calls and messages, including those from itself.
+package protocol PeerResponder: Sendable {
+    /// Serves a call. It runs in its own task on the connection's loop, and is cancelled when the
+    /// caller cancels or times out.
+    func respond(to request: PeerRequest, from peer: NodeID) async -> PeerReply
 
-    /// Takes a message that wants no answer, in the order of sending for each connection. Hands it
-    /// over and returns: while it runs, nothing else is read from that connection.
+    /// Receives a one-way message, in order per connection. It must return quickly, because it
+    /// blocks reading from that connection.
     func receive(_ message: [UInt8], kind: UInt16, from peer: NodeID)
 }
 
-/// One of the two connections between a pair of nodes, so that small things never wait behind large
-/// ones. Raw values travel in the hello and are for ever.
+/// One of the two connections from a node to a peer, which keep small calls from queuing behind
+/// large ones. The raw values are on the wire and must never change.
 package enum Lane: UInt8, Sendable, CaseIterable, CustomStringConvertible {
-    /// Small calls, Raft's messages, heartbeats.
+    /// Small calls, Raft messages and heartbeats.
     case control = 1
     /// Requests and responses with large bodies.
     case bulk = 2
@@ -67,25 +74,28 @@ package enum Lane: UInt8, Sendable, CaseIterable, CustomStringConvertible {
     }
 }
 
-/// The asking side: reaches every node of the cluster, this one included.
+/// Sends calls and messages to any node of the cluster, including this one.
 package protocol Peers: Sendable {
-    /// Asks `node` and waits for its answer. The call travels on the bulk lane when its body is
-    /// `PeerLimits.bulkSizeBytes` or longer, else on the lane given.
+    /// Calls `node` and waits for its response.
     ///
-    /// - Parameter lane: `.bulk` for a request whose *response* will have a large body.
+    /// - Parameter lane: Pass `.bulk` if the *response* will be large. A request body of
+    ///   `PeerLimits.bulkSizeBytes` or more always uses the bulk lane.
+    /// - Throws: `CallError` if the call is refused or gets no response. Check `mayHaveRun` before
+    ///   retrying.
     func call(
         _ node: NodeID, _ request: PeerRequest, lane: Lane, deadline: Instant
     ) async throws(CallError) -> PeerResponse
 
-    /// Sends a message that wants no answer: best effort, never waits. Messages to one node on one
-    /// lane arrive in the order sent, or not at all. When the node is not reachable or its queue is
-    /// full (`PeerLimits.messageQueueBytes`), the *newest* message is dropped: what stands in the
-    /// queue is then still a run without holes, which is worth more to Raft's appends.
+    /// Sends a one-way message, best effort and without waiting.
+    ///
+    /// Messages to one node on one lane arrive in order or not at all. If the node is unreachable
+    /// or its queue is full (`PeerLimits.messageQueueBytes`), the *newest* message is dropped. That
+    /// keeps the queue free of gaps, which suits Raft's appends.
     func send(_ node: NodeID, kind: UInt16, _ message: [UInt8], lane: Lane)
 
-    /// Sends a message on the control lane before everything that waits there, also between the parts
-    /// of a longer message: for heartbeats, which keep their order among themselves alone. Longer
-    /// than `PeerLimits.partSizeBytes`, it waits its turn as any other.
+    /// Sends a message on the control lane ahead of all queued messages, for heartbeats. Urgent
+    /// messages are ordered only among themselves. One larger than `PeerLimits.partSizeBytes` is
+    /// queued normally.
     func sendUrgent(_ node: NodeID, kind: UInt16, _ message: [UInt8])
 }
 
@@ -101,47 +111,65 @@ extension Peers {
     }
 }
 
-/// What became of the connection to a node.
+/// A change in the state of the connection to a node.
 package enum PeerEvent: Sendable, Equatable {
-    /// The node can be reached.
+    /// The node is reachable.
     case up(NodeID)
-    /// The connection broke; another is being tried at once.
+    /// The connection was lost and is being redialed.
     case lost(NodeID)
-    /// The connection broke *and* nobody listens at the node's address: its process has ended. For
-    /// failover that need not wait for an election timeout.
+    /// The node's address refuses connections, so its process has exited. This allows failover
+    /// without waiting for an election timeout.
     case gone(NodeID)
 }
 
-/// Why a call has no response.
+/// The reason that a call has no response.
 package enum CallError: Error, Equatable, Sendable {
-    /// No connection could be made, or the address is not known. The call has not run.
+    /// The node's address is unknown or no connection could be established. The call has not run.
     case unreachable(NodeID)
-    /// The call may have run, unless `mayHaveRun` is false.
+    /// The deadline passed.
     case deadlineExceeded(mayHaveRun: Bool)
-    /// The service said no.
+    /// The responder refused the call.
     case refused(code: UInt16, message: String)
-    /// The connection broke while the call was under way.
+    /// The connection was lost during the call.
     case connectionLost(mayHaveRun: Bool)
-    /// Too many calls are waiting, here or there. The call has not run.
+    /// The client or server has too many calls in flight. The call has not run.
     case overloaded
     /// The caller's task was cancelled.
     case cancelled(mayHaveRun: Bool)
-    /// This side is shutting down. The call has not run.
+    /// The client or server is shutting down. The call has not run.
     case shuttingDown
-    /// The other side sent what cannot be read.
+    /// The response could not be decoded.
     case malformed(FormatError)
-    /// The request is larger than a call may be. The call has not run.
+    /// The request exceeds a size limit. The call has not run.
     case tooLarge(sizeBytes: Int, limitBytes: Int)
 
-    /// False when the call has certainly not run, so that it may be tried again without a thought.
+    /// False if the call has certainly not run, so that retrying it is always safe.
     package var mayHaveRun: Bool {
         switch self {
         case .unreachable, .overloaded, .shuttingDown, .tooLarge: false
         case .deadlineExceeded(let mayHaveRun), .connectionLost(let mayHaveRun),
             .cancelled(let mayHaveRun):
             mayHaveRun
-        // A refusal is the service's own word: it has run as far as it says.
+        // The responder ran. Only the refusal's code says how far it got.
         case .refused, .malformed: true
+        }
+    }
+}
+
+extension CallError: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .unreachable(let node): "node \(node) is unreachable"
+        case .deadlineExceeded: "timed out"
+        case .refused(let code, let message):
+            message.isEmpty ? "refused with code \(code)" : "refused: \(message)"
+        case .connectionLost: "connection lost"
+        case .overloaded: "too many calls in flight"
+        case .cancelled: "cancelled"
+        case .shuttingDown: "the node is shutting down"
+        case .malformed(let error): "malformed response: \(error)"
+        case .tooLarge(let sizeBytes, let limitBytes):
+            "request too large (\(sizeBytes) bytes; the limit is \(limitBytes))"
         }
     }
 }

@@ -4,22 +4,22 @@ import OrderedStorage
 import Primitives
 import Synchronization
 
-/// An open RocksDB with its families. It closes when the last reference goes, so whoever is in the
-/// middle of a call, and every snapshot and cursor, holds one: RocksDB aborts the process when it is
-/// closed before what was made from it is destroyed.
+/// An open RocksDB database and its column families. It closes when the last reference is released.
+/// Every call, snapshot and cursor holds one, because RocksDB aborts if it is closed while they
+/// exist.
 ///
-/// `@unchecked Sendable` because the pointers never change after `init`, and RocksDB allows every
-/// call made through them here from any thread (rocksdb/db.h; options are only read).
+/// `@unchecked Sendable`: the pointers are immutable, the options are only read, and RocksDB allows
+/// all of these calls from any thread (rocksdb/db.h).
 final class RocksDatabase: @unchecked Sendable {
     let options: StoreOptions
-    /// Snapshots and cursors that are alive.
+    /// The number of live snapshots and cursors.
     let views = Atomic<Int>(0)
 
-    /// RocksDB insists on a family of this name; unless the options have it, it stays empty.
+    /// RocksDB requires this family. It stays empty unless the options include it.
     private static let defaultFamily = "default"
 
     private let database: OpaquePointer
-    /// In the order of the options; RocksDB's own family stands last.
+    /// The families in the order of the options, followed by the default family if it was added.
     private let handles: [OpaquePointer?]
     private let cachedReads: OpaquePointer?
     private let durableReads: OpaquePointer?
@@ -28,27 +28,30 @@ final class RocksDatabase: @unchecked Sendable {
     private let bufferedWrites: OpaquePointer?
     private let unloggedWrites: OpaquePointer?
 
-    /// - Parameter isReadOnly: opens what was flushed, and neither locks nor changes the directory.
+    /// Opens the database. With `isReadOnly`, it sees flushed data, and neither locks nor changes
+    /// the directory.
     init(
         _ directory: String, _ options: StoreOptions, cache: OpaquePointer,
         isReadOnly: Bool = false
     ) throws(StoreError) {
-        let made = try makeRocksOptions(options, sharing: cache)
-        defer { rocksdb_options_destroy(made) }
+        let rocksOptions = try makeRocksOptions(options, sharing: cache)
+        defer { rocksdb_options_destroy(rocksOptions) }
         var names = options.families.map(\.name)
         if !names.contains(Self.defaultFamily) { names.append(Self.defaultFamily) }
         var handles = [OpaquePointer?](repeating: nil, count: names.count)
         let opened = try withCStrings(names) { (names) throws(StoreError) -> OpaquePointer? in
-            let familyOptions = [OpaquePointer?](repeating: made, count: names.count)
+            let familyOptions = [OpaquePointer?](repeating: rocksOptions, count: names.count)
             return try rocksCall {
                 isReadOnly
                     ? rocksdb_open_for_read_only_column_families(
-                        made, directory, Int32(names.count), names, familyOptions, &handles, 0, $0)
+                        rocksOptions, directory, Int32(names.count), names, familyOptions, &handles,
+                        0, $0)
                     : rocksdb_open_column_families(
-                        made, directory, Int32(names.count), names, familyOptions, &handles, $0)
+                        rocksOptions, directory, Int32(names.count), names, familyOptions, &handles,
+                        $0)
             }
         }
-        guard let opened else { throw .device("\(directory) did not open") }
+        guard let opened else { throw .device("cannot open \(directory)") }
         self.options = options
         self.database = opened
         self.handles = handles
@@ -73,8 +76,8 @@ final class RocksDatabase: @unchecked Sendable {
         rocksdb_close(self.database)
     }
 
-    /// Read options of RocksDB's `ReadTier` (rocksdb/options.h): 1 is `kBlockCacheTier`, memory
-    /// alone; 2 is `kPersistedTier`, past what is unlogged and unflushed.
+    /// Creates read options for a `ReadTier` (rocksdb/options.h). 1 is `kBlockCacheTier`, which
+    /// reads only memory. 2 is `kPersistedTier`, which skips unlogged data that is not yet flushed.
     private static func reads(tier: Int32) -> OpaquePointer? {
         let reads = rocksdb_readoptions_create()
         rocksdb_readoptions_set_read_tier(reads, tier)
@@ -118,9 +121,9 @@ extension RocksDatabase {
         }
     }
 
-    /// RocksDB's range deletes need an end. No key is as long as this one, so none is above it.
+    /// An end key for unbounded range deletes. It sorts after every key of valid length.
     private static let aboveAllKeys = [UInt8](
-        repeating: 0xff, count: WriteBatch.maximumKeyBytes + 1)
+        repeating: 0xff, count: WriteBatch.maxKeyBytes + 1)
 
     func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
         try self.get(family, key, self.plainReads)
@@ -155,8 +158,8 @@ extension RocksDatabase {
                 self.database, self.cachedReads, self.handles[family.index], $0, $1, &error)
         }
         if let error {
-            // "Result incomplete": the disk would have to be asked. A fault shows itself to
-            // whoever asks it, so the text is not read.
+            // Usually "Result incomplete", which means that disk I/O is needed. A real error will
+            // recur in the blocking read, so the text is ignored.
             rocksdb_free(error)
             return .unknown
         }
@@ -174,8 +177,7 @@ extension RocksDatabase {
         }
     }
 
-    /// Writes every family's tables anew, without what was deleted. A fault on the way shows at the
-    /// next change: RocksDB keeps it.
+    /// Compacts all families. RocksDB saves any error and reports it at the next write.
     func compact() {
         for handle in self.handles {
             rocksdb_compact_range_cf(self.database, handle, nil, 0, nil, 0)
@@ -184,7 +186,7 @@ extension RocksDatabase {
 
     func syncLog() throws(StoreError) { try rocksCall { rocksdb_flush_wal(self.database, 1, $0) } }
 
-    /// RocksDB flushes everything first (0 bytes of log are left out), all families together.
+    /// Creates a checkpoint. A log size of 0 makes RocksDB flush all families together first.
     func checkpoint(into directory: String) throws(StoreError) {
         let creator = try rocksCall { rocksdb_checkpoint_object_create(self.database, $0) }
         defer { rocksdb_checkpoint_object_destroy(creator) }
@@ -201,12 +203,12 @@ extension RocksDatabase {
     }
 }
 
-/// Makes the name of `directory` survive a power cut; RocksDB syncs only what is inside.
+/// Makes the entry for `directory` durable. RocksDB syncs only its contents.
 func syncParent(of directory: String) throws(StoreError) {
     try rocksCall { holdfast_rocksdb_sync_directory(parent(of: directory), $0) }
 }
 
-/// Space that the file system on which `directory` is, or is to be made, has free.
+/// Returns the free space on the file system of `directory`, which need not exist yet.
 func freeBytes(beside directory: String) throws(StoreError) -> UInt64 {
     try rocksCall { holdfast_rocksdb_free_bytes(parent(of: directory), $0) }
 }
@@ -217,7 +219,7 @@ private func parent(of directory: String) -> String {
     return path.lastByteIndex(of: "/").map { path[..<$0] + "/" } ?? "."
 }
 
-/// Hands strings to C as an array of pointers, for the length of `body`.
+/// Calls `body` with C strings that are valid for the duration of the call.
 private func withCStrings<Value, Failure: Error>(
     _ strings: [String],
     _ body: ([UnsafePointer<CChar>?]) throws(Failure) -> Value

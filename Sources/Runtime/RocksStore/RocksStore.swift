@@ -1,26 +1,30 @@
+// RocksStore implements `OrderedStore` on RocksDB. Start with `RocksStoreFactory` and `RocksStore`.
+// `RocksDatabase` wraps the C API, and `RocksTuning` explains the options. Only executables choose
+// this module; the simulator substitutes its own store.
+
 import CRocksDB
 import OrderedStorage
 import Primitives
 import Synchronization
 
-/// An ordered store on RocksDB.
+/// An `OrderedStore` on RocksDB.
 ///
-/// Logged: a write-ahead log, synced with each `.synced` batch; a log that is damaged anywhere but
-/// in its torn tail is refused as corrupt, never cut. Unlogged: no log; the families reach the disk
-/// together, so that what a crash leaves is a prefix of the batches.
+/// A logged store syncs its write-ahead log for each `.synced` batch. A torn tail is tolerated, but
+/// any other damage to the log is reported as corruption. An unlogged store flushes its families
+/// atomically, so that a crash leaves a prefix of the batches.
 package final class RocksStore: OrderedStore {
     private let options: StoreOptions
     private let state: Mutex<State>
-    /// Whether the log may hold what no sync covered. Never cleared: a later buffered write could
-    /// slip in between the sync and the clearing.
+    /// Whether the log may contain unsynced writes. It is never cleared, because a buffered write
+    /// could come between the sync and the clearing.
     private let hasBuffered = Atomic(false)
 
     private struct State: Sendable {
-        /// Nil once closed. Calls take their own reference: none holds the lock while it works.
+        /// The database, or `nil` once closed. Calls copy the reference and work outside the lock.
         var database: RocksDatabase?
-        /// The first fault of a change. Every later change throws it again, untried: a second sync
-        /// could succeed over bytes that the first one lost ("Can Applications Recover from fsync
-        /// Failures?", ATC 2020), and RocksDB asserts that nobody tries.
+        /// The first write error, which all later writes throw without trying. A second sync could
+        /// succeed although the first lost data ("Can Applications Recover from fsync Failures?",
+        /// ATC 2020), and RocksDB asserts that it is not attempted.
         var error: StoreError?
     }
 
@@ -54,8 +58,8 @@ package final class RocksStore: OrderedStore {
     package func getDurable(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
         let database = try self.open()
         let value = try database.getDurable(family, key)
-        // RocksDB takes whatever went into the log for durable, so what was read becomes it.
-        // In this order: a value read behind the sync might be a later one.
+        // RocksDB treats everything in the log as persisted, so sync to make that true. Read first:
+        // a value read after the sync could be newer than the sync.
         if self.hasBuffered.load(ordering: .sequentiallyConsistent) { try self.flush() }
         return value
     }
@@ -90,8 +94,8 @@ package final class RocksStore: OrderedStore {
         try self.openForChange().checkpoint(into: directory)
     }
 
-    /// Flushes what is unlogged, as RocksDB does when it closes. While another thread is in the
-    /// middle of a call the files stay open, until that call ends.
+    /// Closes the store, which flushes unlogged data. The files stay open until calls in progress
+    /// on other threads have returned.
     package func close() {
         let database = self.state.withLock { state in
             let last = state.database
@@ -103,14 +107,14 @@ package final class RocksStore: OrderedStore {
         invariant(views == 0, "\(views) snapshots and cursors outlive their store")
     }
 
-    /// Whoever reads holds the database, a snapshot and a cursor for as long as they live.
+    /// Closes the store if no call, snapshot or cursor holds a reference to the database.
     package func closeIfUnused() -> Bool {
         let (isClosed, database) = self.state.withLock { state -> (Bool, RocksDatabase?) in
             guard state.database != nil else { return (true, nil) }
             guard isKnownUniquelyReferenced(&state.database) else { return (false, nil) }
             return (true, state.database.take())
         }
-        // Here, outside the lock, the database goes.
+        // The database is released here, outside the lock.
         return withExtendedLifetime(database) { isClosed }
     }
 
@@ -129,8 +133,8 @@ package final class RocksStore: OrderedStore {
     ) throws(StoreError) {
         let database = try self.openForChange()
         do throws(StoreError) { try work(database) } catch {
-            // Without a log a full disk keeps a flush from happening, and loses nothing: RocksDB
-            // holds the rows in memory and goes on by itself when there is room.
+            // Without a log, a full disk only delays a flush. RocksDB keeps the data in memory and
+            // resumes when space is available.
             if !self.options.isLogged, case .full = error { throw error }
             self.state.withLock { $0.error = $0.error ?? error }
             throw error
@@ -138,29 +142,31 @@ package final class RocksStore: OrderedStore {
     }
 }
 
-/// Opens RocksDB stores that share one block cache, as large as the largest that any of them asked
-/// for, and RocksDB's background threads. A process has one.
+/// Opens RocksDB stores that share background threads and one block cache, whose size is the
+/// largest that any store requested. A process has one factory.
 ///
-/// `@unchecked Sendable` because the cache's pointer never changes after `init`, and the cache is
-/// made for many threads.
+/// `@unchecked Sendable`: the cache pointer is immutable, and the cache is thread-safe.
 package final class RocksStoreFactory: StoreFactory, @unchecked Sendable {
     private let cache: OpaquePointer
     private let cacheBytes = Mutex(0)
 
-    /// How large the cache is made at first, which decides into how many shards it is cut.
+    /// The initial size of the cache, which determines its number of shards.
     private static let initialCacheBytes = 8 << 20
 
     package init() {
         guard let cache = rocksdb_cache_create_lru(Self.initialCacheBytes) else {
-            brokenInvariant("no memory for a cache")
+            brokenInvariant("cannot allocate the block cache")
         }
         self.cache = cache
     }
 
-    /// Open stores keep the cache alive by themselves.
+    /// Open stores hold their own references to the cache.
     deinit { rocksdb_cache_destroy(self.cache) }
 
-    /// The directory above `directory` must be there.
+    /// Opens or creates the store in `directory`, whose parent must exist.
+    ///
+    /// - Throws: `StoreError.full` if there is too little free space to open it safely, or the
+    ///   error that RocksDB reports.
     package func open(
         _ directory: String, _ options: StoreOptions
     ) throws(StoreError) -> any OrderedStore {
@@ -172,15 +178,15 @@ package final class RocksStoreFactory: StoreFactory, @unchecked Sendable {
         let free = try freeBytes(beside: directory)
         let needed = RocksTuning.of(options).openingBytes
         guard free >= needed else {
-            throw .full("\(free) bytes free beside \(directory), \(needed) needed to open")
+            throw .full("opening \(directory) needs \(needed) free bytes, but there are \(free)")
         }
         let database = try RocksDatabase(directory, options, cache: self.cache)
         try syncParent(of: directory)
         return RocksStore(database)
     }
 
-    /// Opens what a store of another time has made durable, for reading alone: nothing in the
-    /// directory is locked or changed. Writes throw.
+    /// Opens the durable data of an existing store without locking or changing its directory.
+    /// Writes throw.
     package func openReadOnly(
         _ directory: String, _ options: StoreOptions
     ) throws(StoreError) -> any OrderedStore {

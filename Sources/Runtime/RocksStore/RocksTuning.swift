@@ -2,46 +2,46 @@ import CRocksDB
 import CRocksDBShim
 import OrderedStorage
 
-/// How much memory, disk and concurrency a store may take. A node holds one logged store and a few
+/// A store's limits on memory, disk and concurrency. A node has one logged store and several
 /// unlogged ones, so an idle store must stay small.
 struct RocksTuning: Equatable {
-    /// Bytes of unflushed writes of one family that start its flush.
+    /// The memtable size at which a family is flushed.
     var familyBufferBytes: Int
-    /// The same for all families together.
+    /// The total size of all memtables that triggers a flush.
     var storeBufferBytes: Int
-    /// The unit in which a buffer takes memory.
+    /// The allocation unit of a memtable.
     var bufferBlockBytes: Int
-    /// Buffers of one family, those being flushed included, before writers wait.
+    /// The number of memtables per family, including those being flushed, at which writes stall.
     var familyBuffers: Int32
-    /// Files held open; others are opened when they are read.
+    /// The maximum number of files kept open.
     var openFiles: Int32
-    /// Bytes of log that force a flush of the families that hold it; 0 without a log.
+    /// The size of the write-ahead log that forces a flush, or 0 if there is no log.
     var logBytes: Int
-    /// Whether files get their space before they are filled. It makes synced batches a tenth
-    /// faster (4,480 a second against 3,960, 32 pairs of 200 bytes each).
+    /// Whether files are preallocated. This makes synced batches about 10% faster (4,480 per second
+    /// instead of 3,960, with 32 pairs of 200 bytes each).
     var isPreallocated: Bool
-    /// Whether blocks go into the cache as they are flushed. What was just written is what is read
-    /// next, and a lookup that misses goes to the blocking pool: without it every first read behind
-    /// a flush did, at twice the processor time of one that hits.
+    /// Whether flushed blocks are added to the cache. Recent writes are likely to be read next, and
+    /// a cache miss goes to the blocking pool at twice the CPU cost of a hit.
     var isCachingFlushed: Bool
-    /// Free space below which a store is not opened: it has room for a preallocated log, and for
-    /// what RocksDB writes when it opens, at whose failure it aborts the process.
+    /// The free space required to open a store. It covers a preallocated log and the files that
+    /// RocksDB writes on opening, where a failure aborts the process.
     var openingBytes: UInt64
 
-    /// A Raft log: most entries die in memory, truncated before their buffer is flushed. Its own log
-    /// is short, because every byte of it is a copy of what rests in the states.
+    /// The tuning for the Raft log. Most entries are truncated before they are flushed. The
+    /// write-ahead log is short, because the group states hold the same data.
     static let logged = RocksTuning(
         familyBufferBytes: 16 << 20, storeBufferBytes: 32 << 20, bufferBlockBytes: 256 << 10,
         familyBuffers: 4, openFiles: 128, logBytes: 24 << 20,
         isPreallocated: true, isCachingFlushed: false, openingBytes: 64 << 20)
 
-    /// The state of a group: what is unflushed is replayed from the Raft log after a crash.
+    /// The tuning for a group's state, whose unflushed writes are replayed from the Raft log after
+    /// a crash.
     static let unlogged = RocksTuning(
         familyBufferBytes: 8 << 20, storeBufferBytes: 16 << 20, bufferBlockBytes: 64 << 10,
         familyBuffers: 4, openFiles: 128, logBytes: 0,
         isPreallocated: false, isCachingFlushed: true, openingBytes: 4 << 20)
 
-    /// In the words of RocksDB's option strings (rocksdb/table.h).
+    /// `isCachingFlushed` as a RocksDB option string (rocksdb/table.h).
     var cacheFilling: String {
         "prepopulate_block_cache=" + (self.isCachingFlushed ? "kFlushOnly" : "kDisable")
     }
@@ -50,98 +50,98 @@ struct RocksTuning: Equatable {
         options.isLogged ? .logged : .unlogged
     }
 
-    /// Ten bits a key answer 99 % of the lookups of absent keys without a read.
+    /// Ten bits per key filter out 99% of lookups for absent keys.
     static let bloomBitsPerKey = 10.0
     static let blockBytes = 8 << 10
     static let infoLogBytes = 1 << 20
-    /// Of the process, over all stores: flushes and compactions.
+    /// The number of flush and compaction threads, shared by all stores.
     static let backgroundJobs: Int32 = 2
 }
 
-/// RocksDB's options for a store, for as long as it takes to open it.
+/// Creates the RocksDB options for a store. The caller must destroy them.
 func makeRocksOptions(
     _ options: StoreOptions, sharing cache: OpaquePointer
 ) throws(StoreError) -> OpaquePointer {
     let tuning = RocksTuning.of(options)
-    guard let base = rocksdb_options_create(), let made = rocksdb_options_create() else {
-        throw .device("no memory for options")
+    guard let base = rocksdb_options_create(), let rocksOptions = rocksdb_options_create() else {
+        throw .device("cannot allocate RocksDB options")
     }
     defer { rocksdb_options_destroy(base) }
     setTables(base, isLogged: options.isLogged, cache: cache)
-    // What the C API has no function for. RocksDB must not resume by itself after a fault: a failed
-    // fsync leaves the page cache lying about the disk, and the process is to end.
+    // The C API has no setters for these. RocksDB must not resume after an error: after a failed
+    // fsync the page cache may not match the disk, and the process must exit.
     do throws(StoreError) {
         try rocksCall {
             rocksdb_get_options_from_string(
                 base,
                 "max_bgerror_resume_count=0;allow_fallocate=\(tuning.isPreallocated);"
                     + "block_based_table_factory={\(tuning.cacheFilling)}",
-                made, $0)
+                rocksOptions, $0)
         }
     } catch {
-        rocksdb_options_destroy(made)
+        rocksdb_options_destroy(rocksOptions)
         throw error
     }
-    rocksdb_options_set_create_if_missing(made, 1)
-    rocksdb_options_set_create_missing_column_families(made, 1)
-    rocksdb_options_set_paranoid_checks(made, 1)
-    setDurability(made, isLogged: options.isLogged, logBytes: tuning.logBytes)
-    setMemory(made, tuning)
-    setCompression(made, isLogged: options.isLogged)
-    setBackground(made)
-    return made
+    rocksdb_options_set_create_if_missing(rocksOptions, 1)
+    rocksdb_options_set_create_missing_column_families(rocksOptions, 1)
+    rocksdb_options_set_paranoid_checks(rocksOptions, 1)
+    setDurability(rocksOptions, isLogged: options.isLogged, logBytes: tuning.logBytes)
+    setMemory(rocksOptions, tuning)
+    setCompression(rocksOptions, isLogged: options.isLogged)
+    setBackground(rocksOptions)
+    return rocksOptions
 }
 
-private func setDurability(_ made: OpaquePointer, isLogged: Bool, logBytes: Int) {
-    // Mode 0 opens a log with a torn tail, which was never acknowledged, and refuses one that is
-    // damaged in the middle. (The default cuts the log there: it drops synced batches in silence.)
+private func setDurability(_ rocksOptions: OpaquePointer, isLogged: Bool, logBytes: Int) {
+    // Mode 0 accepts a torn tail, which was never acknowledged, and rejects damage elsewhere. The
+    // default mode truncates at the damage, silently dropping synced batches.
     rocksdb_options_set_wal_recovery_mode(
-        made, Int32(rocksdb_tolerate_corrupted_tail_records_recovery))
-    // A recycled log holds old records behind its tail, which mode 0 could not tell from damage.
-    rocksdb_options_set_recycle_log_file_num(made, 0)
-    rocksdb_options_set_max_total_wal_size(made, UInt64(logBytes))
-    // Without a log nothing else keeps the families of one batch together.
-    rocksdb_options_set_atomic_flush(made, isLogged ? 0 : 1)
+        rocksOptions, Int32(rocksdb_tolerate_corrupted_tail_records_recovery))
+    // A recycled log has old records after its tail, which mode 0 would treat as corruption.
+    rocksdb_options_set_recycle_log_file_num(rocksOptions, 0)
+    rocksdb_options_set_max_total_wal_size(rocksOptions, UInt64(logBytes))
+    // Without a log, only atomic flushes keep a batch atomic across families.
+    rocksdb_options_set_atomic_flush(rocksOptions, isLogged ? 0 : 1)
 }
 
-private func setMemory(_ made: OpaquePointer, _ tuning: RocksTuning) {
-    rocksdb_options_set_write_buffer_size(made, tuning.familyBufferBytes)
-    rocksdb_options_set_db_write_buffer_size(made, tuning.storeBufferBytes)
-    rocksdb_options_set_arena_block_size(made, tuning.bufferBlockBytes)
-    rocksdb_options_set_max_write_buffer_number(made, tuning.familyBuffers)
-    rocksdb_options_set_max_open_files(made, tuning.openFiles)
-    rocksdb_options_set_level_compaction_dynamic_level_bytes(made, 1)
+private func setMemory(_ rocksOptions: OpaquePointer, _ tuning: RocksTuning) {
+    rocksdb_options_set_write_buffer_size(rocksOptions, tuning.familyBufferBytes)
+    rocksdb_options_set_db_write_buffer_size(rocksOptions, tuning.storeBufferBytes)
+    rocksdb_options_set_arena_block_size(rocksOptions, tuning.bufferBlockBytes)
+    rocksdb_options_set_max_write_buffer_number(rocksOptions, tuning.familyBuffers)
+    rocksdb_options_set_max_open_files(rocksOptions, tuning.openFiles)
+    rocksdb_options_set_level_compaction_dynamic_level_bytes(rocksOptions, 1)
 }
 
-private func setTables(_ made: OpaquePointer, isLogged: Bool, cache: OpaquePointer) {
+private func setTables(_ rocksOptions: OpaquePointer, isLogged: Bool, cache: OpaquePointer) {
     let tables = rocksdb_block_based_options_create()
     defer { rocksdb_block_based_options_destroy(tables) }
     rocksdb_block_based_options_set_block_cache(tables, cache)
     rocksdb_block_based_options_set_block_size(tables, RocksTuning.blockBytes)
-    // Indexes and filters count against the cache, or memory would grow with the data.
+    // Charge indexes and filters to the cache, or memory would grow with the data.
     rocksdb_block_based_options_set_cache_index_and_filter_blocks(tables, 1)
     rocksdb_block_based_options_set_cache_index_and_filter_blocks_with_high_priority(tables, 1)
     rocksdb_block_based_options_set_pin_l0_filter_and_index_blocks_in_cache(tables, 1)
     rocksdb_block_based_options_set_format_version(tables, 5)
     rocksdb_block_based_options_set_filter_policy(
         tables, rocksdb_filterpolicy_create_bloom_full(RocksTuning.bloomBitsPerKey))
-    rocksdb_options_set_block_based_table_factory(made, tables)
+    rocksdb_options_set_block_based_table_factory(rocksOptions, tables)
 }
 
-private func setCompression(_ made: OpaquePointer, isLogged: Bool) {
-    // Log entries are short-lived, and carry what is compressed or sealed already.
+private func setCompression(_ rocksOptions: OpaquePointer, isLogged: Bool) {
+    // Log entries are short-lived, and their content is often compressed or encrypted already.
     let isCompressed = !isLogged && holdfast_rocksdb_supports_lz4() != 0
     rocksdb_options_set_compression(
-        made, Int32(isCompressed ? rocksdb_lz4_compression : rocksdb_no_compression))
+        rocksOptions, Int32(isCompressed ? rocksdb_lz4_compression : rocksdb_no_compression))
 }
 
-private func setBackground(_ made: OpaquePointer) {
-    rocksdb_options_set_max_background_jobs(made, RocksTuning.backgroundJobs)
-    // Files that a cursor kept alive are removed by a background thread, not by who drops it.
-    rocksdb_options_set_avoid_unnecessary_blocking_io(made, 1)
-    rocksdb_options_set_stats_dump_period_sec(made, 0)
-    rocksdb_options_set_stats_persist_period_sec(made, 0)
-    rocksdb_options_set_info_log_level(made, 2)
-    rocksdb_options_set_max_log_file_size(made, RocksTuning.infoLogBytes)
-    rocksdb_options_set_keep_log_file_num(made, 2)
+private func setBackground(_ rocksOptions: OpaquePointer) {
+    rocksdb_options_set_max_background_jobs(rocksOptions, RocksTuning.backgroundJobs)
+    // Delete obsolete files in the background, not on the thread that releases a cursor.
+    rocksdb_options_set_avoid_unnecessary_blocking_io(rocksOptions, 1)
+    rocksdb_options_set_stats_dump_period_sec(rocksOptions, 0)
+    rocksdb_options_set_stats_persist_period_sec(rocksOptions, 0)
+    rocksdb_options_set_info_log_level(rocksOptions, 2)
+    rocksdb_options_set_max_log_file_size(rocksOptions, RocksTuning.infoLogBytes)
+    rocksdb_options_set_keep_log_file_num(rocksOptions, 2)
 }

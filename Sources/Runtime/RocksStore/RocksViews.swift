@@ -2,10 +2,9 @@ import CRocksDB
 import OrderedStorage
 import Synchronization
 
-/// A frozen view of a store.
+/// A RocksDB snapshot.
 ///
-/// `@unchecked Sendable` because its pointers never change after `init`, and RocksDB reads through
-/// a snapshot from any thread.
+/// `@unchecked Sendable`: its pointers are immutable, and any thread may read through a snapshot.
 final class RocksSnapshot: OrderedSnapshot, @unchecked Sendable {
     private let database: RocksDatabase
     private let snapshot: OpaquePointer?
@@ -38,26 +37,26 @@ final class RocksSnapshot: OrderedSnapshot, @unchecked Sendable {
     }
 }
 
-/// Moves through a range. The iterator is positioned, and the disk read, by the first `next`.
+/// A cursor over a range. It does no I/O until the first `next`.
 final class RocksCursor: OrderedCursor {
-    private enum Place {
-        /// `next` is to find the first pair at or above the key.
+    private enum Position {
+        /// `next` seeks to the first pair at or after the key.
         case before([UInt8])
-        /// `next` is to step from the pair that the iterator stands on.
+        /// `next` advances from the current pair.
         case on
-        /// The iterator is behind the last pair of the range. A `seek` leads out.
+        /// The range is exhausted until the next `seek`.
         case end
     }
 
     private let database: RocksDatabase
-    /// Held because the iterator reads through it.
+    /// Retained because the iterator reads through it.
     private let snapshot: RocksSnapshot?
     private let iterator: OpaquePointer?
     private let reads: OpaquePointer?
     private let start: [UInt8]
-    /// The range's end, which RocksDB reads for as long as the iterator lives.
+    /// The upper bound, which must stay allocated as long as the iterator exists.
     private let bound: UnsafeMutableBufferPointer<CChar>?
-    private var place: Place
+    private var position: Position
 
     fileprivate init(
         _ database: RocksDatabase, _ family: Family, _ range: KeyRange, at snapshot: RocksSnapshot?
@@ -65,7 +64,7 @@ final class RocksCursor: OrderedCursor {
         self.database = database
         self.snapshot = snapshot
         self.start = range.start
-        self.place = .before(range.start)
+        self.position = .before(range.start)
         self.reads = rocksdb_readoptions_create()
         snapshot?.pin(self.reads)
         self.bound = range.end.map { end in
@@ -89,18 +88,18 @@ final class RocksCursor: OrderedCursor {
     }
 
     func next() throws(StoreError) -> KeyValue? {
-        switch self.place {
+        switch self.position {
         case .before(let key): withCBytes(key) { rocksdb_iter_seek(self.iterator, $0, $1) }
         case .on: rocksdb_iter_next(self.iterator)
         case .end: return nil
         }
         guard rocksdb_iter_valid(self.iterator) != 0 else {
-            self.place = .end
-            // Not valid means the end, or a fault.
+            self.position = .end
+            // An invalid iterator means either the end or an error.
             try rocksCall { rocksdb_iter_get_error(self.iterator, $0) }
             return nil
         }
-        self.place = .on
+        self.position = .on
         var keyCount = 0
         let key = rocksdb_iter_key(self.iterator, &keyCount)
         var valueCount = 0
@@ -109,12 +108,12 @@ final class RocksCursor: OrderedCursor {
     }
 
     func seek(_ key: [UInt8]) {
-        self.place = .before(KeyOrder.precedes(key, self.start) ? self.start : key)
+        self.position = .before(KeyOrder.precedes(key, self.start) ? self.start : key)
     }
 }
 
-/// A cursor, or one that throws misuse, or one over nothing: RocksDB asserts that a range does not
-/// end below its start.
+/// Creates a cursor. An invalid family or an empty range gets an `EmptyCursor`, because RocksDB
+/// asserts that a range does not end before its start.
 func makeRocksCursor(
     _ database: RocksDatabase, _ family: Family, _ range: KeyRange,
     at snapshot: RocksSnapshot? = nil
@@ -126,7 +125,7 @@ func makeRocksCursor(
     } catch { return EmptyCursor(error: error) }
 }
 
-/// The cursor of an empty range, or of a scan that was refused.
+/// The cursor of an empty range or a failed scan.
 final class EmptyCursor: OrderedCursor {
     private let error: StoreError?
     init(error: StoreError?) { self.error = error }
@@ -137,7 +136,7 @@ final class EmptyCursor: OrderedCursor {
     func seek(_ key: [UInt8]) {}
 }
 
-/// The snapshot of a store that is closed.
+/// The snapshot of a closed store.
 final class ClosedSnapshot: OrderedSnapshot {
     func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
         throw .usedAfterClose

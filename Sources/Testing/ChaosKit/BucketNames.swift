@@ -1,8 +1,8 @@
 import Primitives
 
-/// Names of buckets, chosen by where their slots lie.
+/// Finds bucket names by their slots.
 package enum BucketNames {
-    /// The first names in order, of a prefix and a number, whose slots lie in a range.
+    /// Returns the first `count` names of the form `prefix-N` whose slots are in a range.
     package static func first(
         _ count: Int, _ prefix: String, in slots: Range<Int>
     ) -> [String] {
@@ -16,7 +16,7 @@ package enum BucketNames {
         return names
     }
 
-    /// One name in each of so many equal ranges of the slots, so that every group has some.
+    /// Returns one name from each of `count` equal slot ranges, so that every group gets some.
     package static func spread(_ count: Int, _ prefix: String) -> [String] {
         (0..<count).flatMap { range in
             let slots = Slot.count * range / count..<Slot.count * (range + 1) / count

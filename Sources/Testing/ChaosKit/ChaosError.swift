@@ -1,14 +1,14 @@
 import FileClient
 
-/// Why a scenario could not be carried to its end.
+/// An error that aborted a scenario.
 package enum ChaosError: Error, Equatable, Sendable, CustomStringConvertible {
     case cluster(ProcessClusterError)
     case client(FileClientError)
 
     package var description: String {
         switch self {
-        case .cluster(let fault): fault.description
-        case .client(let fault): fault.description
+        case .cluster(let error): error.description
+        case .client(let error): error.description
         }
     }
 }

@@ -2,26 +2,20 @@ import FileClient
 import IORuntime
 import Primitives
 
-/// What happens during a scenario, as the tasks that make it happen tell it.
+/// The record of a scenario's writes, reads and kills, shared by its tasks.
 package actor ChaosHistory {
-    package struct Acknowledgement: Sendable {
-        package let bucket: Int
-        package let began: Instant
-        package let ended: Instant
-    }
-
     package struct Kill: Sendable {
         package let nodes: [NodeID]
-        /// Groups whose leader was killed.
+        /// The groups whose leader was killed.
         package let ledGroups: [UInt32]
         package let time: Instant
-        /// From the kill to the first acknowledgement of a write begun behind it; nil when none came.
+        /// The time from the kill until a write begun after it was acknowledged, if any was.
         package var firstWrite: Duration?
-        /// The same, until every bucket has had such an acknowledgement.
+        /// The time from the kill until every bucket had acknowledged such a write.
         package var everyBucket: Duration?
     }
 
-    /// An answer that breaks a promise.
+    /// A read with an incorrect result.
     package struct Violation: Equatable, Sendable {
         package let object: RemotePath
         package let verdict: WriteLedger.Verdict
@@ -29,7 +23,7 @@ package actor ChaosHistory {
         package let isFinal: Bool
     }
 
-    /// What got no answer, and why the last one did not.
+    /// The counts of failed requests, and the last error of each kind.
     package struct Failures: Sendable {
         package fileprivate(set) var lastWrite: String?
         package fileprivate(set) var reads = 0
@@ -49,11 +43,11 @@ package actor ChaosHistory {
     package private(set) var reads = 0
     package private(set) var failures = Failures()
     package private(set) var finalReads = 0
-    /// Whether the workload is to end.
+    /// Whether the workload should stop.
     package private(set) var isEnding = false
-    package private(set) var longestSilence: Duration = .zero
+    package private(set) var longestWriteGap: Duration = .zero
     private var lastAcknowledgement: Instant
-    /// Of the kill under way.
+    /// The buckets that have acknowledged a write since the last kill.
     private var recoveredBuckets: Set<Int> = []
 
     package init(bucketCount: Int, on loop: any EventLoop) {
@@ -74,7 +68,7 @@ package actor ChaosHistory {
     package func acknowledged(_ object: RemotePath, bucket: Int, began: Instant) {
         let now = self.loop.now
         self.ledger.acknowledged(object)
-        self.longestSilence = max(self.longestSilence, now - self.lastAcknowledgement)
+        self.longestWriteGap = max(self.longestWriteGap, now - self.lastAcknowledgement)
         self.lastAcknowledgement = now
         guard var kill = self.kills.last, began >= kill.time else { return }
         kill.firstWrite = kill.firstWrite ?? (now - kill.time)
@@ -87,9 +81,9 @@ package actor ChaosHistory {
 
     package func wasNotSent(_ object: RemotePath) { self.ledger.wasNotSent(object) }
 
-    package func becameUnknown(_ object: RemotePath, because fault: FileClientError) {
+    package func becameUnknown(_ object: RemotePath, because error: FileClientError) {
         self.ledger.becameUnknown(object)
-        self.failures.lastWrite = "\(fault)"
+        self.failures.lastWrite = "\(error)"
     }
 
     // MARK: - Kills
@@ -100,7 +94,7 @@ package actor ChaosHistory {
         self.kills.append(Kill(nodes: nodes, ledGroups: led, time: self.loop.now))
     }
 
-    /// Whether every bucket has taken writes since the last kill.
+    /// Whether every bucket has acknowledged a write since the last kill.
     package var hasRecovered: Bool { self.kills.last?.everyBucket != nil }
 
     // MARK: - Reads
@@ -119,25 +113,25 @@ package actor ChaosHistory {
         isFinal: Bool
     ) {
         if isFinal { self.finalReads += 1 } else { self.reads += 1 }
-        let verdict = self.ledger.judge(object, read: bytes, since: floor)
-        if verdict != .right {
+        let verdict = self.ledger.check(object, read: bytes, since: floor)
+        if verdict != .correct {
             self.violations.append(
                 Violation(object: object, verdict: verdict, edge: edge, isFinal: isFinal))
         }
     }
 
     package func readFailed(
-        _ object: RemotePath, _ fault: FileClientError, edge: String, isFinal: Bool
+        _ object: RemotePath, _ error: FileClientError, edge: String, isFinal: Bool
     ) {
-        if case .corrupted = fault {
+        if case .corrupted = error {
             self.violations.append(
-                Violation(object: object, verdict: .foreign, edge: edge, isFinal: isFinal))
+                Violation(object: object, verdict: .corrupt, edge: edge, isFinal: isFinal))
         } else if isFinal {
             self.failures.finalReads += 1
-            self.failures.lastFinalRead = "\(fault)"
+            self.failures.lastFinalRead = "\(error)"
         } else {
             self.failures.reads += 1
-            self.failures.lastRead = "\(fault)"
+            self.failures.lastRead = "\(error)"
         }
     }
 }

@@ -1,72 +1,72 @@
 import FileClient
 import Primitives
 
-/// What came out of a scenario, on a page.
+/// The result of the `kill-nodes` scenario.
 package struct ChaosReport: Sendable {
-    private let history: Facts
+    private let history: Snapshot
     private let seed: UInt64
     private let span: Duration
     private let checkSpan: Duration
 
-    /// The history at its end.
-    private struct Facts: Sendable {
+    /// A copy of the final history.
+    private struct Snapshot: Sendable {
         let ledger: WriteLedger
         let kills: [ChaosHistory.Kill]
         let violations: [ChaosHistory.Violation]
         let reads: Int
         let failures: ChaosHistory.Failures
         let finalReads: Int
-        let longestSilence: Duration
+        let longestWriteGap: Duration
     }
 
-    /// Violations that are shown one by one.
+    /// The maximum number of violations listed individually.
     private static let shownViolations = 20
 
     init(
         _ history: ChaosHistory, seed: UInt64, span: Duration, checkSpan: Duration
     ) async {
-        self.history = Facts(
+        self.history = Snapshot(
             ledger: await history.ledger, kills: await history.kills,
             violations: await history.violations, reads: await history.reads,
             failures: await history.failures, finalReads: await history.finalReads,
-            longestSilence: await history.longestSilence)
+            longestWriteGap: await history.longestWriteGap)
         self.seed = seed
         self.span = span
         self.checkSpan = checkSpan
     }
 
-    /// Acknowledged objects that cannot be read back as they were acknowledged.
+    /// The number of objects whose final read failed or was incorrect.
     package var losses: Int {
         self.history.violations.filter(\.isFinal).count + self.history.failures.finalReads
     }
 
     package var wrongReads: Int { self.history.violations.filter { !$0.isFinal }.count }
 
-    /// Kills after which writes did not go on in every bucket.
+    /// The number of kills after which some bucket didn't resume writes.
     package var stalls: Int { self.history.kills.filter { $0.everyBucket == nil }.count }
 
-    package var holds: Bool { self.losses == 0 && self.wrongReads == 0 && self.stalls == 0 }
+    package var passed: Bool { self.losses == 0 && self.wrongReads == 0 && self.stalls == 0 }
 
     package var lines: [String] {
         let ledger = self.history.ledger
         let kills = self.history.kills
         var lines = [
             "kill-nodes: seed \(self.seed), \(Self.seconds(self.span)) of load, "
-                + "\(Self.seconds(self.checkSpan)) of reading back",
+                + "\(Self.seconds(self.checkSpan)) of final reads",
             "",
             "writes acknowledged          \(ledger.acknowledgedWrites) "
                 + "(\(ledger.acknowledgedBytes >> 20) MiB, \(ledger.objects.count) objects)",
-            "writes nobody heard          \(ledger.unsentWrites) (made at one edge only, and it was down)",
+            "writes not sent              \(ledger.unsentWrites) (their only edge was down)",
             "writes of unknown outcome    \(ledger.unknownWrites)"
                 + Self.example(self.history.failures.lastWrite),
             "reads during the load        \(self.history.reads), "
-                + "\(self.history.failures.reads) without an answer"
+                + "\(self.history.failures.reads) failed"
                 + Self.example(self.history.failures.lastRead),
-            "reads after it               \(self.history.finalReads)",
+            "final reads                  \(self.history.finalReads)",
             "kills                        \(kills.count), "
-                + "\(kills.filter { $0.nodes.count > 1 }.count) of them of two nodes at once, "
+                + "\(kills.filter { $0.nodes.count > 1 }.count) of two nodes at once, "
                 + "\(kills.filter { !$0.ledGroups.isEmpty }.count) of a leader",
-            "longest without a write      \(Self.milliseconds(self.history.longestSilence))",
+            "longest without a write      \(Self.milliseconds(self.history.longestWriteGap))",
             "kill to first write          " + Self.spread(kills.compactMap(\.firstWrite)),
             "kill to write in all buckets " + Self.spread(kills.compactMap(\.everyBucket)),
             "  when a leader was killed   "
@@ -74,23 +74,23 @@ package struct ChaosReport: Sendable {
                     kills.filter { !$0.ledGroups.isEmpty }.compactMap(\.everyBucket)),
             "",
             "losses                       \(self.losses)",
-            "wrong answers meanwhile      \(self.wrongReads)",
+            "wrong reads during the load  \(self.wrongReads)",
             "kills that stopped writes    \(self.stalls)",
         ]
         for violation in self.history.violations.prefix(Self.shownViolations) {
             lines.append(
                 "  \(violation.object): \(violation.verdict), read through \(violation.edge)"
-                    + (violation.isFinal ? " at the end" : ""))
+                    + (violation.isFinal ? " (final read)" : ""))
         }
         if let failure = self.history.failures.lastFinalRead { lines.append("  \(failure)") }
-        lines += ["", self.holds ? "the promises hold" : "PROMISES ARE BROKEN"]
+        lines += ["", self.passed ? "PASSED" : "FAILED"]
         return lines
     }
 
     static func line(of kill: ChaosHistory.Kill) -> String {
         let nodes = kill.nodes.map(\.description).joined(separator: " and ")
         let groups = kill.ledGroups.map(\.description).joined(separator: ", ")
-        let led = groups.isEmpty ? "no leader" : "led \(groups)"
+        let led = groups.isEmpty ? "not a leader" : "leader of groups \(groups)"
         let first = kill.firstWrite.map(Self.milliseconds) ?? "never"
         let every = kill.everyBucket.map(Self.milliseconds) ?? "never"
         return "killed node \(nodes) (\(led)): first write after \(first), in every bucket "

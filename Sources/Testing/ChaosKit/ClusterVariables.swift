@@ -3,7 +3,7 @@ import IORuntime
 import Primitives
 import Telemetry
 
-/// What `holdfast init` writes into a cluster's `env`, for shells and for us.
+/// The variables in the `env` file that `holdfast init` writes.
 package struct ClusterVariables: Equatable, Sendable {
     package let all: [String: String]
     package let edges: [EdgeAddress]
@@ -11,8 +11,8 @@ package struct ClusterVariables: Equatable, Sendable {
     package let accessKey: String
     package let secret: String
 
-    /// Nil when the text is not what `init` writes: lines `export NAME='VALUE'`, with a quote in a
-    /// value as `'\''`.
+    /// Parses lines of the form `export NAME='VALUE'`, in which a quote is written as `'\''`.
+    /// Returns `nil` if the text is malformed or incomplete.
     package init?(text: String) {
         var all: [String: String] = [:]
         for line in text.split(separator: "\n") {
@@ -39,7 +39,7 @@ package struct ClusterVariables: Equatable, Sendable {
         else { return nil }
     }
 
-    /// A client of all edges, or of those named by their position.
+    /// Returns the options for a client of the edges at `positions`, or of all edges.
     package func clientOptions(edges positions: [Int]? = nil) -> FileClientOptions {
         FileClientOptions(
             edges: positions?.map { self.edges[$0] } ?? self.edges, accessKey: self.accessKey,

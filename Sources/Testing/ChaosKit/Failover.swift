@@ -2,15 +2,16 @@ import FileClient
 import IORuntime
 import Primitives
 
-/// The scenario `failover`: small writes trickle into all groups while the leader of one group after
-/// the other is struck, and what is measured is the time from the blow to the first write that was
-/// begun behind it and acknowledged, in the bucket that had to wait longest. Checks P4.
+/// The `failover` scenario, which checks P4.
+///
+/// It sends small writes to all groups while it kills or pauses one leader after another. It
+/// measures the time from each fault until every bucket has acknowledged a write begun after it.
 package struct Failover: Sendable {
-    /// What becomes of a leader.
-    package enum Blow: String, Sendable, CaseIterable {
-        /// SIGKILL: its kernel resets what it had, and refuses who comes back.
+    /// The fault injected into a leader.
+    package enum Fault: String, Sendable, CaseIterable {
+        /// SIGKILL. The kernel resets the leader's connections and refuses new ones.
         case killed
-        /// SIGSTOP: it is silent, and nobody refuses anything. Only a timeout tells.
+        /// SIGSTOP. The leader goes silent, which only a timeout can detect.
         case paused
     }
 
@@ -24,33 +25,34 @@ package struct Failover: Sendable {
         }
     }
 
-    /// One leader that was struck.
+    /// The failure of one leader.
     package struct Outage: Sendable {
-        package let blow: Blow
+        package let fault: Fault
         package let node: NodeID
         package let ledGroups: [UInt32]
-        /// Until every bucket had taken a write; nil when one took none in `recoveryTimeout`.
+        /// The time until every bucket had acknowledged a write, or `nil` if that exceeded
+        /// `recoveryTimeout`.
         package let recovery: Duration?
 
-        package init(blow: Blow, node: NodeID, ledGroups: [UInt32], recovery: Duration?) {
-            self.blow = blow
+        package init(fault: Fault, node: NodeID, ledGroups: [UInt32], recovery: Duration?) {
+            self.fault = fault
             self.node = node
             self.ledGroups = ledGroups
             self.recovery = recovery
         }
     }
 
-    /// Between two blows, with all nodes back.
-    private static let calm: Duration = .seconds(2)
-    /// After which writes that do not go on are taken for a broken promise.
+    /// The time between two faults, with all nodes up.
+    private static let quietPeriod: Duration = .seconds(2)
+    /// The time after which a lack of progress fails the scenario.
     private static let recoveryTimeout: Duration = .seconds(30)
-    private static let lookPause: Duration = .milliseconds(5)
+    private static let pollInterval: Duration = .milliseconds(5)
 
     private let plan: Plan
     private let cluster: ProcessCluster
     private let report: @Sendable (String) -> Void
 
-    /// - Parameter report: is told what happens, line by line.
+    /// - Parameter report: Called with each line of progress.
     package init(
         _ plan: Plan, on cluster: ProcessCluster, report: @escaping @Sendable (String) -> Void
     ) {
@@ -59,59 +61,64 @@ package struct Failover: Sendable {
         self.report = report
     }
 
-    /// The caller is a task of the cluster's loop.
+    /// Runs the scenario. The caller must be on the cluster's loop.
+    ///
+    /// - Throws: `ChaosError` if the buckets cannot be created, or a node exits or isn't ready in
+    ///   time.
     package func run() async throws(ChaosError) -> FailoverReport {
-        let trickle = Trickle(on: self.cluster)
+        let probe = ProbeWriter(on: self.cluster)
         let outages = try await self.cluster.run(
-            preparing: { () throws(FileClientError) in try await trickle.makeBuckets() },
-            under: { await trickle.run() }, endedBy: { await trickle.end() }
-        ) { () throws(ProcessClusterError) in try await self.strike(under: trickle) }
+            preparing: { () throws(FileClientError) in try await probe.createBuckets() },
+            under: { await probe.run() }, endedBy: { await probe.end() }
+        ) { () throws(ProcessClusterError) in try await self.injectFaults(under: probe) }
         return FailoverReport(outages: outages)
     }
 
-    private func strike(under trickle: Trickle) async throws(ProcessClusterError) -> [Outage] {
-        let blows =
-            [Blow](repeating: .killed, count: self.plan.kills)
-            + [Blow](repeating: .paused, count: self.plan.pauses)
+    private func injectFaults(under probe: ProbeWriter) async throws(ProcessClusterError)
+        -> [Outage]
+    {
+        let faults =
+            [Fault](repeating: .killed, count: self.plan.kills)
+            + [Fault](repeating: .paused, count: self.plan.pauses)
         var outages: [Outage] = []
-        for (number, blow) in blows.enumerated() {
-            try await self.cluster.wait(for: Self.calm)
-            try await self.cluster.checkThatAllRun()
+        for (number, fault) in faults.enumerated() {
+            try await self.cluster.wait(for: Self.quietPeriod)
+            try await self.cluster.checkAllRunning()
             let leaders = await self.cluster.leaders()
-            // The system group leads nothing that writes wait for.
+            // Writes don't depend on the system group.
             let groups = leaders.keys.filter { $0 != 0 }.sorted()
             guard !groups.isEmpty, let victim = leaders[groups[number % groups.count]] else {
                 throw .notReady(self.cluster.nodes, log: "no data group has a leader")
             }
             let led = leaders.filter { $0.value == victim }.map(\.key).sorted()
-            let recovery = try await self.recovery(of: victim, from: blow, under: trickle)
-            let outage = Outage(blow: blow, node: victim, ledGroups: led, recovery: recovery)
+            let recovery = try await self.recovery(of: victim, from: fault, under: probe)
+            let outage = Outage(fault: fault, node: victim, ledGroups: led, recovery: recovery)
             outages.append(outage)
-            self.report("\(number + 1) of \(blows.count): " + FailoverReport.line(of: outage))
+            self.report("\(number + 1) of \(faults.count): " + FailoverReport.line(of: outage))
         }
         return outages
     }
 
     private func recovery(
-        of victim: NodeID, from blow: Blow, under trickle: Trickle
+        of victim: NodeID, from fault: Fault, under probe: ProbeWriter
     ) async throws(ProcessClusterError) -> Duration? {
-        // A client of a silent edge waits for its own timeouts, which are not what is measured.
-        if blow == .paused { await trickle.avoid(victim) }
-        await trickle.struck()
-        switch blow {
+        // Otherwise the client's own timeouts on the silent edge would be measured.
+        if fault == .paused { await probe.avoid(victim) }
+        await probe.startMeasuring()
+        switch fault {
         case .killed: try await self.cluster.kill([victim])
         case .paused: try await self.cluster.pause(victim)
         }
         _ = try await self.cluster.wait(
-            within: Self.recoveryTimeout, lookingEvery: Self.lookPause
-        ) { await trickle.recovery != nil }
-        let recovery = await trickle.recovery
-        switch blow {
+            within: Self.recoveryTimeout, pollingEvery: Self.pollInterval
+        ) { await probe.recovery != nil }
+        let recovery = await probe.recovery
+        switch fault {
         case .killed: try await self.cluster.start(victim)
         case .paused: try await self.cluster.resume(victim)
         }
         try await self.cluster.awaitReady(self.cluster.nodes)
-        await trickle.avoid(nil)
+        await probe.avoid(nil)
         return recovery
     }
 }

@@ -1,9 +1,9 @@
 import Primitives
 
-/// How long writes waited for each leader that was struck.
+/// The result of the `failover` scenario.
 package struct FailoverReport: Sendable {
-    /// What writes may have waited, by the bars of P4.
-    package struct Bar: Equatable, Sendable {
+    /// The recovery times that P4 allows.
+    package struct Limits: Equatable, Sendable {
         package let median: Duration
         package let p99: Duration
     }
@@ -12,53 +12,53 @@ package struct FailoverReport: Sendable {
 
     package init(outages: [Failover.Outage]) { self.outages = outages }
 
-    /// A dead leader is known from its resets within milliseconds; a silent one only by an election
-    /// timeout, which is one to two seconds.
-    package static func bar(for blow: Failover.Blow) -> Bar {
-        switch blow {
-        case .killed: Bar(median: .seconds(1), p99: .seconds(3))
-        case .paused: Bar(median: .seconds(2), p99: .seconds(4))
+    /// Returns the limits for a fault. Connection resets reveal a killed leader within
+    /// milliseconds, but a paused one takes an election timeout of one to two seconds.
+    package static func limits(for fault: Failover.Fault) -> Limits {
+        switch fault {
+        case .killed: Limits(median: .seconds(1), p99: .seconds(3))
+        case .paused: Limits(median: .seconds(2), p99: .seconds(4))
         }
     }
 
-    package var holds: Bool {
-        Failover.Blow.allCases.allSatisfy { blow in
-            let outages = self.outages.filter { $0.blow == blow }
+    package var passed: Bool {
+        Failover.Fault.allCases.allSatisfy { fault in
+            let outages = self.outages.filter { $0.fault == fault }
             let spans = outages.compactMap(\.recovery)
             guard !outages.isEmpty else { return true }
             guard spans.count == outages.count else { return false }
-            let bar = Self.bar(for: blow)
-            return Self.quantile(50, of: spans) < bar.median
-                && Self.quantile(99, of: spans) < bar.p99
+            let limits = Self.limits(for: fault)
+            return Self.quantile(50, of: spans) < limits.median
+                && Self.quantile(99, of: spans) < limits.p99
         }
     }
 
     package var lines: [String] {
         var lines: [String] = []
-        for blow in Failover.Blow.allCases {
-            let outages = self.outages.filter { $0.blow == blow }
+        for fault in Failover.Fault.allCases {
+            let outages = self.outages.filter { $0.fault == fault }
             guard !outages.isEmpty else { continue }
             let spans = outages.compactMap(\.recovery)
-            let bar = Self.bar(for: blow)
+            let limits = Self.limits(for: fault)
             lines.append(
-                "leader \(blow.rawValue) \(outages.count) times: first write in every bucket after "
-                    + "\(Self.text(Self.quantile(50, of: spans))) at the median "
-                    + "(bar \(Self.text(bar.median))), "
+                "leader \(fault.rawValue) \(outages.count) times, recovery of all buckets: "
+                    + "median \(Self.text(Self.quantile(50, of: spans))) "
+                    + "(limit \(Self.text(limits.median))), "
                     + "p99 \(Self.text(Self.quantile(99, of: spans))) "
-                    + "(bar \(Self.text(bar.p99))), worst \(Self.text(spans.max() ?? .zero)), "
-                    + "best \(Self.text(spans.min() ?? .zero)); "
-                    + "never \(outages.count - spans.count) times")
+                    + "(limit \(Self.text(limits.p99))), max \(Self.text(spans.max() ?? .zero)), "
+                    + "min \(Self.text(spans.min() ?? .zero)); "
+                    + "\(outages.count - spans.count) without recovery")
         }
-        return lines + [self.holds ? "the promises hold" : "PROMISES ARE BROKEN"]
+        return lines + [self.passed ? "PASSED" : "FAILED"]
     }
 
     static func line(of outage: Failover.Outage) -> String {
         let groups = outage.ledGroups.map(\.description).joined(separator: ", ")
-        return "\(outage.blow.rawValue) node \(outage.node) (led \(groups)): writes went on after "
-            + (outage.recovery.map(Self.text) ?? "NEVER")
+        return "\(outage.fault.rawValue) node \(outage.node) (leader of groups \(groups)): "
+            + (outage.recovery.map { "writes resumed after \(Self.text($0))" } ?? "NO RECOVERY")
     }
 
-    /// The nearest-rank percentile; zero of nothing.
+    /// Returns the nearest-rank percentile, or zero if `spans` is empty.
     package static func quantile(_ percent: Int, of spans: [Duration]) -> Duration {
         guard !spans.isEmpty else { return .zero }
         let rank = (spans.count * percent + 99) / 100

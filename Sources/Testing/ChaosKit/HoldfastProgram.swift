@@ -1,11 +1,11 @@
 import IORuntime
 import Primitives
 
-/// Where the program under test is: the build puts all programs, and the tests, side by side.
+/// Locates the `holdfast` executable, which the build puts next to all other programs and tests.
 package enum HoldfastProgram {
-    package static var besideThisOne: String? {
-        guard let path = ProgramEnvironment.executablePath, let slash = path.lastByteIndex(of: "/")
+    package static var path: String? {
+        guard let own = ProgramEnvironment.executablePath, let slash = own.lastByteIndex(of: "/")
         else { return nil }
-        return path[..<slash] + "/holdfast"
+        return own[..<slash] + "/holdfast"
     }
 }

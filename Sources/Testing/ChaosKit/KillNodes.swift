@@ -2,9 +2,10 @@ import FileClient
 import IORuntime
 import Primitives
 
-/// The scenario `kill-nodes`: uploads and downloads go on through all edges while one node after
-/// another is killed (SIGKILL), then any two at once, and started again. Checks P1 and P4, and P2
-/// and P3 where the workload reads.
+/// The `kill-nodes` scenario, which checks P1 to P4.
+///
+/// Uploads and downloads run through all edges while nodes are killed (SIGKILL) and restarted, one
+/// at a time and then two at once.
 package struct KillNodes: Sendable {
     package struct Plan: Sendable {
         package var seed: UInt64
@@ -16,19 +17,19 @@ package struct KillNodes: Sendable {
         }
     }
 
-    /// Between two kills, with all nodes up.
-    private static let calm: Duration = .seconds(3)
-    /// After writes go on, with nodes still down.
-    private static let timeWithoutNodes: Duration = .seconds(3)
-    /// After which writes that do not go on are taken for a broken promise.
+    /// The time between two kills, with all nodes up.
+    private static let quietPeriod: Duration = .seconds(3)
+    /// How long killed nodes stay down after writes have resumed.
+    private static let extraDowntime: Duration = .seconds(3)
+    /// The time after which a lack of progress fails the scenario.
     package static let recoveryTimeout: Duration = .seconds(30)
-    private static let lookPause: Duration = .milliseconds(20)
+    private static let pollInterval: Duration = .milliseconds(20)
 
     private let plan: Plan
     private let cluster: ProcessCluster
     private let report: @Sendable (String) -> Void
 
-    /// - Parameter report: is told what happens, line by line.
+    /// - Parameter report: Called with each line of progress.
     package init(
         _ plan: Plan, on cluster: ProcessCluster, report: @escaping @Sendable (String) -> Void
     ) {
@@ -37,19 +38,22 @@ package struct KillNodes: Sendable {
         self.report = report
     }
 
-    /// The caller is a task of the cluster's loop.
+    /// Runs the scenario. The caller must be on the cluster's loop.
+    ///
+    /// - Throws: `ChaosError` if the buckets cannot be created, or a node exits or isn't ready in
+    ///   time.
     package func run() async throws(ChaosError) -> ChaosReport {
         let loop = self.cluster.loop
-        let history = ChaosHistory(bucketCount: Workload.bucketCount, on: loop)
-        let workload = Workload(self.cluster, history, seed: self.plan.seed)
+        let history = ChaosHistory(bucketCount: ChaosWorkload.bucketCount, on: loop)
+        let workload = ChaosWorkload(self.cluster, history, seed: self.plan.seed)
         let (began, ended) = try await self.cluster.run(
             preparing: { () throws(FileClientError) in
-                try await Workload.makeBuckets(in: self.cluster)
+                try await ChaosWorkload.createBuckets(in: self.cluster)
             },
             under: { await workload.run() }, endedBy: { await history.end() }
         ) { () throws(ProcessClusterError) in
             let began = loop.now
-            try await self.disturb(history)
+            try await self.injectFaults(history)
             return (began, loop.now)
         }
         self.report("reading everything back")
@@ -59,18 +63,18 @@ package struct KillNodes: Sendable {
             checkSpan: loop.now - ended)
     }
 
-    private func disturb(_ history: ChaosHistory) async throws(ProcessClusterError) {
+    private func injectFaults(_ history: ChaosHistory) async throws(ProcessClusterError) {
         var generator = SeededGenerator(seed: self.plan.seed)
         let end = self.cluster.loop.now + self.plan.span
         var singles: [NodeID] = []
         while self.cluster.loop.now < end {
-            try await self.cluster.wait(for: Self.calm)
-            try await self.cluster.checkThatAllRun()
+            try await self.cluster.wait(for: Self.quietPeriod)
+            try await self.cluster.checkAllRunning()
             let victims: [NodeID]
             if let single = singles.popLast() {
                 victims = [single]
             } else {
-                // Every node once by itself, then any two together.
+                // Each round kills every node once, and then a random pair.
                 singles = self.cluster.nodes.shuffled(using: &generator)
                 let isFirstRound = await history.kills.isEmpty
                 victims =
@@ -89,13 +93,13 @@ package struct KillNodes: Sendable {
         await history.killing(victims, leaders: leaders)
         try await self.cluster.kill(victims)
         _ = try await self.cluster.wait(
-            within: Self.recoveryTimeout, lookingEvery: Self.lookPause
+            within: Self.recoveryTimeout, pollingEvery: Self.pollInterval
         ) { () throws(ProcessClusterError) in
-            try await self.cluster.checkThatAllRun()
+            try await self.cluster.checkAllRunning()
             return await history.hasRecovered
         }
         if let kill = await history.kills.last { self.report(ChaosReport.line(of: kill)) }
-        try await self.cluster.wait(for: Self.timeWithoutNodes)
+        try await self.cluster.wait(for: Self.extraDowntime)
         for node in victims { try await self.cluster.start(node) }
         try await self.cluster.awaitReady(victims)
     }

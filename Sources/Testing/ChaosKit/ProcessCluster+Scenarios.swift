@@ -2,14 +2,14 @@ import FileClient
 import IORuntime
 import Primitives
 
-/// What every scenario does with its cluster.
+/// Steps that all scenarios share.
 extension ProcessCluster {
-    /// Starts all nodes, lets `prepare` make what clients need, and has `strike` do its work while
-    /// `load` goes on. However that comes out, the load is told to end, and waited for.
+    /// Starts all nodes, calls `prepare`, and runs `injectFaults` concurrently with `load`.
+    /// Whatever the result, it then calls `end` and waits for the load to stop.
     nonisolated func run<Value: Sendable>(
         preparing prepare: () async throws(FileClientError) -> Void,
         under load: @escaping @Sendable () async -> Void, endedBy end: () async -> Void,
-        _ strike: () async throws(ProcessClusterError) -> Value
+        _ injectFaults: () async throws(ProcessClusterError) -> Value
     ) async throws(ChaosError) -> Value {
         do throws(ProcessClusterError) { try await self.startAll() } catch {
             throw .cluster(error)
@@ -17,7 +17,7 @@ extension ProcessCluster {
         do throws(FileClientError) { try await prepare() } catch { throw .client(error) }
         async let loading: Void = load()
         let result: Result<Value, ProcessClusterError>
-        do throws(ProcessClusterError) { result = .success(try await strike()) } catch {
+        do throws(ProcessClusterError) { result = .success(try await injectFaults()) } catch {
             result = .failure(error)
         }
         await end()
@@ -25,7 +25,7 @@ extension ProcessCluster {
         do throws(ProcessClusterError) { return try result.get() } catch { throw .cluster(error) }
     }
 
-    /// The leader of each group, as the leaders themselves say.
+    /// Returns each group's leader, according to the nodes' own status.
     func leaders() async -> [UInt32: NodeID] {
         var leaders: [UInt32: NodeID] = [:]
         for (node, status) in zip(self.nodes, await self.statuses(of: self.nodes)) {
@@ -36,18 +36,18 @@ extension ProcessCluster {
         return leaders
     }
 
-    /// Waits, however things stand.
+    /// Sleeps for `span`.
     nonisolated func wait(for span: Duration) async throws(ProcessClusterError) {
         do { try await self.loop.sleep(for: span) } catch { throw .cancelled }
     }
 
-    /// Looks again and again whether something holds; false when it does not within the limit.
+    /// Polls until `condition` is true. Returns `false` on a timeout.
     nonisolated func wait(
-        within limit: Duration, lookingEvery span: Duration,
-        until holds: () async throws(ProcessClusterError) -> Bool
+        within limit: Duration, pollingEvery span: Duration,
+        until condition: () async throws(ProcessClusterError) -> Bool
     ) async throws(ProcessClusterError) -> Bool {
         let deadline = self.loop.now + limit
-        while try await !holds() {
+        while try await !condition() {
             guard self.loop.now < deadline else { return false }
             try await self.wait(for: span)
         }

@@ -1,19 +1,23 @@
+// ChaosKit runs clusters of real `holdfast` processes and injects faults with signals, for
+// holdfast-chaos and for tests. Start with `ProcessCluster`, which manages the processes, and the
+// scenarios `KillNodes` and `Failover`. `WriteLedger` checks reads against acknowledged writes.
+// chaos/README.md lists the promises (P1, P2, …) that the scenarios check.
+
 import FileClient
 import IORuntime
 import Primitives
 
-/// A cluster of real processes on this machine, made and ended by us: each node is a child process
-/// with a directory of its own, reached over loopback like any node.
+/// A local cluster of child processes, each with its own directory and loopback ports.
 ///
-/// Its nodes die with the process that started them, whatever ends it.
+/// The nodes die with this process, however it exits.
 package actor ProcessCluster {
     package struct Plan: Sendable {
-        /// The `holdfast` program.
+        /// The path of the `holdfast` executable.
         package var program: String
-        /// Must not exist yet; holds everything of the cluster.
+        /// The cluster's directory, which must not exist yet.
         package var directory: String
         package var nodeCount = 5
-        /// Given to `holdfast node` beside its directories.
+        /// Extra arguments for `holdfast node`.
         package var nodeArguments: [String] = []
 
         package init(program: String, directory: String) {
@@ -23,13 +27,13 @@ package actor ProcessCluster {
     }
 
     private static let portTries = 20
-    /// Below the ports that Linux gives to outgoing connections (32768 and up).
+    /// The candidate base ports, which are below Linux's ephemeral range (32768 and up).
     private static let basePorts: ClosedRange<UInt64> = 10_000...31_000
-    /// What `holdfast init` adds to the base port for the listeners of node 0.
+    /// The offsets of a node's listeners from the base port, before adding the node's ID.
     private static let portOffsets = [0, 100, 200, 400]
     private static let initTimeout: Duration = .seconds(30)
     private static let outputLimitBytes = 64 << 10
-    /// A node drains for 10 s at most, and closes its stores.
+    /// Allows for a node's graceful shutdown of at most 10 s, and for closing its stores.
     private static let drainTimeout: Duration = .seconds(20)
     private static let killTimeout: Duration = .seconds(10)
     private static let readinessPause: Duration = .milliseconds(50)
@@ -53,13 +57,15 @@ package actor ProcessCluster {
         self.statuses = StatusClient(environment, loop: environment.loops[0])
     }
 
-    /// Makes the cluster's identities on free ports; no node runs yet. The caller is a task of the
+    /// Runs `holdfast init` on free ports, without starting any node. The caller must be on the
     /// environment's first loop.
-    package static func make(
+    ///
+    /// - Throws: `.noFreePorts`, or `.initFailed` with the program's message.
+    package static func create(
         _ plan: Plan, in environment: RealEnvironment
     ) async throws(ProcessClusterError) -> ProcessCluster {
         let base = try Self.freeBasePort(plan.nodeCount, environment)
-        let said = try await Self.run(
+        let message = try await Self.run(
             ChildCommand(
                 program: plan.program,
                 arguments: [
@@ -68,10 +74,10 @@ package actor ProcessCluster {
                 ],
                 output: .discarded, errors: .captured(limitBytes: Self.outputLimitBytes)),
             environment)
-        guard said.isEmpty else { throw .notMade(said) }
+        guard message.isEmpty else { throw .initFailed(message) }
         let text = try await Self.contents(of: plan.directory + "/env", environment)
         guard let variables = ClusterVariables(text: text) else {
-            throw .notMade("its variables cannot be understood:\n\(text)")
+            throw .initFailed("cannot parse its env file:\n\(text)")
         }
         return ProcessCluster(plan, variables: variables, in: environment)
     }
@@ -84,7 +90,7 @@ package actor ProcessCluster {
         "\(self.plan.directory)/node-\(node)"
     }
 
-    /// A client of all edges, or of those of the named nodes.
+    /// Returns a client of the given nodes' edges, or of all edges.
     package nonisolated func client(
         edgesOf nodes: [NodeID]? = nil, attempts: EdgeAttempts.Limits = EdgeAttempts.Limits()
     ) -> FileClient {
@@ -95,15 +101,15 @@ package actor ProcessCluster {
 
     private static func position(of node: NodeID) -> Int { Int(node.rawValue) - 1 }
 
-    // MARK: - Starting and ending
+    // MARK: - Starting and stopping
 
-    /// Starts a node's process and returns at once.
+    /// Starts a node's process without waiting for it to be ready.
     package func start(_ node: NodeID) async throws(ProcessClusterError) {
         if let process = self.processes[node], process.isRunning { throw .alreadyRunning(node) }
         let directory = self.directory(of: node)
         let log = directory + "/log"
-        // setpriv, because only a process can ask to die with its parent, and this one must not be
-        // known to the program under test.
+        // Only a process itself can ask to die with its parent. setpriv does that, so the program
+        // under test needs no support for it.
         let command = ChildCommand(
             program: "setpriv",
             arguments: [
@@ -116,7 +122,7 @@ package actor ProcessCluster {
         } catch { throw .process(error) }
     }
 
-    /// Starts every node that does not run, and waits until all take part.
+    /// Starts all nodes that aren't running, and waits until all are ready.
     package func startAll() async throws(ProcessClusterError) {
         for node in self.nodes where !(self.processes[node]?.isRunning ?? false) {
             try await self.start(node)
@@ -124,7 +130,7 @@ package actor ProcessCluster {
         try await self.awaitReady(self.nodes)
     }
 
-    /// Ends nodes as a power cut of their processes would: kill -9, all at once.
+    /// Sends SIGKILL to all the given nodes at once, and waits for them to exit.
     package func kill(_ nodes: [NodeID]) async throws(ProcessClusterError) {
         var ending: [(NodeID, ChildProcess)] = []
         for node in nodes {
@@ -135,12 +141,12 @@ package actor ProcessCluster {
         }
         for (node, process) in ending {
             let deadline = self.loop.now + Self.killTimeout
-            guard await process.exitStatus(by: deadline) != nil else { throw .doesNotEnd(node) }
+            guard await process.exitStatus(by: deadline) != nil else { throw .didNotExit(node) }
             self.processes[node] = nil
         }
     }
 
-    /// Lets a node stand still (SIGSTOP), with all that it has open, until `resume`.
+    /// Suspends a node with SIGSTOP until `resume`. Its connections stay open.
     package func pause(_ node: NodeID) throws(ProcessClusterError) {
         guard self.processes[node]?.send(.stop) == true else { throw .notRunning(node) }
     }
@@ -149,29 +155,31 @@ package actor ProcessCluster {
         guard self.processes[node]?.send(.continue) == true else { throw .notRunning(node) }
     }
 
-    /// Asks a node to end in good order (SIGTERM) and waits for it.
+    /// Sends SIGTERM to a node, and waits for its graceful shutdown.
     package func terminate(
         _ node: NodeID
     ) async throws(ProcessClusterError) -> ChildProcess.ExitStatus {
         guard let process = self.processes[node], process.send(.terminate) else {
             throw .notRunning(node)
         }
-        return try await self.awaitEnd(node, within: Self.drainTimeout)
+        return try await self.awaitExit(node, within: Self.drainTimeout)
     }
 
-    /// Waits for a node that ends by itself.
-    package func awaitEnd(
+    /// Waits for a node to exit.
+    ///
+    /// - Throws: `.didNotExit` after the timeout, or `.notRunning` if the node wasn't started.
+    package func awaitExit(
         _ node: NodeID, within timeout: Duration
     ) async throws(ProcessClusterError) -> ChildProcess.ExitStatus {
         guard let process = self.processes[node] else { throw .notRunning(node) }
         guard let status = await process.exitStatus(by: self.loop.now + timeout) else {
-            throw .doesNotEnd(node)
+            throw .didNotExit(node)
         }
         self.processes[node] = nil
         return status
     }
 
-    /// Kills whatever runs, for the end of a test or a scenario.
+    /// Kills all running nodes, at the end of a test or scenario.
     package func killAll() async {
         let running = self.processes.sorted { $0.key < $1.key }.map(\.value)
         self.processes = [:]
@@ -181,9 +189,11 @@ package actor ProcessCluster {
         }
     }
 
-    // MARK: - Looking at it
+    // MARK: - Status
 
-    /// Waits until the nodes take part in their cluster.
+    /// Waits until the nodes report that they are ready.
+    ///
+    /// - Throws: `.notReady` after the timeout, or `.exited` if any node exits.
     package func awaitReady(
         _ nodes: [NodeID], within timeout: Duration = .seconds(60)
     ) async throws(ProcessClusterError) {
@@ -191,7 +201,7 @@ package actor ProcessCluster {
         var waiting = nodes
         while true {
             for node in waiting where self.processes[node] == nil { throw .notRunning(node) }
-            try await self.checkThatAllRun()
+            try await self.checkAllRunning()
             let answers = await self.statuses(of: waiting)
             waiting = zip(waiting, answers).filter { !($1?.ready ?? false) }.map(\.0)
             guard let first = waiting.first else { return }
@@ -202,26 +212,26 @@ package actor ProcessCluster {
         }
     }
 
-    /// Throws when a node has ended that nobody has told to.
-    package func checkThatAllRun() async throws(ProcessClusterError) {
+    /// Throws `.exited` if a node has exited unexpectedly.
+    package func checkAllRunning() async throws(ProcessClusterError) {
         let ended = self.processes.sorted { $0.key < $1.key }.first { !$0.value.isRunning }
         guard let node = ended?.key else { return }
-        let status = try await self.awaitEnd(node, within: Self.killTimeout)
-        throw .ended(node, status, log: await self.logTail(of: node))
+        let status = try await self.awaitExit(node, within: Self.killTimeout)
+        throw .exited(node, status, log: await self.logTail(of: node))
     }
 
-    /// What each node says of itself; nil for one that does not answer.
+    /// Returns each node's status, or `nil` for a node that doesn't respond.
     package func statuses(of nodes: [NodeID]) async -> [NodeStatus?] {
         let addresses = nodes.map { self.variables.adminAddresses[Self.position(of: $0)] }
-        return await self.statuses.ask(addresses).map { asked in
-            switch asked.answer {
+        return await self.statuses.query(addresses).map { asked in
+            switch asked.result {
             case .success(let status): status
             case .failure: nil
             }
         }
     }
 
-    /// The end of what a node has written to its log.
+    /// Returns the end of a node's log.
     package func logTail(of node: NodeID) async -> String {
         do throws(ProcessClusterError) {
             let path = self.directory(of: node) + "/log"
@@ -232,7 +242,7 @@ package actor ProcessCluster {
 }
 
 extension ProcessCluster {
-    /// A base port from which on every port of every node can be listened on now.
+    /// Returns a base port for which all ports of all nodes are currently free.
     private static func freeBasePort(
         _ nodeCount: Int, _ environment: RealEnvironment
     ) throws(ProcessClusterError) -> UInt16 {
@@ -256,7 +266,7 @@ extension ProcessCluster {
         } catch { return false }
     }
 
-    /// Runs a program to its end. Returns what it said when it failed, and nothing when it did not.
+    /// Runs a program, and returns its error message, or an empty string if it succeeded.
     private static func run(
         _ command: ChildCommand, _ environment: RealEnvironment
     ) async throws(ProcessClusterError) -> String {
@@ -265,7 +275,7 @@ extension ProcessCluster {
             let deadline = environment.now + Self.initTimeout
             guard let status = await process.exitStatus(by: deadline) else {
                 process.send(.kill)
-                return "no end within \(Self.initTimeout)"
+                return "timed out after \(Self.initTimeout)"
             }
             guard status != .exited(0) else { return "" }
             return "\(status): " + String(decoding: await process.capturedErrors(), as: UTF8.self)

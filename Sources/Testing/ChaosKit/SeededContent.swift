@@ -1,7 +1,7 @@
 import Primitives
 
-/// Bytes that a seed and a size decide, so that what was written can be compared byte by byte
-/// without being kept.
+/// Pseudorandom bytes determined by a seed and a size, so that reads can be verified without
+/// keeping what was written.
 package struct SeededContent: Hashable, Sendable {
     package let seed: UInt64
     package let sizeBytes: Int

@@ -2,15 +2,13 @@ import FileClient
 import IORuntime
 import Primitives
 
-/// What was asked of the cluster and what it has acknowledged, object by object: the truth that its
-/// answers are held against.
+/// The attempted and acknowledged writes of each object, against which reads are checked.
 ///
-/// Each object has one writer, who waits for an outcome before the next write and writes no more to
-/// an object whose last outcome is unknown, because such a write may still take effect at any later
-/// time (the rule of Jepsen's checkers). So an object may be read as its last acknowledged write or
-/// as any that was begun behind that.
+/// Each object has one sequential writer. After a write of unknown outcome, the object is not
+/// written again, because that write may still take effect at any time (as in Jepsen's checkers).
+/// So a read may return the last acknowledged write, or any write begun after it.
 package struct WriteLedger: Sendable {
-    /// What an object is after a write; nil: there is none, because it was removed.
+    /// An object's content after a write, or `nil` after a delete.
     package typealias Content = SeededContent?
 
     private struct Write: Sendable {
@@ -19,7 +17,7 @@ package struct WriteLedger: Sendable {
     }
 
     private var writes: [RemotePath: [Write]] = [:]
-    /// In the order of their first write.
+    /// The objects in the order of their first write.
     package private(set) var objects: [RemotePath] = []
     package private(set) var acknowledgedWrites = 0
     package private(set) var acknowledgedBytes: UInt64 = 0
@@ -28,13 +26,13 @@ package struct WriteLedger: Sendable {
 
     package init() {}
 
-    /// A write that is about to be sent.
+    /// Records a write that is about to be sent.
     package mutating func began(_ object: RemotePath, _ content: Content) {
         if self.writes[object] == nil { self.objects.append(object) }
         self.writes[object, default: []].append(Write(content: content))
     }
 
-    /// The object's last write has been acknowledged.
+    /// Records that an object's last write was acknowledged.
     package mutating func acknowledged(_ object: RemotePath) {
         guard var history = self.writes[object], !history.isEmpty else {
             brokenInvariant("a write begins before it is acknowledged")
@@ -45,46 +43,46 @@ package struct WriteLedger: Sendable {
         self.writes[object] = history
     }
 
-    /// Nobody will ever say whether the object's last write has taken effect.
+    /// Records that the outcome of an object's last write is unknown.
     package mutating func becameUnknown(_ object: RemotePath) { self.unknownWrites += 1 }
 
-    /// The object's last write has reached nobody: it is as if it had not begun.
+    /// Removes an object's last write, which never reached a node.
     package mutating func wasNotSent(_ object: RemotePath) {
         self.writes[object]?.removeLast()
         self.unsentWrites += 1
     }
 
-    /// A point in an object's history from which on a read may be answered.
+    /// The oldest write that a read may return.
     package struct ReadFloor: Equatable, Sendable {
         fileprivate let index: Int?
     }
 
-    /// To be taken before a read is sent: what is acknowledged by now must be seen.
+    /// Returns the floor for a read that is about to be sent: the last acknowledged write.
     package func readFloor(_ object: RemotePath) -> ReadFloor {
         ReadFloor(index: self.writes[object]?.lastIndex { $0.isAcknowledged })
     }
 
-    /// How a read's answer agrees with what was written.
+    /// The result of checking a read.
     package enum Verdict: Equatable, Sendable {
-        case right
-        /// An acknowledged object is not there.
+        case correct
+        /// An acknowledged object is missing.
         case lost
-        /// What was there before the last acknowledged write.
-        case outdated
-        /// Bytes that nobody has ever written there.
-        case foreign
+        /// The content is older than the last acknowledged write.
+        case stale
+        /// The content was never written to this object.
+        case corrupt
     }
 
-    /// Judges a read after its answer: it may have seen any write that had begun by now.
-    package func judge(
+    /// Checks a completed read, which may have seen any write from `floor` on.
+    package func check(
         _ object: RemotePath, read bytes: [UInt8]?, since floor: ReadFloor
     ) -> Verdict {
         let history = self.writes[object] ?? []
         let isAllowed = { (write: Write) in Self.matches(write.content, bytes) }
         let first = floor.index ?? 0
-        if history[first...].contains(where: isAllowed) { return .right }
-        if bytes == nil { return floor.index == nil ? .right : .lost }
-        return history[..<first].contains(where: isAllowed) ? .outdated : .foreign
+        if history[first...].contains(where: isAllowed) { return .correct }
+        if bytes == nil { return floor.index == nil ? .correct : .lost }
+        return history[..<first].contains(where: isAllowed) ? .stale : .corrupt
     }
 
     private static func matches(_ content: Content, _ bytes: [UInt8]?) -> Bool {

@@ -1,7 +1,7 @@
 import Synchronization
 
-/// Counts jobs that other threads tried to put into the run queue: tasks that had left the
-/// simulation and want back in. The one thing here that several threads touch.
+/// Counts jobs that other threads tried to enqueue, which means that a task has escaped the
+/// simulator. It is thread-safe, unlike the rest of this module.
 final class ForeignJobs: Sendable {
     private let jobCount = Atomic<Int>(0)
     var count: Int { self.jobCount.load(ordering: .acquiring) }

@@ -1,29 +1,43 @@
 import Primitives
 
-/// How a run of the simulator ended.
+/// The result of `Simulator.run`.
 package struct SimulationOutcome: Equatable, Sendable {
     package enum Ending: Equatable, Sendable {
-        /// The condition held, or every root task has ended.
+        /// The condition became true, or all root tasks finished.
         case finished
-        /// Nothing is runnable and nothing waits for time, yet the run was not finished: a
-        /// deadlock, unless the world was meant to come to rest.
+        /// No job is runnable and no timer is pending. This is a deadlock, unless the test expects
+        /// the system to go quiet.
         case idle
         case timeLimit
         case stepLimit
-        /// Jobs left for executors outside the simulator; the run cannot be repeated.
+        /// Jobs ran on executors outside the simulator, so the run is not reproducible.
         case escaped(jobs: Int)
-        /// A process ended itself, which the run had not declared possible.
+        /// A process exited although `Simulator.allowsTermination` was not set.
         case terminated(node: String, status: Int32, reason: String)
     }
 
     package let ending: Ending
-    /// Jobs and timers that ran.
+    /// The number of jobs and timers that have run.
     package let stepCount: Int
     /// The virtual time at the end.
     package let time: Instant
     package let traceHash: UInt64
-    /// The root tasks that have not ended, in the order they were spawned.
+    /// The names of the unfinished root tasks, in the order they were spawned.
     package let unfinished: [String]
     /// See `Simulator.blockingCallsOnLoops`.
     package let blockingCallsOnLoops: Int
+}
+
+extension SimulationOutcome.Ending: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .finished: "finished"
+        case .idle: "deadlock"
+        case .timeLimit: "time limit reached"
+        case .stepLimit: "step limit reached"
+        case .escaped(let jobs): "\(jobs) jobs escaped the simulator"
+        case .terminated(let node, let status, let reason):
+            "\(node) exited with status \(status): \(reason)"
+        }
+    }
 }

@@ -1,60 +1,66 @@
+// SimulatedRuntime is a deterministic implementation of `Environment`, `OrderedStore` and
+// `SecureChannel`. Production code runs on it unchanged, on one thread and in virtual time, and a
+// seed determines every interleaving, latency and fault. Start with `Simulator`, then
+// `SimulatedNode` (a machine), `SimulatedNetwork` and `SimulatedDisk`. `FaultPlan` and
+// `FaultInjector` inject random faults, and `StepWatch` crashes machines at a chosen step.
+
 internal import CSimulation
 import IORuntime
 import Primitives
 import Synchronization
 
-/// A world of machines in one thread: one run queue, one virtual time, one seed.
+/// A deterministic simulator that runs any number of machines on one thread, with one run queue,
+/// one virtual clock and one seed.
 ///
-/// The next job is drawn from all that are runnable, on whichever machine, so every order that real
-/// loops could produce can come up; time moves only when nothing is runnable. Two runs of one seed
-/// make the same draws and end with the same `trace.hash`.
+/// The next job is chosen at random among the runnable jobs of all machines, so every interleaving
+/// of real loops can occur. Time advances only when no job is runnable. Two runs with the same seed
+/// end with the same `trace.hash`.
 ///
-/// A job that leaves for an executor of the process (the global pool, the main actor) would run
-/// beside the queue and make runs differ. Three guards look for it: the runtime's own hooks count
-/// what this thread hands away, `enqueue` counts what other threads hand in, and every call into
-/// the simulated world stops the process unless it is made on the simulator's thread.
+/// A job that escapes to another executor (the global pool, the main actor) would break
+/// determinism. Three guards detect this: hooks in the Swift runtime count the jobs that leave this
+/// thread, `enqueue` counts those that arrive from others, and every call into the simulation traps
+/// on a foreign thread.
 ///
-/// Tasks of a process that was killed never go on. What they hold leaks, by design: unwinding them
-/// would run code after death. `discard` frees all that can be freed.
+/// The tasks of a killed process are never resumed. Their memory leaks by design, because unwinding
+/// them would run code after the crash. `discard` frees everything else.
 ///
-/// `@unchecked Sendable`: everything is confined to the thread that runs the simulation, and
-/// `confine` checks it.
+/// `@unchecked Sendable`: all state is confined to the simulating thread, which `confine` checks.
 package final class Simulator: @unchecked Sendable {
     package let seed: UInt64
     package let trace: SimulationTrace
 
-    /// A time that no run reaches; nothing is scheduled for it.
+    /// A time that no run reaches.
     static let never = Instant(nanoseconds: .max)
 
-    /// The time since the world began.
+    /// The virtual time, which starts at zero.
     package private(set) var now = Instant(nanoseconds: 0)
 
-    /// Jobs and timers run so far.
+    /// The number of jobs and timers that have run.
     package private(set) var stepCount = 0
 
-    /// Runs the test's own tasks: workloads, faults and checkers. It belongs to no machine, so
-    /// nothing kills or pauses it.
+    /// The loop for the test's own tasks: workloads, fault injectors and checkers. It belongs to no
+    /// machine, so it is never killed or paused.
     package private(set) lazy var loop = self.makeLoop(for: nil)
 
     package private(set) lazy var network = SimulatedNetwork(self, self.makeGenerator())
 
-    /// The machines, in the order they were made.
+    /// The machines in order of creation.
     package private(set) var nodes: [SimulatedNode] = []
 
-    /// Whether a process may end itself. If not, the run fails when one does.
+    /// Whether a process may exit. If not, an exit fails the run.
     package var allowsTermination = false
 
-    /// Calls of files and stores made on a loop instead of inside `Environment.blocking`, where a
-    /// real node would have stood still. Sound shells keep it at 0.
+    /// The number of file and store calls made on a loop instead of in `Environment.blocking`. Each
+    /// would stall a real node, so tests expect zero.
     package private(set) var blockingCallsOnLoops = 0
 
-    /// Counts the steps of machines; see `watchSteps`.
+    /// The active step counter; see `watchSteps`.
     private(set) var stepWatch: StepWatch?
 
-    /// For everything without its own generator.
+    /// The generator for components that have none of their own.
     package var generator: SeededGenerator
 
-    /// The loop whose job runs now.
+    /// The loop of the current job.
     private(set) var runningLoop: SimulatedLoop?
 
     private var scheduling: SeededGenerator
@@ -64,7 +70,7 @@ package final class Simulator: @unchecked Sendable {
     private var roots: [RootTask] = []
     private var unfinishedRootCount = 0
     private var failure: SimulationOutcome.Ending?
-    /// The thread that runs the simulation now; 0 between runs. Read from threads that escaped.
+    /// The simulating thread, or 0 between runs. It is atomic because escaped tasks read it.
     private let thread = Atomic<UInt>(0)
     private let foreign = ForeignJobs()
 
@@ -87,9 +93,9 @@ package final class Simulator: @unchecked Sendable {
         self.generator = generator.branch()
     }
 
-    /// Puts a machine with a running process into the world.
+    /// Adds a machine with a running process.
     ///
-    /// - Parameter host: the numeric address that others reach it at; no two machines share one.
+    /// - Parameter host: The machine's numeric IP address, which must be unique.
     @discardableResult
     package func makeNode(
         _ name: String, host: String, loops: Int = 2, capacityBytes: UInt64 = 1 << 40
@@ -104,7 +110,7 @@ package final class Simulator: @unchecked Sendable {
         return node
     }
 
-    /// Starts a task that the run waits for, and that is named in the outcome when it does not end.
+    /// Starts a root task. `run` waits for it, and reports its name if it doesn't finish.
     @discardableResult
     package func spawn(
         _ name: String, on loop: SimulatedLoop? = nil,
@@ -126,14 +132,16 @@ package final class Simulator: @unchecked Sendable {
         self.unfinishedRootCount -= 1
     }
 
-    /// Runs until `condition` holds (without one: until every root task has ended or died), or a
-    /// limit is reached, or nothing is left to do, or something went wrong. May be called again to
-    /// go on.
+    /// Runs the simulation until `condition` is true or, without one, until all root tasks have
+    /// finished or died.
+    ///
+    /// It stops earlier after `span` of virtual time, after `steps` jobs and timers, on a deadlock,
+    /// or on a failure. Call it again to continue.
     package func run(
         for span: Duration = .seconds(3600), steps: Int = 1_000_000_000,
         until condition: (() -> Bool)? = nil
     ) -> SimulationOutcome {
-        invariant(self.thread.load(ordering: .relaxed) == 0, "a run is not started inside another")
+        invariant(self.thread.load(ordering: .relaxed) == 0, "runs are not nested")
         self.thread.store(holdfast_simulation_thread(), ordering: .relaxed)
         holdfast_simulation_enter()
         defer {
@@ -191,7 +199,7 @@ package final class Simulator: @unchecked Sendable {
         self.runningLoop = nil
     }
 
-    /// Moves time to the next timer and fires it. What belongs to the dead does not move time.
+    /// Advances time to the next timer and fires it. Timers of dead processes are skipped.
     private func fireOneTimer(_ deadline: Instant) -> SimulationOutcome.Ending? {
         while let first = self.timers.first, first.owner?.isAlive == false {
             _ = self.timers.removeFirst()
@@ -208,24 +216,24 @@ package final class Simulator: @unchecked Sendable {
         return nil
     }
 
-    /// Root tasks that neither ended nor died with their process.
+    /// Returns the names of the root tasks that have neither finished nor died with their process.
     package func unfinishedRoots() -> [String] {
         self.roots.filter { !$0.isFinished && !$0.loop.isDead }.map(\.name)
     }
 
-    /// Counts the steps of these machines from now on, and lets them die right before one of them.
-    /// A watch ends the one before it.
+    /// Starts counting the steps of some machines, and optionally crashes them before one step. It
+    /// replaces any earlier watch.
     package func watchSteps(
-        of machines: [SimulatedNode], until death: StepWatch.Death? = nil
+        of machines: [SimulatedNode], until crash: StepWatch.Crash? = nil
     ) -> StepWatch {
         self.confine()
-        let watch = StepWatch(machines, death)
+        let watch = StepWatch(machines, crash)
         self.stepWatch = watch
         return watch
     }
 
-    /// Frees queues, disks, connections and machines. Nothing in the world may be used afterwards.
-    /// Without this call the world is never freed, because its machines refer to it.
+    /// Frees all queues, disks, connections and machines, which must not be used afterwards.
+    /// Without this call, reference cycles keep them alive.
     package func discard() {
         self.confine()
         self.jobs = []
@@ -237,24 +245,24 @@ package final class Simulator: @unchecked Sendable {
     }
 }
 
-// MARK: - What the parts of the world call
+// MARK: - Scheduling
 
 extension Simulator {
-    /// Stops the process if a run is going on in another thread than the caller's. The caller has
-    /// left the simulation, and its next steps could not be repeated.
+    /// Traps if another thread is running the simulation, which means that the caller has escaped
+    /// it.
     func confine() {
         invariant(
             self.isConfined,
-            "the simulated world was called from outside its thread: a task left its loop")
+            "the simulator was called from another thread: a task left its loop")
     }
 
-    /// Whether the caller may use the world. Between runs, every thread may.
+    /// Whether the current thread may use the simulator. Between runs, any thread may.
     var isConfined: Bool {
         let thread = self.thread.load(ordering: .relaxed)
         return thread == 0 || thread == holdfast_simulation_thread()
     }
 
-    /// Counts a call that may block, when a loop makes it instead of `Environment.blocking`.
+    /// Counts a blocking call if it is made on a loop instead of in `Environment.blocking`.
     func noteBlockingCall(_ call: String, _ path: String) {
         self.confine()
         guard self.runningLoop != nil else { return }
@@ -298,17 +306,17 @@ extension Simulator {
 
     func cancel(_ ticket: TimerQueue.Ticket) { self.timers.cancel(ticket) }
 
-    /// Ends the run with a failure. Only the first one is kept.
+    /// Ends the run with a failure. The first one wins.
     func fail(_ ending: SimulationOutcome.Ending) {
         if self.failure == nil { self.failure = ending }
     }
 
-    /// Tasks of the dead neither end nor stay unfinished: the run does not wait for them.
+    /// Stops waiting for the root tasks of dead processes.
     func loopsDied() {
         self.unfinishedRootCount = self.roots.count { !$0.isFinished && !$0.loop.isDead }
     }
 
-    /// Writes a line of the trace, about `subject`.
+    /// Writes a line about `subject` to the trace.
     package func note(_ subject: String, _ text: String) {
         self.trace.write("\(subject): \(text)", at: self.now)
     }

@@ -1,76 +1,86 @@
 import Primitives
 
-/// A step of a machine whose effect its disk, or another machine, may show after its death.
-package enum MachineStep: Int, Sendable, CaseIterable {
-    /// A file, a directory or a store is synced.
+/// An action of a machine whose effect can outlive a crash, on its disk or on another machine.
+package enum MachineStep: Int, Sendable, CaseIterable, CustomStringConvertible {
+    /// A sync of a file, directory or store.
     case sync
-    /// A name of the disk is made, changed or removed.
+    /// The creation, renaming or removal of a directory entry.
     case name
-    /// A file takes room or gives it back: a hole, a truncation, a preallocation.
+    /// A hole punch, truncation or preallocation.
     case extent
-    /// A batch enters a store: entries of a log, or commands that are applied.
+    /// A write batch to a store, such as log entries or applied commands.
     case batch
     case messageSent
     case messageArrived
+
+    package var description: String {
+        switch self {
+        case .sync: "sync"
+        case .name: "name"
+        case .extent: "extent"
+        case .batch: "batch"
+        case .messageSent: "send"
+        case .messageArrived: "receive"
+        }
+    }
 }
 
-/// Counts the steps of some machines, and lets machines die right before one of them.
+/// Counts the steps of some machines, and optionally crashes them just before a chosen step.
 ///
-/// Two deaths without a step between them have the same effect. So a test that runs once for each
-/// step has tried every moment at which a death can make a difference. Plain writes to files are no
-/// steps: a death before one is a death after the previous step.
+/// Two crashes with no step between them are equivalent, so one run per step covers every distinct
+/// crash point. Plain file writes are not steps: a crash before one is equivalent to a crash after
+/// the previous step.
 ///
-/// `@unchecked Sendable`: confined to the simulator's thread, see `Simulator`.
+/// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 package final class StepWatch: @unchecked Sendable {
-    /// A death that a watch causes.
-    package struct Death: Sendable, Equatable {
-        /// The step that does not happen any more, counted from 1.
+    /// A crash to inject.
+    package struct Crash: Sendable, Equatable {
+        /// The first step that is not taken, counted from 1.
         package let step: Int
-        package let kind: SimulatedDeath
+        package let kind: CrashKind
 
-        package init(beforeStep step: Int, _ kind: SimulatedDeath) {
+        package init(beforeStep step: Int, _ kind: CrashKind) {
             invariant(step > 0, "steps are counted from 1")
             self.step = step
             self.kind = kind
         }
     }
 
-    /// Steps that came since the watch began.
+    /// The number of steps since the watch began.
     package private(set) var count = 0
-    /// The same by machine, in the order in which they are watched.
-    package private(set) var countsOfMachines: [Int]
-    /// The same by kind, in the order of `MachineStep.allCases`.
-    package private(set) var countsOfKinds = [Int](repeating: 0, count: MachineStep.allCases.count)
+    /// The step counts in the order of the watched machines.
+    package private(set) var countsByMachine: [Int]
+    /// The step counts in the order of `MachineStep.allCases`.
+    package private(set) var countsByKind = [Int](repeating: 0, count: MachineStep.allCases.count)
 
-    /// The step before which the machine died; nil until then.
+    /// The step that the crash prevented, or `nil` before the crash.
     package private(set) var interrupted: (step: MachineStep, machine: String)?
 
     private let machines: [SimulatedNode]
-    private let death: Death?
+    private let crash: Crash?
     private var isOver = false
 
-    init(_ machines: [SimulatedNode], _ death: Death?) {
+    init(_ machines: [SimulatedNode], _ crash: Crash?) {
         self.machines = machines
-        self.death = death
-        self.countsOfMachines = [Int](repeating: 0, count: machines.count)
+        self.crash = crash
+        self.countsByMachine = [Int](repeating: 0, count: machines.count)
     }
 
-    /// Stops counting, and kills no machine.
+    /// Stops counting and cancels the crash.
     package func end() { self.isOver = true }
 
-    /// Called when `machine` is about to take a step. Where that is the chosen one, all watched
-    /// machines die first.
-    func comes(_ step: MachineStep, of machine: SimulatedNode) {
+    /// Counts a step of `machine`. If it is the chosen one, all watched machines crash first.
+    func willTake(_ step: MachineStep, of machine: SimulatedNode) {
         guard !self.isOver, let position = self.machines.firstIndex(where: { $0 === machine })
         else { return }
         self.count += 1
-        self.countsOfMachines[position] += 1
-        self.countsOfKinds[step.rawValue] += 1
-        guard let death, self.count == death.step else { return }
+        self.countsByMachine[position] += 1
+        self.countsByKind[step.rawValue] += 1
+        guard let crash, self.count == crash.step else { return }
         self.isOver = true
         self.interrupted = (step, machine.name)
         for machine in self.machines {
-            switch death.kind {
+            switch crash.kind {
             case .killed: machine.crash()
             case .powerCut: machine.powerCut()
             }
@@ -79,11 +89,10 @@ package final class StepWatch: @unchecked Sendable {
 }
 
 extension SimulatedNode {
-    /// Called before a step of the machine's process. Returns false if the process has died before
-    /// it.
-    func takes(_ step: MachineStep) -> Bool {
+    /// Reports an imminent step, and returns whether the process is still alive to take it.
+    func survives(_ step: MachineStep) -> Bool {
         guard let watch = self.simulator.stepWatch else { return self.isRunning }
-        if self.isRunning { watch.comes(step, of: self) }
+        if self.isRunning { watch.willTake(step, of: self) }
         return self.isRunning
     }
 }

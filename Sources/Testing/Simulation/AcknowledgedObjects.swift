@@ -1,43 +1,43 @@
 import Catalog
 
-/// What each object may hold by what a client was told that does one thing after the other: the
-/// model that a cluster is compared with when everything is mended.
+/// A model of each object's possible contents, given the responses to one sequential client. The
+/// cluster is compared with it after recovery.
 struct AcknowledgedObjects {
-    /// The number of a body; nil where there is no object.
+    /// A body's number, or `nil` if the object doesn't exist.
     typealias Content = UInt64?
 
-    private struct Knowledge {
-        /// What it holds by the last answer.
-        var told: [Content] = [nil]
-        /// What requests without an answer would make of it, now or later.
+    private struct Expectation {
+        /// The content of the last acknowledged write.
+        var acknowledged: [Content] = [nil]
+        /// The contents of writes with unknown outcome, which may still take effect.
         var pending: [Content] = []
     }
 
-    private var objects: [ObjectKey: Knowledge] = [:]
+    private var objects: [ObjectKey: Expectation] = [:]
 
     var keys: [ObjectKey] { self.objects.keys.sorted() }
 
-    /// The client was told that the object holds this now.
+    /// Records an acknowledged write.
     mutating func acknowledged(_ key: ObjectKey, _ content: Content) {
-        self.objects[key, default: Knowledge()].told = [content]
+        self.objects[key, default: Expectation()].acknowledged = [content]
     }
 
-    /// Nobody told the client whether the object holds this now.
-    mutating func unanswered(_ key: ObjectKey, _ content: Content) {
-        self.objects[key, default: Knowledge()].pending.append(content)
+    /// Records a write whose outcome is unknown.
+    mutating func unknownOutcome(_ key: ObjectKey, _ content: Content) {
+        self.objects[key, default: Expectation()].pending.append(content)
     }
 
-    /// All that the object may hold.
+    /// Returns all contents that the object may have.
     func possible(_ key: ObjectKey) -> [Content] {
-        let knowledge = self.objects[key] ?? Knowledge()
-        return knowledge.told + knowledge.pending
+        let expectation = self.objects[key] ?? Expectation()
+        return expectation.acknowledged + expectation.pending
     }
 
-    /// What was read when nothing was under way any more. False where it cannot be; otherwise every
-    /// later read must find the same.
+    /// Records a read after all writes have ended, and returns whether its result is possible.
+    /// Later reads must return the same.
     mutating func settled(_ key: ObjectKey, _ content: Content) -> Bool {
         let isPossible = self.possible(key).contains(content)
-        self.objects[key] = Knowledge(told: [content])
+        self.objects[key] = Expectation(acknowledged: [content])
         return isPossible
     }
 }

@@ -1,47 +1,47 @@
 import SimulatedRuntime
 
-/// Where in a story who dies how.
+/// A crash to inject into a scenario: which machines, how, and at which step.
 package struct CrashPoint: Sendable, Equatable {
-    /// Who dies, and how.
-    package enum Scene: Sendable, Equatable {
+    /// Which machines crash, and how.
+    package enum Mode: Sendable, Equatable {
         case killed(machine: Int)
         case powerCut(machine: Int)
-        /// The power of all machines goes at one instant.
+        /// All machines lose power at the same instant.
         case allPowerCut
     }
 
-    package let scene: Scene
-    /// The step of the machine (or of all) that does not happen any more, counted from 1.
+    package let mode: Mode
+    /// The first step that the crashing machines don't take, counted from 1.
     package let step: Int
 
-    package init(_ scene: Scene, step: Int) {
-        self.scene = scene
+    package init(_ mode: Mode, step: Int) {
+        self.mode = mode
         self.step = step
     }
 
     func victims(in cluster: SimulatedCluster) -> [SimulatedNode] {
-        switch self.scene {
+        switch self.mode {
         case .killed(let machine), .powerCut(let machine): [cluster.machines[machine]]
         case .allPowerCut: cluster.machines
         }
     }
 
-    var death: StepWatch.Death {
-        switch self.scene {
-        case .killed: StepWatch.Death(beforeStep: self.step, .killed)
-        case .powerCut, .allPowerCut: StepWatch.Death(beforeStep: self.step, .powerCut)
+    var crash: StepWatch.Crash {
+        switch self.mode {
+        case .killed: StepWatch.Crash(beforeStep: self.step, .killed)
+        case .powerCut, .allPowerCut: StepWatch.Crash(beforeStep: self.step, .powerCut)
         }
     }
 }
 
-extension CrashPoint.Scene {
-    /// Every scene of a cluster of so many machines.
+extension CrashPoint.Mode {
+    /// Returns all modes for a cluster of the given size.
     package static func all(nodeCount: Int) -> [Self] {
         (0..<nodeCount).flatMap { [.killed(machine: $0), .powerCut(machine: $0)] }
             + [.allPowerCut]
     }
 
-    /// As the command line and the reports have it: `n1-killed`, `n1-power-cut`, `all-power-cut`.
+    /// The name in options and reports: `n1-killed`, `n1-power-cut`, `all-power-cut`.
     package var name: String {
         switch self {
         case .killed(let machine): "n\(machine + 1)-killed"
@@ -51,9 +51,9 @@ extension CrashPoint.Scene {
     }
 
     package init?(name: String, nodeCount: Int) {
-        guard let scene = Self.all(nodeCount: nodeCount).first(where: { $0.name == name }) else {
+        guard let mode = Self.all(nodeCount: nodeCount).first(where: { $0.name == name }) else {
             return nil
         }
-        self = scene
+        self = mode
     }
 }

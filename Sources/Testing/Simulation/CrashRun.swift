@@ -4,86 +4,83 @@ import Primitives
 import SimulatedRuntime
 import StoreNode
 
-/// What came of a story.
+/// The result of a `CrashRun`.
 package struct CrashReport: Sendable {
-    package let story: CrashStory
+    package let scenario: CrashScenario
     package let seed: UInt64
-    /// Nil where nobody was to die.
+    /// The crash point, or `nil` for a baseline run.
     package let point: CrashPoint?
-    /// What must never happen and did; empty after a good run.
+    /// The failed checks; empty if the run passed.
     package let violations: [String]
-    /// What the machine was about to do when it died; nil where the story ended before.
+    /// The step that the crash prevented, or `nil` if the scenario ended before it.
     package let interrupted: MachineStep?
-    /// The steps of each machine in the story.
-    package let stepsOfMachines: [Int]
-    /// The steps of all watched machines, in the order of `MachineStep.allCases`.
-    package let stepsOfKinds: [Int]
+    /// The number of steps that each watched machine took.
+    package let stepsByMachine: [Int]
+    /// The step counts of all watched machines, in the order of `MachineStep.allCases`.
+    package let stepsByKind: [Int]
     package let traceHash: UInt64
 
-    package var isGood: Bool { self.violations.isEmpty }
+    package var passed: Bool { self.violations.isEmpty }
 
-    /// How many steps there are to die at.
-    package func stepCount(of scene: CrashPoint.Scene) -> Int {
-        switch scene {
-        case .killed(let machine), .powerCut(let machine): self.stepsOfMachines[machine]
-        case .allPowerCut: self.stepsOfMachines.reduce(0, +)
+    /// Returns the number of crash points that a baseline run offers in a mode.
+    package func stepCount(of mode: CrashPoint.Mode) -> Int {
+        switch mode {
+        case .killed(let machine), .powerCut(let machine): self.stepsByMachine[machine]
+        case .allPowerCut: self.stepsByMachine.reduce(0, +)
         }
     }
 
-    /// The report in one line.
+    /// The report as one line.
     package var line: String {
-        var words = ["\(self.story.rawValue) seed=\(self.seed)"]
+        var words = ["\(self.scenario.rawValue) seed=\(self.seed)"]
         if let point {
-            words.append("\(point.scene.name) step=\(point.step)")
-            words.append("before=\(self.interrupted.map { "\($0)" } ?? "nothing")")
+            words.append("\(point.mode.name) step=\(point.step)")
+            words.append("before=\(self.interrupted.map { "\($0)" } ?? "none")")
         } else {
-            words.append("steps=\(self.stepsOfMachines.map(String.init).joined(separator: ","))")
-            words += zip(MachineStep.allCases, self.stepsOfKinds).map { "\($0)=\($1)" }
+            words.append("steps=\(self.stepsByMachine.map(String.init).joined(separator: ","))")
+            words += zip(MachineStep.allCases, self.stepsByKind).map { "\($0)=\($1)" }
         }
         let hash = withUnsafeBytes(of: self.traceHash.bigEndian) { Hex.encode(Array($0)) }
-        return words.joined(separator: " ") + " \(self.isGood ? "good" : "FAILED") trace=\(hash)"
+        return words.joined(separator: " ") + " \(self.passed ? "ok" : "FAILED") trace=\(hash)"
     }
 }
 
-/// One telling of a story on five nodes, with one death in it or none.
+/// One run of a scenario on five nodes, with at most one crash.
 ///
-/// With the same seed everything up to the death is the same, so the steps of a telling without a
-/// death are the steps to die at. Behind the death the dead are started again, everything settles,
-/// and then:
+/// Runs with the same seed are identical up to the crash, so a baseline run without one enumerates
+/// the crash points. After the crash, the machines restart and the run checks that:
 ///
-/// 1. Through every edge every object is what was acknowledged; where nobody answered, one of the
-///    two, and the same everywhere.
-/// 2. Every chunk that an object names rests with all nodes that metadata says, and in the end
-///    nothing else rests anywhere.
-/// 3. Replicas that applied the same entries hold the same state.
-/// 4. Of states that were copied or replaced nothing stays on any disk.
-/// 5. No process ends itself, no job leaves the simulator, no loop blocks, and nothing that somebody
-///    waits for fails to come.
+/// 1. Every edge returns the acknowledged content of every object. A write of unknown outcome may
+///    or may not be visible, but all edges agree.
+/// 2. Every referenced chunk is on all of its recorded holders, and no other chunk remains.
+/// 3. Replicas that have applied the same entries have the same state.
+/// 4. No snapshot or replaced state remains on any disk.
+/// 5. No process exits, no job escapes the simulator, no loop blocks, and nothing times out.
 package final class CrashRun {
     package let simulator: Simulator
     private let cluster: SimulatedCluster
-    private let telling: CrashTelling
-    private let story: CrashStory
+    private let driver: CrashDriver
+    private let scenario: CrashScenario
     private let point: CrashPoint?
 
     package static let nodeCount = 5
-    /// Of virtual time; a story takes some seconds.
+    /// The limit in virtual time. A scenario takes a few seconds.
     private static let limit: Duration = .seconds(600)
 
-    package init(_ story: CrashStory, seed: UInt64, _ point: CrashPoint?) throws {
+    package init(_ scenario: CrashScenario, seed: UInt64, _ point: CrashPoint?) throws {
         self.simulator = Simulator(seed: seed)
         var settings = SimulatedClusterSettings()
         settings.nodeCount = Self.nodeCount
-        settings.access.chunkBytes = story.chunkBytes
-        // What is deleted, left over or given up goes within seconds.
+        settings.access.chunkBytes = scenario.chunkBytes
+        // Collect deleted, orphaned and abandoned data within seconds.
         settings.access.uploadLifetime = .seconds(4)
         settings.janitor.orphanGrace = .seconds(6)
         settings.sweep.uploadTimeout = .seconds(6)
         settings.sweep.grace = .seconds(1)
         settings.sweep.period = .milliseconds(250)
         settings.janitor.pullPeriod = .milliseconds(250)
-        settings.janitor.walkPeriod = .seconds(1)
-        if story == .snapshot {
+        settings.janitor.scanPeriod = .seconds(1)
+        if scenario == .snapshot {
             settings.log.flushBytes = 8 << 10
             settings.log.entriesKeptForSlow = 8
             settings.log.snapshots.pieceBytes = 8 << 10
@@ -91,36 +88,39 @@ package final class CrashRun {
             settings.log.snapshots.pause = .milliseconds(200)
         }
         self.cluster = try SimulatedCluster(self.simulator, settings)
-        self.telling = CrashTelling(self.cluster, story, point)
-        self.story = story
+        self.driver = CrashDriver(self.cluster, scenario, point)
+        self.scenario = scenario
         self.point = point
     }
 
-    /// Has every line of the trace handed to `line` as it is written.
+    /// Calls `line` with each line of the trace as it is written.
     package func follow(_ line: @escaping (String) -> Void) { self.simulator.trace.echo = line }
 
+    /// Runs the scenario and its checks, and discards the simulator.
+    ///
+    /// - Throws: An error if a replica's state cannot be read. Failed checks are in the report.
     package func run() throws -> CrashReport {
         self.cluster.start()
-        let telling = self.telling
-        self.simulator.spawn("story") { await telling.tell() }
+        let driver = self.driver
+        self.simulator.spawn("scenario") { await driver.run() }
         let outcome = self.simulator.run(for: Self.limit)
         var violations: [String] = []
         if outcome.ending == .finished {
-            var agreement = StateAgreement()
-            violations += try agreement.settle(self.cluster)
+            var replicas = ReplicaChecker()
+            violations += try replicas.settle(self.cluster)
         } else {
-            violations.append("the run ended with \(outcome.ending)")
+            violations.append("the run did not finish: \(outcome.ending)")
         }
         if outcome.blockingCallsOnLoops > 0 {
             violations.append("\(outcome.blockingCallsOnLoops) calls blocked a loop")
         }
-        let watch = telling.watch
+        let watch = driver.watch
         let report = CrashReport(
-            story: self.story, seed: self.simulator.seed, point: self.point,
-            violations: telling.violations + violations,
+            scenario: self.scenario, seed: self.simulator.seed, point: self.point,
+            violations: driver.violations + violations,
             interrupted: watch?.interrupted?.step,
-            stepsOfMachines: watch?.countsOfMachines ?? [],
-            stepsOfKinds: watch?.countsOfKinds ?? [],
+            stepsByMachine: watch?.countsByMachine ?? [],
+            stepsByKind: watch?.countsByKind ?? [],
             traceHash: self.simulator.trace.hash)
         self.simulator.discard()
         return report

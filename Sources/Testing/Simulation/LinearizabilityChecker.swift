@@ -1,21 +1,22 @@
 import Primitives
 
-/// Whether the history of one object could have come from one copy of it that does one thing at a
-/// time, each between its call and its return.
+/// Checks whether one object's history is linearizable: whether a single register could have
+/// produced it, with each operation taking effect between its call and its return.
 ///
-/// The search is Wing's and Gong's ("Testing and verifying concurrent objects", 1993) with Lowe's
-/// memory of what was tried ("Testing for linearizability", 2017): take the first call that may
-/// come next, go on behind it, and step back where a return is met whose call was not taken. The
-/// search is exponential at worst; a step limit ends it with `.undecided`, which no test accepts.
+/// It uses the search of Wing and Gong ("Testing and verifying concurrent objects", 1993) with
+/// Lowe's memoization ("Testing for linearizability", 2017): linearize the first possible call,
+/// continue from there, and backtrack on reaching the return of a call that is not linearized. The
+/// worst case is exponential, so a step limit ends the search with `.undecided`, which tests treat
+/// as a failure.
 package struct LinearizabilityChecker {
     package enum Verdict: Sendable, Equatable {
         case linearizable
-        /// No order explains the history; the longest run of operations that one does explain.
-        case impossible(explained: [ObjectOperation])
+        /// No valid order exists. The value is the longest valid prefix that was found.
+        case notLinearizable(longestPrefix: [ObjectOperation])
         case undecided
     }
 
-    /// Steps of the search before it is given up.
+    /// The maximum number of search steps.
     package static let stepLimit = 5_000_000
 
     private struct Event {
@@ -23,28 +24,29 @@ package struct LinearizabilityChecker {
         let isCall: Bool
         var previous: Int
         var next: Int
-        /// Of a call: where its return stands.
+        /// The position of a call's return event.
         var match: Int
     }
 
-    /// What was tried: which operations have taken effect, and what they left.
+    /// A visited search state: the set of linearized operations, and the resulting value.
     private struct Configuration: Hashable {
         let taken: [UInt64]
         let value: UInt64?
     }
 
     private let operations: [ObjectOperation]
-    /// A doubly linked list behind a head at position 0.
+    /// A doubly linked list whose sentinel is at position 0.
     private var events: [Event]
     private var taken: [UInt64]
 
-    package static func judge(_ operations: [ObjectOperation]) -> Verdict {
-        var judge = LinearizabilityChecker(operations.filter(Self.isTelling))
-        return judge.search()
+    /// Checks the operations on one object, which initially doesn't exist.
+    package static func check(_ operations: [ObjectOperation]) -> Verdict {
+        var checker = LinearizabilityChecker(operations.filter(Self.isObservable))
+        return checker.search()
     }
 
-    /// A get without an answer says nothing.
-    private static func isTelling(_ operation: ObjectOperation) -> Bool {
+    /// A get without a response doesn't constrain the order.
+    private static func isObservable(_ operation: ObjectOperation) -> Bool {
         operation.action != .get || operation.outcome != .unknown
     }
 
@@ -101,8 +103,8 @@ package struct LinearizabilityChecker {
                 }
             } else {
                 guard let last = path.popLast() else {
-                    let explained = longest.map { self.operations[self.events[$0].operation] }
-                    return .impossible(explained: explained)
+                    let longestPrefix = longest.map { self.operations[self.events[$0].operation] }
+                    return .notLinearizable(longestPrefix: longestPrefix)
                 }
                 value = last.value
                 self.putBack(last.event)
@@ -114,7 +116,7 @@ package struct LinearizabilityChecker {
 
     private struct Value { let value: UInt64? }
 
-    /// The value behind an operation; nil where it could not have had its outcome.
+    /// Returns the value after an operation, or `nil` if its outcome is impossible for `value`.
     private static func step(_ operation: ObjectOperation, _ value: UInt64?) -> Value? {
         switch operation.action {
         case .get:
@@ -143,7 +145,7 @@ package struct LinearizabilityChecker {
         return Configuration(taken: taken, value: after.value)
     }
 
-    /// Takes a call and its return out of the list.
+    /// Removes a call and its return from the list.
     private mutating func lift(_ call: Int) {
         let operation = self.events[call].operation
         self.taken[operation / 64] |= 1 << UInt64(operation % 64)

@@ -4,8 +4,7 @@ import Primitives
 import SimulatedRuntime
 import Synchronization
 
-/// The bodies that clients store: each made of a number that no other body has, so that every byte
-/// that comes back says which put it came from.
+/// Generates object bodies from unique numbers, so that any read identifies the write that it saw.
 final class ObjectBodies: Sendable {
     private struct State {
         var last: UInt64 = 0
@@ -15,7 +14,7 @@ final class ObjectBodies: Sendable {
 
     private let state = Mutex(State())
 
-    /// A fresh number and its body of at least 8 bytes.
+    /// Returns a new number and its body, which has at least 8 bytes.
     func make(sizeBytes: Int) -> (value: UInt64, body: [UInt8]) {
         self.state.withLock { state in
             state.last += 1
@@ -27,16 +26,16 @@ final class ObjectBodies: Sendable {
         }
     }
 
-    /// What an upload of a body is tagged with: nobody computes the SHA-256 of its whole.
-    static func uploadTag(of value: UInt64) -> ObjectETag {
-        guard let tag = ObjectETag("upload-\(value)") else {
-            brokenInvariant("a word and a number are an entity tag")
+    /// Returns the ETag that identifies a multipart upload's body, which has no SHA-256.
+    static func uploadETag(of value: UInt64) -> ObjectETag {
+        guard let etag = ObjectETag("upload-\(value)") else {
+            brokenInvariant("the ETag is valid")
         }
-        return tag
+        return etag
     }
 
-    /// The number of the put or upload that stored the body with this head, when `part` is what the
-    /// body has in `range`; nil where nobody stored such bytes.
+    /// Returns the number of the body that `head` identifies, or `nil` if there is none or `part`
+    /// differs from its bytes in `range`.
     func value(
         ofBodyWith head: ObjectHead, having part: [UInt8], in range: Range<Int>
     ) -> UInt64? {
@@ -51,7 +50,7 @@ final class ObjectBodies: Sendable {
         return part == Array(wanted[range.clamped(to: 0..<sizeBytes)]) ? value : nil
     }
 
-    /// The number of the put that stored this body; nil where nobody ever stored these bytes.
+    /// Returns the number of a body, or `nil` if these bytes were never stored.
     func value(of body: [UInt8]) -> UInt64? {
         guard body.count >= 8 else { return nil }
         let value = body[..<8].reversed().reduce(UInt64(0)) { $0 << 8 | UInt64($1) }

@@ -2,36 +2,44 @@ import Catalog
 import Primitives
 import Synchronization
 
-/// What one client did to one object, and what it was told.
+/// One client operation on an object, with its outcome.
 package struct ObjectOperation: Sendable, Equatable {
-    /// What must hold of the object's value when an operation takes effect.
+    /// A put's precondition on the current value.
     package enum Condition: Sendable, Equatable {
         case none
         case absent
         case matches(UInt64)
     }
 
-    /// No two puts of a history write the same value.
-    package enum Action: Sendable, Equatable {
+    /// The requested operation. All puts of a history write distinct values.
+    package enum Action: Sendable, Equatable, CustomStringConvertible {
         case put(UInt64, Condition)
         case delete
         case get
+
+        package var description: String {
+            switch self {
+            case .put(let value, _): "put of body \(value)"
+            case .delete: "delete"
+            case .get: "get"
+            }
+        }
     }
 
     package enum Outcome: Sendable, Equatable {
-        /// The put or the delete took effect.
+        /// The put or delete took effect.
         case done
-        /// The condition did not hold.
+        /// The precondition failed.
         case refused
-        /// The value that a get returned; nil where there was none.
+        /// The get returned this value, or `nil` if the object didn't exist.
         case read(UInt64?)
-        /// Nobody could say: it took effect at any time after its call, or never will.
+        /// The operation may take effect at any time after its call, or never.
         case unknown
     }
 
     package let action: Action
     package let outcome: Outcome
-    /// The positions of the call and of the return among all events of the run.
+    /// The sequence number of the call among all events of the run; `end` is that of the return.
     package let call: Int
     package let end: Int
 
@@ -43,8 +51,8 @@ package struct ObjectOperation: Sendable, Equatable {
     }
 }
 
-/// Everything clients did, for the judge. The simulator runs one job at a time, so the order of
-/// calls and returns is known exactly, however the clocks of the machines go.
+/// The history of all client operations, for the linearizability checker. The simulator runs one
+/// job at a time, so the order of calls and returns is exact regardless of the machines' clocks.
 package final class ObjectHistory: Sendable {
     private struct State {
         var eventCount = 0
@@ -55,7 +63,7 @@ package final class ObjectHistory: Sendable {
 
     package init() {}
 
-    /// The position of an event that happens now.
+    /// Returns the sequence number for an event that happens now.
     package func mark() -> Int {
         self.state.withLock { state in
             state.eventCount += 1
@@ -63,7 +71,7 @@ package final class ObjectHistory: Sendable {
         }
     }
 
-    /// Notes an operation that was called at the event `call` and ends now.
+    /// Records an operation that was called at the event `call` and returns now.
     package func note(
         _ key: ObjectKey, _ action: ObjectOperation.Action, _ outcome: ObjectOperation.Outcome,
         call: Int
@@ -75,7 +83,7 @@ package final class ObjectHistory: Sendable {
         }
     }
 
-    /// The keys with their operations, in the order of the keys.
+    /// The operations on each object, ordered by key.
     package var operations: [(key: ObjectKey, operations: [ObjectOperation])] {
         self.state.withLock { state in
             state.operations.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }

@@ -6,22 +6,22 @@ import IORuntime
 import Primitives
 import SimulatedRuntime
 
-/// Signed links, made and followed at the doors of edges.
+/// Signed links, created and fetched over HTTP.
 extension SimulatedClient {
-    /// A link to read an object by, made by one signed request to a machine's edge.
-    package func makeLink(
+    /// Creates a download link with one request to a machine's edge.
+    package func createLink(
         to key: ObjectKey, at machine: SimulatedNode, expiresInSeconds: Int64 = 600
     ) async -> Answer<SignedLink> {
-        await self.askDoor(of: machine) { client throws(FileClientError) in
+        await self.requestEdge(of: machine) { client throws(FileClientError) in
             try await client.links.create(
                 LinkTerms(self.path(key), expiresInSeconds: expiresInSeconds))
         }
     }
 
-    /// Follows a link through a machine's edge, once; nil where no answer came.
+    /// Fetches a link once from a machine's edge. Returns `nil` if there is no response.
     package func follow(
         _ link: SignedLink, at machine: SimulatedNode
-    ) async -> SimulatedCluster.PlainAnswer? {
+    ) async -> SimulatedCluster.PlainResponse? {
         await self.cluster.fetch(
             link.target,
             from: SocketAddress(host: machine.host, port: SimulatedIdentities.edgePort))
@@ -29,31 +29,31 @@ extension SimulatedClient {
 }
 
 extension SimulatedCluster {
-    /// What a request without a signature is told.
-    package struct PlainAnswer: Equatable, Sendable {
+    /// The response to an unauthenticated request.
+    package struct PlainResponse: Equatable, Sendable {
         package let status: Status
         package let body: [UInt8]
     }
 
-    private static let plainRequestLimit: Duration = .seconds(15)
+    private static let plainRequestTimeout: Duration = .seconds(15)
     private static let plainBodyLimitBytes = 1 << 20
 
-    /// Asks a listener of a node once, from the laptop; nil where no answer came.
-    package func fetch(_ target: String, from address: SocketAddress) async -> PlainAnswer? {
+    /// Sends one GET from the client machine. Returns `nil` if there is no response.
+    package func fetch(_ target: String, from address: SocketAddress) async -> PlainResponse? {
         let environment = self.laptop.environment
-        let answer: PlainAnswer?? = await self.ask(self.laptop) {
+        let result: PlainResponse?? = await self.ask(self.laptop) {
             let loop = environment.simulatedLoops[0]
             let client = HTTPClient(environment, loop: loop)
             defer { client.closeUnused() }
             do {
                 let response = try await client.send(
                     try OutgoingRequest(.get, target: target, host: address.host),
-                    to: HTTPEndpoint(address), deadline: loop.now + Self.plainRequestLimit)
-                return PlainAnswer(
+                    to: HTTPEndpoint(address), deadline: loop.now + Self.plainRequestTimeout)
+                return PlainResponse(
                     status: response.head.status,
                     body: try await response.collect(limit: Self.plainBodyLimitBytes))
             } catch { return nil }
         }
-        return answer ?? nil
+        return result ?? nil
     }
 }

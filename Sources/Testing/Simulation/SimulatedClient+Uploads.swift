@@ -20,7 +20,7 @@ extension SimulatedClient {
     }
 }
 
-/// Uploads in parts, each request through any node.
+/// Multipart uploads. Each request may go through a different node.
 extension SimulatedClient {
     package func openUpload(
         of key: ObjectKey, through machine: SimulatedNode
@@ -44,16 +44,16 @@ extension SimulatedClient {
         }
     }
 
-    /// Makes an object of all parts that have come.
+    /// Completes an upload with all of its stored parts.
     package func completeUpload(
-        _ upload: UploadID, of key: ObjectKey, tag: ObjectETag, through machine: SimulatedNode
+        _ upload: UploadID, of key: ObjectKey, etag: ObjectETag, through machine: SimulatedNode
     ) async -> Answer<CompletedObject> {
         await self.ask(machine) { access, _, deadline throws(AccessError) in
             let outcome = try await access.completeUpload(
                 upload, of: key, in: self.bucket, deadline: deadline
             ) { contents -> Result<UploadCompletion, Never> in
                 .success(
-                    UploadCompletion(parts: contents.parts.map(\.number), etag: tag))
+                    UploadCompletion(parts: contents.parts.map(\.number), etag: etag))
             }
             switch outcome {
             case .success(let object): return object

@@ -8,20 +8,21 @@ import Primitives
 import SimulatedRuntime
 import Telemetry
 
-/// What users do with objects, each request through one node: at the level of `ObjectAccess`, as a
-/// door would in the node's process, or as a signed request to the node's S3 door.
+/// A client of one bucket. Each request goes through a chosen node, either by calling
+/// `ObjectAccess` in that node's process or as a signed S3 request over HTTP.
 package struct SimulatedClient: Sendable {
     package let cluster: SimulatedCluster
     package let bucket: BucketName
-    /// What one request may take, by the clock of the node that serves it.
-    package var requestLimit: Duration = .seconds(15)
+    /// The timeout of a request, on the clock of the node that serves it.
+    package var requestTimeout: Duration = .seconds(15)
 
     package init(_ cluster: SimulatedCluster, bucket: BucketName) {
         self.cluster = cluster
         self.bucket = bucket
     }
 
-    /// What became of a request; nil when nobody will ever say, because the node died or stood still.
+    /// The result of a request, or `nil` if its outcome is unknown because the node crashed or
+    /// hung.
     package typealias Answer<Value> = Result<Value, AccessError>?
 
     package struct FetchedObject: Sendable {
@@ -34,15 +35,15 @@ package struct SimulatedClient: Sendable {
     ) async -> Answer<Buckets.BucketCreation> {
         await self.ask(machine) { access, _, deadline throws(AccessError) in
             guard let owner = OwnerID(NewCluster.firstOwner) else {
-                brokenInvariant("the first owner has a name")
+                brokenInvariant("the first owner's name is valid")
             }
             return try await access.buckets.createBucket(
                 self.bucket, owner: owner, deadline: deadline)
         }
     }
 
-    /// Makes the bucket as soon as the cluster can; false when it cannot within the limit.
-    func makeBucket(within limit: Duration) async -> Bool {
+    /// Retries creating the bucket, and returns whether that succeeded within the limit.
+    func ensureBucket(within limit: Duration) async -> Bool {
         let loop = self.cluster.simulator.loop
         let end = loop.now + limit
         while loop.now < end {
@@ -67,7 +68,7 @@ package struct SimulatedClient: Sendable {
         }
     }
 
-    /// Puts a body that comes when its source gives it. The source is made on the machine's loop.
+    /// Puts a streamed body. `source` is called on the machine's loop.
     package func put(
         _ key: ObjectKey, through machine: SimulatedNode,
         from source: @escaping @Sendable (any EventLoop) -> any BodySource
@@ -78,8 +79,8 @@ package struct SimulatedClient: Sendable {
         }
     }
 
-    /// - Parameter lifetime: nil: they are kept for ever.
-    package func keepVersions(
+    /// - Parameter lifetime: How long old versions are kept, or `nil` to keep them forever.
+    package func enableVersioning(
         for lifetime: Duration? = nil, through machine: SimulatedNode
     ) async -> Answer<Bool> {
         await self.ask(machine) { access, _, deadline throws(AccessError) in
@@ -90,9 +91,9 @@ package struct SimulatedClient: Sendable {
         }
     }
 
-    /// An object with its head, or a part of it.
+    /// Reads an object, or a byte range of it.
     ///
-    /// - Parameter version: nil: the current one.
+    /// - Parameter version: The version to read, or `nil` for the current one.
     package func get(
         _ key: ObjectKey, version: VersionName? = nil, range: Range<UInt64>? = nil,
         through machine: SimulatedNode
@@ -115,7 +116,7 @@ package struct SimulatedClient: Sendable {
         }
     }
 
-    /// The first page of the bucket's keys.
+    /// Returns the first page of the bucket's keys.
     package func list(through machine: SimulatedNode) async -> Answer<[ObjectKey]> {
         await self.ask(machine) { access, _, deadline throws(AccessError) in
             let page = try await access.list(ListObjects(bucket: self.bucket), deadline: deadline)
@@ -123,6 +124,7 @@ package struct SimulatedClient: Sendable {
         }
     }
 
+    /// Runs `work` in a node's process, with the node's `ObjectAccess`, its loop and a deadline.
     package func ask<Value: Sendable>(
         _ machine: SimulatedNode,
         _ work:
@@ -134,7 +136,7 @@ package struct SimulatedClient: Sendable {
         }
         let environment = machine.environment
         let loop = environment.simulatedLoops[0]
-        let limit = self.requestLimit
+        let limit = self.requestTimeout
         return await self.cluster.ask(machine, timeout: limit + .seconds(20)) {
             do throws(AccessError) {
                 return .success(try await work(node.access, loop, environment.now + limit))
@@ -143,26 +145,26 @@ package struct SimulatedClient: Sendable {
     }
 }
 
-// MARK: - Through the doors
+// MARK: - Requests over HTTP
 
 extension SimulatedClient {
-    /// Puts an object by one signed request to the S3 door of a machine's edge. No request is
-    /// repeated: whoever repeats a put may have it done twice, with other puts between.
-    package func putAtDoor(
-        _ key: ObjectKey, _ body: [UInt8], of machine: SimulatedNode
+    /// Puts an object with one S3 request. It is never retried, because a retry could apply the put
+    /// twice, with other puts in between.
+    package func s3Put(
+        _ key: ObjectKey, _ body: [UInt8], through machine: SimulatedNode
     ) async -> Answer<Bool> {
-        await self.askDoor(of: machine) { client throws(FileClientError) in
+        await self.requestEdge(of: machine) { client throws(FileClientError) in
             try await client.objects.put(bytes: body, as: self.path(key))
             return true
         }
     }
 
-    /// The bytes of an object by one request; nil inside where there is none.
-    package func getAtDoor(
-        _ key: ObjectKey, of machine: SimulatedNode,
+    /// Reads an object with one S3 request. The value is `nil` if the object doesn't exist.
+    package func s3Get(
+        _ key: ObjectKey, through machine: SimulatedNode,
         limitBytes: Int = Workload.maxBodyBytes
     ) async -> Answer<[UInt8]?> {
-        await self.askDoor(of: machine) { client throws(FileClientError) in
+        await self.requestEdge(of: machine) { client throws(FileClientError) in
             try await client.objects.bytes(of: self.path(key), limit: limitBytes)
         }
     }
@@ -171,16 +173,16 @@ extension SimulatedClient {
         RemotePath(bucket: self.bucket.text, key: key.description)
     }
 
-    func askDoor<Value: Sendable>(
+    func requestEdge<Value: Sendable>(
         of machine: SimulatedNode,
         _ work: @escaping @Sendable (FileClient) async throws(FileClientError) -> Value
     ) async -> Answer<Value> {
-        await self.atDoor(of: machine, work)?.mapError { AccessError($0) }
+        await self.withFileClient(of: machine, work)?.mapError { AccessError($0) }
     }
 
-    /// Has a client on the laptop speak with one machine's edge; nil when nobody will ever say what
-    /// became of it.
-    package func atDoor<Value: Sendable>(
+    /// Runs `work` on the client machine, with a `FileClient` that uses one edge and doesn't retry.
+    /// Returns `nil` on a timeout.
+    package func withFileClient<Value: Sendable>(
         of machine: SimulatedNode,
         _ work: @escaping @Sendable (FileClient) async throws(FileClientError) -> Value
     ) async -> Result<Value, FileClientError>? {
@@ -201,67 +203,70 @@ extension SimulatedClient {
         }
     }
 
-    /// Where a machine's edge listens.
+    /// Returns the address of a machine's edge.
     package static func edge(of machine: SimulatedNode) -> SocketAddress {
         SocketAddress(host: machine.host, port: SimulatedIdentities.edgePort)
     }
 }
 
-/// What a fault says of the request that met it, when nothing is wrong with the request.
-package enum ErrorMeaning: Sendable {
-    /// Certainly not done, and may be asked for again.
-    case notDone
-    /// Not done now, and nothing has changed: no copy could be had.
+/// What an error implies about a valid request.
+package enum ErrorClass: Sendable {
+    /// The request was certainly not applied, and can be retried.
+    case notApplied
+    /// No copy of the data was readable. Nothing has changed.
     case unreadable
-    /// Done, or not, or to be done still.
+    /// The request may have been applied, or may still be.
     case unknown
-    /// It must not happen, whatever faults strike.
-    case wrong
+    /// No injected fault can explain the error, so it is a bug.
+    case unexpected
 }
 
 extension AccessError {
-    package var meaning: ErrorMeaning {
+    package var classification: ErrorClass {
         switch self {
-        case .unavailable, .overloaded, .diskFull: .notDone
+        case .unavailable, .overloaded, .diskFull: .notApplied
         case .unreadable: .unreadable
         case .outcomeUnknown: .unknown
         case .noSuchBucket, .noSuchKey, .noSuchVersion, .isDeleteMarker, .noSuchUpload,
             .bucketNotEmpty, .bucketTaken, .preconditionFailed, .forbidden, .bodyMismatch,
             .bodyIncomplete, .bodyTooLarge, .source, .unusablePath, .quotaExceeded, .encodedContent,
             .broken:
-            .wrong
+            .unexpected
         }
     }
 }
 
 extension AccessError {
-    /// What a client learned from an edge, in the terms of the edge.
-    fileprivate init(_ fault: FileClientError) {
-        switch fault {
-        case .noEdgeAnswered(_, _, let last, _, _):
+    /// Converts a client's error back to the error that the edge had.
+    fileprivate init(_ error: FileClientError) {
+        switch error {
+        case .retriesExhausted(_, _, let last, _, _):
             switch last {
-            case .unreachable, .overloaded: self = .unavailable("\(fault)")
-            case .broken, .timedOut, .failed: self = .outcomeUnknown("\(fault)")
-            case .corrupted, .untrusted: self = .broken("\(fault)")
+            case .unreachable, .overloaded: self = .unavailable("\(error)")
+            case .broken, .timedOut, .failed: self = .outcomeUnknown("\(error)")
+            case .corrupted, .untrusted: self = .broken("\(error)")
             }
         case .refused(let refusal, _):
             switch refusal.code {
             case "NoSuchKey": self = .noSuchKey
             case "PreconditionFailed": self = .preconditionFailed
-            case "InsufficientStorage": self = .diskFull("\(fault)")
+            case "InsufficientStorage": self = .diskFull("\(error)")
             case "RequestTimeTooSkewed", "RequestTimeout", "IncompleteBody":
-                self = .unavailable("\(fault)")
-            default: self = .broken("\(fault)")
+                self = .unavailable("\(error)")
+            default: self = .broken("\(error)")
             }
-        case .cancelled: self = .outcomeUnknown("\(fault)")
-        case .file, .notUploadable, .noSuchFile, .noUploadPlace, .changedWhileSent,
-            .storedDifferently, .corrupted, .noDownloadPlace, .blockedByEntry, .nothingThere,
-            .noSuchVersion, .nothingKept, .notDeleted, .keepsNoVersions, .noSuchDrive, .notInTrash,
-            .sessionEnded,
-            .malformedAnswer, .answerTooLarge, .noSecurity, .unsendable, .changedWhileRead,
-            .sameName, .uncheckable, .differs, .busy, .copyOntoItself, .copyIntoItself, .keyTooLong,
+        case .cancelled: self = .outcomeUnknown("\(error)")
+        case .file, .notUploadable, .noSuchFile, .invalidUploadKey, .changedWhileSent,
+            .uploadChecksumMismatch, .corrupted, .invalidDownloadPath, .blockedByEntry,
+            .noSuchObject,
+            .noSuchVersion, .noVersionToRestore, .notDeleted, .versioningDisabled, .noSuchDrive,
+            .notInTrash,
+            .sessionExpired,
+            .malformedResponse, .responseTooLarge, .noSecurity, .unsendable, .changedWhileRead,
+            .sameName, .noChecksum, .verificationFailed, .busy, .copyOntoItself, .copyIntoItself,
+            .keyTooLong,
             .streamTooLong, .unreadableInput, .isFolder:
-            self = .broken("\(fault)")
+            self = .broken("\(error)")
         }
     }
 }

@@ -7,16 +7,16 @@ import Placement
 import Primitives
 import SimulatedRuntime
 
-/// Nodes that come and go while a story goes on, as `holdfast node add|drain|remove` has it.
+/// Membership changes, as `holdfast node add`, `drain` and `remove` make them.
 extension SimulatedCluster {
-    /// What an operator's command is waited for.
+    /// The timeout of an operator's command.
     private static let timeout: Duration = .seconds(240)
 
-    /// An operator at the laptop, who knows the nodes that there are now.
+    /// Returns an operator on the client machine that knows the current nodes.
     package func makeOperator() -> ClusterOperator {
         let identities = self.identities
         guard var configuration = identities.first?.configuration else {
-            brokenInvariant("a cluster without a machine has no operator")
+            brokenInvariant("the cluster has at least one machine")
         }
         configuration.peers = Dictionary(
             identities.map { ($0.configuration.node, $0.configuration.peer) },
@@ -29,7 +29,7 @@ extension SimulatedCluster {
             in: self.laptop.environment)
     }
 
-    /// Registers a node, makes a machine for it, and starts it there.
+    /// Registers a node, and starts it on a new machine.
     @discardableResult
     package func addNode(
         _ roles: NodeRoles = .all, zone: String, by admin: ClusterOperator
@@ -48,7 +48,7 @@ extension SimulatedCluster {
         guard
             let identity = SimulatedIdentities.joining(
                 as: record, among: others, voters: voters.filter(peers.contains).sorted())
-        else { throw .refused("no node is left that a new one could learn from") }
+        else { throw .refused("no node is left to join") }
         let machine = self.simulator.makeNode(
             "n\(record.id)", host: SimulatedIdentities.host(of: record.id),
             capacityBytes: self.settings.diskBytes)
@@ -57,31 +57,32 @@ extension SimulatedCluster {
             try await machine.environment.blocking(.disk) { () throws(FileError) in
                 try files.makeDirectoryDurably(Self.identityDirectory)
             }
-        } catch { throw .refused("a new disk fails: \(error)") }
+        } catch { throw .refused("cannot prepare the new disk: \(error)") }
         self.add(machine, as: identity)
         return machine
     }
 
-    /// Takes a node's votes away, and waits until it has none.
+    /// Drains a node, and waits until it is no longer a voter.
     package func drain(
         _ machine: SimulatedNode, by admin: ClusterOperator
     ) async throws(OperatorError) {
         let node = self.nodeID(of: machine)
-        // By the operator's own clock.
+        // The deadline is on the operator's clock.
         let end = self.laptop.environment.now + Self.timeout
         let isDone = try await self.operate { () async throws(OperatorError) in
             try await admin.beginDrain(of: node)
             return try await admin.awaitDrain(of: node, by: end) { _ in }
         }
         guard isDone else {
-            let standings = try await self.operate { () async throws(OperatorError) in
-                try await admin.standings()
+            let memberships = try await self.operate { () async throws(OperatorError) in
+                try await admin.memberships()
             }
-            throw .refused("node \(node) still votes: \(standings)")
+            let groups = memberships.first { $0.record.id == node }?.votesIn ?? []
+            throw .refused("node \(node) is still a voter in groups \(groups)")
         }
     }
 
-    /// Takes a drain back.
+    /// Cancels a drain.
     package func undrain(
         _ machine: SimulatedNode, by admin: ClusterOperator
     ) async throws(OperatorError) {
@@ -89,9 +90,10 @@ extension SimulatedCluster {
         try await self.operate { () async throws(OperatorError) in try await admin.undrain(node) }
     }
 
-    /// Takes a node out for ever.
+    /// Removes a node permanently.
     ///
-    /// - Parameter isLost: it may still vote; its machine is gone.
+    /// - Parameter isLost: Whether the machine is gone, in which case the node may still be a
+    ///   voter.
     package func remove(
         _ node: NodeID, isLost: Bool, acceptedLoss: Int = 0, by admin: ClusterOperator
     ) async throws(OperatorError) {
@@ -100,7 +102,7 @@ extension SimulatedCluster {
         }
     }
 
-    /// Waits until a node votes in every group.
+    /// Waits until a node is a voter in every group.
     package func awaitVotes(
         of machine: SimulatedNode, by admin: ClusterOperator
     ) async throws(OperatorError) {
@@ -108,34 +110,34 @@ extension SimulatedCluster {
         let groups = NewCluster.groups()
         let end = self.simulator.now + Self.timeout
         while self.simulator.now < end {
-            let standings = try await self.operate { () async throws(OperatorError) in
-                try await admin.standings()
+            let memberships = try await self.operate { () async throws(OperatorError) in
+                try await admin.memberships()
             }
-            if standings.first(where: { $0.record.id == node })?.votesIn == groups { return }
+            if memberships.first(where: { $0.record.id == node })?.votesIn == groups { return }
             do { try await self.simulator.loop.sleep(for: .milliseconds(250)) } catch { break }
         }
-        throw .refused("node \(node) does not vote everywhere")
+        throw .refused("node \(node) is not a voter in every group")
     }
 
-    /// Which node runs on a machine of the cluster.
+    /// Returns the ID of the node on a machine of the cluster.
     package func nodeID(of machine: SimulatedNode) -> NodeID {
-        guard let place = self.machines.firstIndex(where: { $0 === machine }) else {
-            brokenInvariant("\(machine.name) is no machine of the cluster")
+        guard let index = self.machines.firstIndex(where: { $0 === machine }) else {
+            brokenInvariant("\(machine.name) is not a machine of the cluster")
         }
-        return self.identities[place].configuration.node
+        return self.identities[index].configuration.node
     }
 
-    /// Does on the laptop what an operator's process does.
+    /// Runs an operator's command on the client machine.
     private func operate<Value: Sendable>(
         _ work: @escaping @Sendable () async throws(OperatorError) -> Value
     ) async throws(OperatorError) -> Value {
-        let answer = await self.ask(self.laptop, timeout: Self.timeout) {
+        let result = await self.ask(self.laptop, timeout: Self.timeout) {
             () -> Result<Value, OperatorError> in
             do throws(OperatorError) { return .success(try await work()) } catch {
                 return .failure(error)
             }
         }
-        guard let answer else { throw .refused("the operator loses patience") }
-        return try answer.get()
+        guard let result else { throw .refused("the operator's command timed out") }
+        return try result.get()
     }
 }

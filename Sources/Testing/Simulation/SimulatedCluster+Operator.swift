@@ -7,34 +7,35 @@ import Primitives
 import SimulatedRuntime
 import Wire
 
-/// What an operator asks of group 0, by whoever leads it.
+/// Commands and queries for the leader of group 0. They return `nil` if there is no leader or it
+/// doesn't reply.
 extension SimulatedCluster {
-    private static let questionLimit: Duration = .seconds(5)
+    private static let queryTimeout: Duration = .seconds(5)
 
-    /// Has group 0 decide something; nil where nobody does now.
-    func decide<Asked: Command>(_ asked: Asked) async -> Asked.Outcome? {
+    /// Submits a command to group 0 and returns its outcome.
+    func submit<C: Command>(_ operation: C) async -> C.Outcome? {
         guard let machine = await self.leader(of: .system), let meta = self.node(on: machine)?.meta
         else { return nil }
-        let command = CatalogCommand(asked)
+        let command = CatalogCommand(operation)
         let answer: ProposeAnswer?? = await self.ask(machine) {
             await meta.propose(ProposeRequest(group: .system, commands: [command.encoded]))
         }
-        return (answer ?? nil)?.outcome(of: Asked.self)
+        return (answer ?? nil)?.outcome(of: C.self)
     }
 
-    /// The table as the leader of group 0 has it.
+    /// Returns the leader's group table.
     package func groupTable() async -> GroupTable? {
         guard let machine = await self.leader(of: .system), let meta = self.node(on: machine)?.meta
         else { return nil }
         return await self.ask(machine) { await meta.knownGroupTable() } ?? nil
     }
 
-    /// The nodes as group 0 knows them; nil where nobody says it now.
+    /// Returns the node records, read linearizably.
     func nodeRecords() async -> [NodeRecord]? {
         guard let machine = await self.leader(of: .system),
             let cluster = self.node(on: machine)?.cluster
         else { return nil }
-        let deadline = machine.environment.now + Self.questionLimit
+        let deadline = machine.environment.now + Self.queryTimeout
         let found: [NodeRecord]?? = await self.ask(machine) {
             do throws(ClusterError) {
                 let answer = try await cluster.query(

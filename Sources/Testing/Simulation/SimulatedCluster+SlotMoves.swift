@@ -5,15 +5,16 @@ import Node
 import Primitives
 import SimulatedRuntime
 
-/// Slots that move while a story goes on, as an operator would have it.
+/// Slot moves during a run.
 extension SimulatedCluster {
-    /// Asks group 0 to move slots; nil where nobody decides that now.
+    /// Asks group 0 to move slots. Returns `nil` if it has no leader or doesn't reply.
     package func moveSlots(_ slots: SlotRange, to group: GroupID) async -> MoveSlots.Outcome? {
-        await self.decide(MoveSlots(slots: slots, to: group))
+        await self.submit(MoveSlots(slots: slots, to: group))
     }
 
-    /// Whether every move is over, and every edge knows where the slots are, within the limit.
-    package func slotsRest(within limit: Duration) async -> Bool {
+    /// Waits until all moves have finished and every node has the current group table. Returns
+    /// `false` on a timeout.
+    package func awaitSlotMoves(within limit: Duration) async -> Bool {
         let end = self.simulator.now + limit
         while self.simulator.now < end {
             if let table = await self.groupTable(), table.moves.isEmpty,
@@ -30,7 +31,7 @@ extension SimulatedCluster {
         return false
     }
 
-    /// Has a bucket's slot go from group to group, until `end`.
+    /// Repeatedly moves a bucket's slot to a random group, until `end`.
     func moveSlot(
         of bucket: BucketName, until end: Instant, _ seed: SeededGenerator
     ) async {

@@ -6,30 +6,33 @@ import Primitives
 import SimulatedRuntime
 import Telemetry
 
-/// The groups' states on the machines of a cluster, and how they come together.
+/// Checks on the replicas' states.
 extension SimulatedCluster {
-    private static let statePause: Duration = .milliseconds(50)
+    private static let statePollInterval: Duration = .milliseconds(50)
     private static let stateDirectory = "\(dataDirectory)/meta/state/"
     private static let copyDirectories = ["incoming", "outgoing"].map {
         "\(dataDirectory)/meta/\($0)/"
     }
 
-    /// How many states a machine's process was given by others.
-    func installedStateCount(on machine: SimulatedNode) -> UInt64 {
+    /// Returns the number of snapshots that a machine's current process has installed.
+    func installedSnapshotCount(on machine: SimulatedNode) -> UInt64 {
         self.node(on: machine)?.meta?.counters.snapshots.installed.value ?? 0
     }
 
-    /// Whether within the limit all replicas of every group have applied the same.
-    func replicasAreLevel(within limit: Duration) async -> Bool {
+    /// Waits until all replicas of each group have the same applied index. Returns `false` on a
+    /// timeout.
+    func replicasConverge(within limit: Duration) async -> Bool {
         let end = self.simulator.now + limit
         while self.simulator.now < end {
-            if await self.replicasAreLevel() { return true }
-            do { try await self.simulator.loop.sleep(for: Self.statePause) } catch { return false }
+            if await self.replicasConverge() { return true }
+            do { try await self.simulator.loop.sleep(for: Self.statePollInterval) } catch {
+                return false
+            }
         }
         return false
     }
 
-    private func replicasAreLevel() async -> Bool {
+    private func replicasConverge() async -> Bool {
         var applied: [GroupID: Set<LogIndex>] = [:]
         for machine in self.machines {
             guard let meta = self.node(on: machine)?.meta,
@@ -40,27 +43,31 @@ extension SimulatedCluster {
         return applied.values.allSatisfy { $0.count == 1 }
     }
 
-    /// The directories on running machines that hold a copy of a state, or a state beside the one
-    /// that its group has there; waits for them to go until the limit.
-    func statesLeftOver(within limit: Duration) async -> [String] {
+    /// Waits for snapshot directories and superseded states to be removed from running machines,
+    /// and returns those that remain at the limit.
+    func leftoverStateDirectories(within limit: Duration) async -> [String] {
         let end = self.simulator.now + limit
         while true {
             let found = self.running.flatMap { machine in
-                Self.statesLeftOver(among: machine.disk.filePaths).map { "\(machine.name):\($0)" }
+                Self.leftoverStateDirectories(among: machine.disk.filePaths).map {
+                    "\(machine.name):\($0)"
+                }
             }
             if found.isEmpty || self.simulator.now >= end { return found }
-            do { try await self.simulator.loop.sleep(for: Self.statePause) } catch { return found }
+            do { try await self.simulator.loop.sleep(for: Self.statePollInterval) } catch {
+                return found
+            }
         }
     }
 
-    private static func statesLeftOver(among paths: [String]) -> [String] {
+    private static func leftoverStateDirectories(among paths: [String]) -> [String] {
         func directories(in parent: String) -> [String] {
             let names = paths.filter { $0.hasPrefix(parent) }
                 .compactMap { $0.dropFirst(parent.count).splitBytes(separator: "/").first }
             return Set(names).sorted().map { parent + $0 }
         }
         let states = directories(in: Self.stateDirectory)
-        // Named by group and generation.
+        // The directories are named `<group>-<generation>`.
         let byGroup = Dictionary(grouping: states) { $0.prefix { $0 != "-" } }
         return Self.copyDirectories.flatMap(directories)
             + byGroup.values.filter { $0.count > 1 }.flatMap { $0.dropLast() }.sorted()

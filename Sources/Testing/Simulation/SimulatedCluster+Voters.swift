@@ -8,63 +8,65 @@ import Placement
 import Primitives
 import SimulatedRuntime
 
-/// Voters that change while a story goes on, as an operator would have it.
+/// Random voter changes during a run.
 extension SimulatedCluster {
     private static let voterPause: Duration = .seconds(12)
-    private static let lookPause: Duration = .milliseconds(250)
+    private static let pollInterval: Duration = .milliseconds(250)
 
-    /// Drains one node, takes it back, and goes on with the next, until `end`; meanwhile a machine
-    /// joins now and then, and goes for good.
+    /// Drains and reactivates random nodes until `end`, and occasionally adds or removes an extra
+    /// one.
     func changeVoters(until end: Instant, _ seed: SeededGenerator) async {
         var generator = seed
         let admin = self.makeOperator()
-        var guest: SimulatedNode?
+        var extraNode: SimulatedNode?
         while self.simulator.now < end {
             let pause = generator.duration(in: .zero...Self.voterPause)
             do { try await self.simulator.loop.sleep(for: pause) } catch { return }
             guard let nodes = await self.knownNodes() else { continue }
             if generator.chance(0.3) {
-                if let machine = guest.take() {
-                    await self.takeOut(machine, isDead: generator.chance(0.5), nodes)
+                if let machine = extraNode.take() {
+                    await self.retire(machine, isDead: generator.chance(0.5), nodes)
                 } else if let zone = generator.pick(self.settings.zones) {
-                    // Who has a record and no machine is forgotten by the next look.
-                    do { guest = try await self.addNode(zone: zone, by: admin) } catch {}
+                    // If this fails after registering the node, `knownNodes` removes the record.
+                    do { extraNode = try await self.addNode(zone: zone, by: admin) } catch {}
                 }
             } else if let drained = nodes.first(where: { $0.descriptor.state == .draining }) {
-                _ = await self.decide(RegisterNode(drained.with(.active)))
+                _ = await self.submit(RegisterNode(drained.with(.active)))
             } else if let node = generator.pick(nodes) {
-                _ = await self.decide(RegisterNode(node.with(.draining)))
+                _ = await self.submit(RegisterNode(node.with(.draining)))
             }
         }
     }
 
-    /// A machine goes for good: before anybody has said so, or behind it.
-    private func takeOut(_ machine: SimulatedNode, isDead: Bool, _ nodes: [NodeRecord]) async {
+    /// Destroys a machine. Unless `isDead` is set, its node is marked as removed first.
+    private func retire(_ machine: SimulatedNode, isDead: Bool, _ nodes: [NodeRecord]) async {
         let id = self.nodeID(of: machine)
         if !isDead, let record = nodes.first(where: { $0.id == id }) {
-            _ = await self.decide(RegisterNode(record.with(.removed)))
+            _ = await self.submit(RegisterNode(record.with(.removed)))
         }
         self.lose(machine)
     }
 
-    /// The nodes that are not removed, once those without a machine are.
+    /// Marks nodes without a machine as removed, and returns the remaining ones.
     private func knownNodes() async -> [NodeRecord]? {
         guard let records = await self.nodeRecords() else { return nil }
         let there = Set(self.machines.map { self.nodeID(of: $0) })
         let nodes = records.filter { !$0.isRemoved }
         for node in nodes where !there.contains(node.id) {
-            _ = await self.decide(RegisterNode(node.with(.removed)))
+            _ = await self.submit(RegisterNode(node.with(.removed)))
         }
         return nodes.filter { there.contains($0.id) }
     }
 
-    /// Takes every node back; whether, within the limit, each group's voters are those of group 0's
-    /// table, and nobody else has a replica of it.
-    package func votersRest(within limit: Duration) async -> Bool {
+    /// Reactivates all drained nodes, and waits until each group's voters match the group table and
+    /// no other node has a replica. Returns `false` on a timeout.
+    package func awaitVoterChanges(within limit: Duration) async -> Bool {
         let end = self.simulator.now + limit
         while self.simulator.now < end {
-            if await self.allNodesAreActive(), await self.votersAreAsWanted() { return true }
-            do { try await self.simulator.loop.sleep(for: Self.lookPause) } catch { return false }
+            if await self.allNodesAreActive(), await self.votersMatchTable() { return true }
+            do { try await self.simulator.loop.sleep(for: Self.pollInterval) } catch {
+                return false
+            }
         }
         return false
     }
@@ -72,11 +74,11 @@ extension SimulatedCluster {
     private func allNodesAreActive() async -> Bool {
         guard let nodes = await self.knownNodes() else { return false }
         let drained = nodes.filter { $0.descriptor.state == .draining }
-        for node in drained { _ = await self.decide(RegisterNode(node.with(.active))) }
+        for node in drained { _ = await self.submit(RegisterNode(node.with(.active))) }
         return drained.isEmpty
     }
 
-    private func votersAreAsWanted() async -> Bool {
+    private func votersMatchTable() async -> Bool {
         guard let table = await self.groupTable() else { return false }
         let wanted = Dictionary(
             table.groups.map { ($0.id, Configuration(voters: $0.voters)) },

@@ -1,3 +1,9 @@
+// Simulation runs clusters of production nodes on SimulatedRuntime, with workloads and checkers.
+// Start with `SimulatedCluster` and `SimulatedClient`, on which tests build their own scenarios.
+// `SimulationRun` runs a random workload under random faults for one seed, and `CrashRun` runs a
+// short `CrashScenario` with a crash at a chosen step. The checkers are `LinearizabilityChecker`,
+// `ReplicaChecker` and `StoreAudit`.
+
 import Catalog
 import ClusterClient
 import Consensus
@@ -12,35 +18,37 @@ import StoreNode
 import Synchronization
 import Telemetry
 
-/// A cluster of production nodes on simulated machines: what `cluster/up` starts as processes, in
-/// one thread and under one seed.
+/// A cluster of production nodes on simulated machines: the deterministic equivalent of
+/// `cluster/up`.
 ///
-/// Everything above `Environment` is the code that ships. Instead of TLS the channels assert their
-/// identities, because OpenSSL draws randomness that no seed decides; instead of RocksDB the stores
-/// are maps that forget what was not synced.
+/// Everything above `Environment` is the production code. TLS is replaced by `ClearChannel`,
+/// because OpenSSL's randomness cannot be seeded, and RocksDB by `SimulatedStore`.
 package final class SimulatedCluster: Sendable {
     package let simulator: Simulator
-    /// The machine that users' clients run on. It never fails.
+    /// The machine on which clients run. It never fails.
     package let laptop: SimulatedNode
     package let settings: SimulatedClusterSettings
     package let credentials: SimulatedCredentials
     private let members: Mutex<[Member]>
 
-    /// A node of the cluster, and the machine that it runs on.
+    /// A node and its machine.
     private struct Member: Sendable {
         let machine: SimulatedNode
         let identity: NodeIdentity
         var process: Process?
     }
 
-    /// A node's process since its last start.
+    /// A node's current process.
     private struct Process: Sendable {
         let environment: SimulatedEnvironment
         var node: Node?
-        var fault: NodeError?
+        var error: NodeError?
     }
 
-    /// Puts the machines into a world and writes their identities to their disks; `start` runs them.
+    /// Adds the machines to a simulator and generates the nodes' identities. Call `start` to run
+    /// them.
+    ///
+    /// - Throws: An error if the settings don't describe a valid cluster.
     package init(
         _ simulator: Simulator, _ settings: SimulatedClusterSettings
     ) throws {
@@ -64,16 +72,15 @@ package final class SimulatedCluster: Sendable {
     static let identityDirectory = "/identity"
     package static let dataDirectory = "/data"
 
-    // MARK: Who there is
+    // MARK: Members
 
-    /// The machines of the cluster's nodes, by the numbers of those. Of the first ones node n runs
-    /// on the machine at position n - 1.
+    /// The nodes' machines, ordered by node ID. Until one is lost, node n is at index n - 1.
     package var machines: [SimulatedNode] { self.members.withLock { $0.map(\.machine) } }
 
-    /// Who the nodes are, in the order of their machines.
+    /// The nodes' identities, in the order of `machines`.
     var identities: [NodeIdentity] { self.members.withLock { $0.map(\.identity) } }
 
-    /// One machine more, whose node joins.
+    /// Adds a machine and starts its node.
     func add(_ machine: SimulatedNode, as identity: NodeIdentity) {
         self.members.withLock {
             $0.append(Member(machine: machine, identity: identity, process: nil))
@@ -81,7 +88,7 @@ package final class SimulatedCluster: Sendable {
         self.start(machine)
     }
 
-    /// The machine dies and never comes back, and neither does its disk.
+    /// Kills a machine and removes it permanently, together with its disk.
     package func lose(_ machine: SimulatedNode) {
         machine.crash()
         self.members.withLock { $0.removeAll { $0.machine === machine } }
@@ -89,8 +96,8 @@ package final class SimulatedCluster: Sendable {
 
     private func change(_ machine: SimulatedNode, _ edit: (inout Member) -> Void) {
         self.members.withLock { members in
-            guard let place = members.firstIndex(where: { $0.machine === machine }) else { return }
-            edit(&members[place])
+            guard let index = members.firstIndex(where: { $0.machine === machine }) else { return }
+            edit(&members[index])
         }
     }
 
@@ -100,12 +107,12 @@ package final class SimulatedCluster: Sendable {
 
     // MARK: Processes
 
-    /// Starts every machine's node.
+    /// Starts the node of every machine.
     package func start() {
         for machine in self.machines { self.start(machine) }
     }
 
-    /// Starts the node of a machine whose process is fresh.
+    /// Starts the node in a machine's new process.
     package func start(_ machine: SimulatedNode) {
         let environment = machine.environment
         self.change(machine) { $0.process = Process(environment: environment) }
@@ -125,10 +132,10 @@ package final class SimulatedCluster: Sendable {
         options.placement = self.settings.placement
         options.disk = self.settings.disk
         options.janitor = self.settings.janitor
-        let card = PeerIdentity.node(
+        let peerIdentity = PeerIdentity.node(
             identity.configuration.node, cluster: identity.configuration.cluster)
         let security = NodeSecurity(
-            peers: ClearChannelSecurity(identity: card, requiresNode: true), doors: nil)
+            peers: ClearChannelSecurity(identity: peerIdentity, requiresNode: true), https: nil)
         let started: Result<Node, NodeError>
         do throws(NodeError) {
             started = .success(
@@ -139,15 +146,17 @@ package final class SimulatedCluster: Sendable {
         self.change(machine) { member in
             switch started {
             case .success(let node): member.process?.node = node
-            case .failure(let fault): member.process?.fault = fault
+            case .failure(let error): member.process?.error = error
             }
         }
-        guard case .failure(let fault) = started else { return }
-        environment.log("did not start: \(fault)")
-        if fault.mayPass { self.simulator.loop.spawn { await self.superviseRestart(of: machine) } }
+        guard case .failure(let error) = started else { return }
+        environment.log("failed to start: \(error)")
+        if error.isTransient {
+            self.simulator.loop.spawn { await self.superviseRestart(of: machine) }
+        }
     }
 
-    /// Ends a process that could not start its node and tries again, as a supervisor does.
+    /// Restarts a process whose node failed to start, as a service manager would.
     private func superviseRestart(of machine: SimulatedNode) async {
         let environment = machine.environment
         do { try await self.simulator.loop.sleep(for: .seconds(1)) } catch { return }
@@ -156,13 +165,13 @@ package final class SimulatedCluster: Sendable {
         self.restart(machine)
     }
 
-    /// A new process on a machine whose process has died.
+    /// Restarts a crashed machine and its node.
     package func restart(_ machine: SimulatedNode) {
         machine.restart()
         self.start(machine)
     }
 
-    /// The node that runs on a machine; nil while it is down or not yet started.
+    /// Returns the node on a machine, or `nil` if it is down or still starting.
     package func node(on machine: SimulatedNode) -> Node? {
         guard let process = self.member(on: machine)?.process, process.environment.isAlive else {
             return nil
@@ -170,20 +179,20 @@ package final class SimulatedCluster: Sendable {
         return process.node
     }
 
-    /// Why the machine's node refused to start; nil where it did not.
+    /// Returns the error with which a machine's node failed to start, if any.
     package func startError(on machine: SimulatedNode) -> NodeError? {
-        self.member(on: machine)?.process?.fault
+        self.member(on: machine)?.process?.error
     }
 
-    /// The machines whose nodes have not joined the cluster, in order.
+    /// The machines that are not `running`, in order.
     var missing: [SimulatedNode] {
         let running = self.running.map(\.index)
         return self.machines.filter { !running.contains($0.index) }
     }
 
-    /// Waits until the nodes of all these machines have joined; false when the limit passes first.
-    /// Asked anew each time, for a machine that fails for good may be no longer among them.
-    func join(
+    /// Waits until the nodes on `machines` have joined the cluster, and returns `false` on a
+    /// timeout. `machines` is evaluated on each poll, so it can drop those that fail permanently.
+    func awaitJoin(
         _ machines: @autoclosure () -> [SimulatedNode], within limit: Duration
     ) async -> Bool {
         let loop = self.simulator.loop
@@ -196,14 +205,14 @@ package final class SimulatedCluster: Sendable {
         }
     }
 
-    /// The machines whose node runs and has joined the cluster, in order.
+    /// The machines whose nodes are up, not paused, and have joined the cluster, in order.
     package var running: [SimulatedNode] {
         self.machines.filter { machine in
             !machine.isPaused && self.node(on: machine)?.cluster.incarnation != nil
         }
     }
 
-    /// The machine whose replica leads a group, by the word of the replica with the highest term.
+    /// Returns the machine whose replica claims to lead a group in the highest term, if any.
     package func leader(of group: GroupID) async -> SimulatedNode? {
         var best: (term: Term, machine: SimulatedNode)?
         for machine in self.running {
@@ -217,8 +226,8 @@ package final class SimulatedCluster: Sendable {
         return best?.machine
     }
 
-    /// Does something in a machine's process, and gives up when that process dies or takes longer
-    /// than `timeout`: nil then, and whether it was done is not known.
+    /// Runs `work` in a machine's process. Returns `nil` if the process dies or the timeout passes
+    /// first, in which case the work may or may not have been done.
     package func ask<Value: Sendable>(
         _ machine: SimulatedNode, timeout: Duration = .seconds(40),
         _ work: @escaping @Sendable () async -> Value
@@ -227,20 +236,20 @@ package final class SimulatedCluster: Sendable {
         let environment = machine.environment
         let loop = self.simulator.loop
         let end = self.simulator.now + timeout
-        environment.simulatedLoops[0].spawn { promise.keep(await work()) }
+        environment.simulatedLoops[0].spawn { promise.fulfill(await work()) }
         loop.spawn {
             while promise.isOpen, environment.isAlive, loop.now < end {
                 do { try await loop.sleep(for: .milliseconds(20)) } catch { break }
             }
-            promise.keep(nil)
+            promise.fulfill(nil)
         }
         return await promise.value
     }
 }
 
 extension NodeError {
-    /// Whether another start may succeed; the others want a user.
-    fileprivate var mayPass: Bool {
+    /// Whether a restart may succeed without an operator's help.
+    fileprivate var isTransient: Bool {
         switch self {
         case .file, .store, .cannotListen, .stopped: true
         case .identity, .foreignData, .dataGone, .damaged, .diskFailing: false
@@ -248,30 +257,29 @@ extension NodeError {
     }
 }
 
-/// How a simulated cluster is made.
+/// The configuration of a simulated cluster.
 package struct SimulatedClusterSettings: Sendable {
-    /// One node, or three and more; zones are dealt as in the local cluster.
+    /// The number of nodes: 1, or at least 3.
     package var nodeCount = 5
-    /// Whether nodes beyond the first voters play the meta role too, and may come to vote.
+    /// Whether nodes beyond the initial voters also have the meta role, and so can become voters.
     package var hasSpareVoters = false
     package var zones = ["a", "a", "b", "b", "c"]
-    /// The buckets that clients will make. Groups begin with the slots of these names alone: 65,536
-    /// rows on every replica would be most of a short run's work.
+    /// The buckets that clients will create. Only their slots are assigned to groups, because
+    /// 65,536 rows on every replica would dominate a short run.
     package var buckets = ["photos", "simulated"].compactMap { BucketName($0) }
-    /// Gives the groups all slots anyway, for names that aren't known in advance.
+    /// Assigns all slots anyway, for names that aren't known in advance.
     package var hasAllSlots = false
-    /// Small chunks and a small cache, so that a run of moderate size cuts, evicts and fetches.
+    /// Uses small chunks and a small cache, so that short runs split bodies and evict blocks.
     package var access: ObjectAccessSettings
-    /// Short logs and segments, so that followers fall behind what is kept in memory, logs are cut,
-    /// and segments end.
+    /// Keeps logs short, so that followers fall behind the cached entries and logs are truncated.
     package var log: MetaLogSettings
     package var logLevel = LogLevel.info
     package var segmentBytes: UInt64 = 2 << 20
     package var reserveBytes: UInt64 = 1 << 20
     package var disk = DiskSpaceSettings()
     package var diskBytes: UInt64 = 64 << 30
-    /// Short graces, so that deletions come to their end within a run, and readers and uploads that
-    /// are late meet them.
+    /// Uses short grace periods, so that deletions finish within a run and race with slow readers
+    /// and uploads.
     package var sweep: SweepSettings
     package var placement = PlacementSettings()
     package var janitor: JanitorSettings
@@ -293,7 +301,7 @@ package struct SimulatedClusterSettings: Sendable {
         self.sweep.auditPeriod = .seconds(10)
         self.sweep.expiryPeriod = .seconds(5)
         self.disk.ballastBytes = 128 << 10
-        self.disk.markBytes = 512 << 10
+        self.disk.lowSpaceBytes = 512 << 10
         self.sweep.uploadTimeout = .seconds(30)
         self.placement.grace = .seconds(2)
         self.placement.period = .seconds(1)
@@ -301,20 +309,20 @@ package struct SimulatedClusterSettings: Sendable {
         self.janitor = JanitorSettings()
         self.janitor.pullPeriod = .milliseconds(500)
         self.janitor.orphanGrace = .seconds(20)
-        self.janitor.walkPeriod = .seconds(2)
+        self.janitor.scanPeriod = .seconds(2)
         self.janitor.stepPause = .milliseconds(50)
-        self.janitor.firstStocktaking = .seconds(2)
-        self.janitor.stocktakingPeriod = .seconds(60)
+        self.janitor.firstHoldingsCheck = .seconds(2)
+        self.janitor.holdingsCheckPeriod = .seconds(60)
         self.janitor.chunksPerStep = 16
     }
 }
 
-/// One value, handed over once from one task to another. The first to keep the promise wins.
+/// A value that one task passes to another. The first `fulfill` wins.
 final class Promise<Value: Sendable>: Sendable {
     private enum State {
         case open
         case awaited(UnsafeContinuation<Value?, Never>)
-        case kept(Value?)
+        case fulfilled(Value?)
     }
 
     private let state = Mutex(State.open)
@@ -323,36 +331,36 @@ final class Promise<Value: Sendable>: Sendable {
         self.state.withLock { state in
             switch state {
             case .open, .awaited: true
-            case .kept: false
+            case .fulfilled: false
             }
         }
     }
 
-    func keep(_ value: Value?) {
+    func fulfill(_ value: Value?) {
         let waiter = self.state.withLock { state -> UnsafeContinuation<Value?, Never>? in
             switch state {
             case .open:
-                state = .kept(value)
+                state = .fulfilled(value)
                 return nil
             case .awaited(let waiter):
-                state = .kept(value)
+                state = .fulfilled(value)
                 return waiter
-            case .kept: return nil
+            case .fulfilled: return nil
             }
         }
         waiter?.resume(returning: value)
     }
 
-    /// To be asked for once.
+    /// Waits for the value. Only one task may read it.
     var value: Value? {
         get async {
             await withUnsafeContinuation { waiter in
-                let kept = self.state.withLock { state -> Value?? in
-                    if case .kept(let value) = state { return .some(value) }
+                let fulfilled = self.state.withLock { state -> Value?? in
+                    if case .fulfilled(let value) = state { return .some(value) }
                     state = .awaited(waiter)
                     return nil
                 }
-                if case .some(let value) = kept { waiter.resume(returning: value) }
+                if case .some(let value) = fulfilled { waiter.resume(returning: value) }
             }
         }
     }

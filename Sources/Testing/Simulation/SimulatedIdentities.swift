@@ -11,15 +11,15 @@ package struct SimulatedCredentials: Sendable, Equatable {
     package let secret: String
 }
 
-/// Who the nodes of a simulated cluster are: the identities that `holdfast init` would make, without
-/// certificates, for nothing here shakes hands by TLS.
+/// Generates the node identities that `holdfast init` would, but without certificates, since the
+/// simulation has no TLS.
 struct SimulatedIdentities {
     static let peerPort: UInt16 = 9200
     static let edgePort: UInt16 = 9000
     static let adminPort: UInt16 = 9100
     static let httpsPort: UInt16 = 9400
 
-    /// Enough for every set of three homes among five nodes.
+    /// Enough partitions for every set of three homes among five nodes.
     private static let partitionBits = 8
 
     let credentials = SimulatedCredentials(
@@ -40,7 +40,7 @@ struct SimulatedIdentities {
         }
     }
 
-    /// Where the machine of a node is.
+    /// Returns the address of a node's machine.
     static func host(of node: NodeID) -> String { "10.0.0.\(node)" }
 
     static func plan(_ node: NodeID, zone: String) -> NewCluster.NodePlan {
@@ -52,7 +52,8 @@ struct SimulatedIdentities {
             https: address(Self.httpsPort), admin: address(Self.adminPort))
     }
 
-    /// Who a node is that joins a cluster which runs.
+    /// Returns the identity of a node that joins a running cluster, or `nil` if no existing node
+    /// has the master keys.
     static func joining(
         as record: NodeRecord, among others: [NodeIdentity], voters: [NodeID]
     ) -> NodeIdentity? {
@@ -69,14 +70,14 @@ struct SimulatedIdentities {
                 peers: Dictionary(
                     known + [(plan.node, plan.peer)], uniquingKeysWith: { _, last in last }),
                 voters: voters, groups: first.configuration.groups),
-            authority: first.authority, node: first.node, door: first.door,
+            authority: first.authority, node: first.node, server: first.server,
             masterKeys: record.roles.contains(.meta) ? ring : nil, bootstrap: nil)
     }
 
     func make(randomness: (Int) -> [UInt8]) throws -> [NodeIdentity] {
         guard let cluster = ClusterID(bytes: randomness(16)),
             let masterKey = SymmetricKey(bytes: randomness(SymmetricKey.sizeBytes))
-        else { brokenInvariant("randomness comes in the size that was asked for") }
+        else { brokenInvariant("the random bytes have the requested size") }
         let master = MasterKey(masterKey)
         let whole = try NewCluster.bootstrap(
             cluster: cluster, nodes: self.plans, accessKey: self.credentials.accessKey,
@@ -96,14 +97,14 @@ struct SimulatedIdentities {
                     roles: isMeta ? .all : [.store, .edge], peer: plan.peer, edge: plan.edge,
                     https: plan.https, admin: plan.admin, peers: peers, voters: voters,
                     groups: NewCluster.groups()),
-                authority: "", node: none, door: none,
+                authority: "", node: none, server: none,
                 masterKeys: isMeta ? MasterKeyRing(master) : nil,
                 bootstrap: isVoter ? bootstrap : nil)
         }
     }
 
-    /// The same cluster, whose groups own no slots but those of the buckets and the access key, and
-    /// whose other nodes may come to vote, if they may.
+    /// Restricts a bootstrap to the slots of the buckets and the access key, and gives spare voters
+    /// the meta role, as the settings require.
     private func adapted(_ whole: Bootstrap) -> Bootstrap {
         let used = Set(self.buckets.map(\.slot) + [whole.firstAccessKey.id.slot]).sorted()
         let slots = used.compactMap { slot in

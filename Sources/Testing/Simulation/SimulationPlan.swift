@@ -1,44 +1,43 @@
 import Primitives
 import SimulatedRuntime
 
-/// What a seed draws before its run begins: how the world is made, and all that will strike it. A
-/// value, so that what seeds draw can be counted without running them.
+/// The configuration and faults that a seed determines. It is a value, so tests can inspect what
+/// seeds cover without running them.
 package struct SimulationPlan: Sendable {
-    /// One more than the settings ask for where voters change, so that somebody can take a place.
+    /// The configured number of nodes, plus a spare if `changesVoters` is set.
     package let machineCount: Int
     package let rates: FaultRates
     package let faults: FaultPlan
-    /// When all machines lose power together; nil where they never do.
+    /// The time at which all machines lose power, if they do.
     package let powerCut: Duration?
-    /// The machine whose disk fails a sync, and when: its node is lost for good, because nobody
-    /// knows any more what it holds. Nil where no disk does.
+    /// The machine whose disk fails a sync, and when. Its node counts as permanently lost, because
+    /// the disk's contents are then unknown.
     package let failingDisk: (machine: Int, time: Duration)?
-    /// The machine on whose disk bits flip where chunks rest. No more than one: until bad copies are
-    /// repaired, a second could take the last good one.
+    /// The machine whose segments suffer bit rot. There is at most one, because a second could
+    /// corrupt the last good copy before it is repaired.
     package let rottingDisk: Int?
-    /// Whether the bucket moves from group to group meanwhile.
+    /// Whether the bucket moves between groups during the run.
     package let movesSlots: Bool
-    /// Whether nodes are drained, taken back, join and go for good meanwhile, so that others come to
-    /// vote.
+    /// Whether nodes are drained, added and removed during the run.
     package let changesVoters: Bool
-    /// Whether logs keep so little for who is away that whoever comes back is given a state.
-    package let keepsShortLogs: Bool
-    /// Whether the bucket keeps what is overwritten or deleted.
-    package let keepsVersions: Bool
-    /// For what is drawn while the run goes on.
+    /// Whether logs retain so few entries that a returning node needs a snapshot.
+    package let hasShortLogs: Bool
+    /// Whether the bucket has versioning enabled.
+    package let isVersioned: Bool
+    /// The generator for choices made during the run.
     let generator: SeededGenerator
 
     package init(_ settings: SimulationSettings, seed: UInt64) {
         var generator = SeededGenerator(seed: StableHash.mix(seed))
-        // First, because the number of machines decides who is struck.
+        // These come first, because the faults depend on the number of machines.
         self.movesSlots = generator.chance(0.5)
         self.changesVoters = settings.nodeCount > 1 && generator.chance(0.5)
         self.machineCount = settings.nodeCount + (self.changesVoters ? 1 : 0)
         var rates = FaultRates.swarm(&generator)
-        // Not in the plan: it takes its node out for good, where other faults end.
+        // A failed sync is permanent, unlike the other faults, so it is planned separately.
         rates[.failedSync] = nil
         self.rates = rates
-        // What a quorum of the voters and the copies of every chunk survive.
+        // The number of failures that the quorums and the chunks' copies tolerate.
         let survivable = (settings.nodeCount - 1) / 2
         let hasFailingDisk = survivable > 0 && generator.chance(0.25)
         self.failingDisk =
@@ -49,14 +48,14 @@ package struct SimulationPlan: Sendable {
             ) : nil
         self.faults = FaultPlan(
             rates, nodeCount: self.machineCount, span: settings.span,
-            maximumDown: survivable - (hasFailingDisk ? 1 : 0), &generator)
+            maxDown: survivable - (hasFailingDisk ? 1 : 0), &generator)
         self.powerCut =
             generator.chance(0.5) ? generator.duration(in: .zero...settings.span) : nil
-        // With fewer nodes a write is acknowledged at fewer copies than three.
+        // With fewer nodes, a write can be acknowledged with fewer than three copies.
         let canRot = settings.nodeCount >= 5 && generator.chance(0.5)
         self.rottingDisk = canRot ? generator.below(self.machineCount) : nil
-        self.keepsShortLogs = generator.chance(0.5)
-        self.keepsVersions = generator.chance(0.25)
+        self.hasShortLogs = generator.chance(0.5)
+        self.isVersioned = generator.chance(0.25)
         self.generator = generator
     }
 }

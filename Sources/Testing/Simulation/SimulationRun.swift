@@ -11,47 +11,47 @@ import Primitives
 import SimulatedRuntime
 import Telemetry
 
-/// What a seed is run with.
+/// The parameters of a `SimulationRun`.
 package struct SimulationSettings: Sendable {
     package var nodeCount = 5
-    /// How long faults strike and clients work, in virtual time.
+    /// The duration of the workload and the faults, in virtual time.
     package var span: Duration = .seconds(60)
     package var clientCount = 6
     package var keyCount = 8
-    /// How long the cluster may take to be whole again after the last fault.
-    package var recoveryLimit: Duration = .seconds(120)
+    /// How long the cluster may take to recover after the last fault.
+    package var recoveryTimeout: Duration = .seconds(120)
 
     package init() {}
 }
 
-/// What came of a seed.
+/// The result of a `SimulationRun`. Node counters cover only the processes that run at the end.
 package struct SimulationReport: Sendable {
     package let seed: UInt64
-    /// What must never happen and did; empty after a good run.
+    /// The failed checks; empty if the run passed.
     package let violations: [String]
     package let tally: OperationTally
     package let faultCount: Int
     package let stateComparisons: Int
-    /// How often the nodes that run at the end have cut a log.
+    /// The number of log truncations.
     package let truncationCount: UInt64
-    /// How often these nodes were given the state of a group.
+    /// The number of installed snapshots.
     package let snapshotCount: UInt64
-    /// The version of group 0's table at the end: it began as 1, and counts who came to vote where
-    /// and what slots went where.
+    /// The group table's final version. It starts at 1, and grows with voter changes and slot
+    /// moves.
     package let groupTableVersion: UInt64
-    /// How many frames the stores of these nodes found changed at rest.
+    /// The number of corrupt frames that the stores found.
     package let badFrameCount: UInt64
     package let time: Duration
     package let stepCount: Int
     package let traceHash: UInt64
 
-    package var isGood: Bool { self.violations.isEmpty }
+    package var passed: Bool { self.violations.isEmpty }
 
-    /// The report in one line.
+    /// The report as one line.
     package var line: String {
         let milliseconds = self.time.wholeNanoseconds / 1_000_000
         let tally = self.tally
-        return "seed \(self.seed): \(self.isGood ? "good" : "FAILED")"
+        return "seed \(self.seed): \(self.passed ? "ok" : "FAILED")"
             + " operations=\(tally.total) puts=\(tally.puts) uploads=\(tally.uploads)"
             + " gets=\(tally.gets) ranges=\(tally.ranges)"
             + " deletes=\(tally.deletes) versions=\(tally.versions)"
@@ -65,23 +65,23 @@ package struct SimulationReport: Sendable {
     }
 }
 
-/// A whole run of one seed: five nodes start, clients work while faults strike, everything is
-/// mended, and then every promise is checked.
+/// One randomized run: clients work while faults are injected, and then everything is healed. The
+/// run checks that:
 ///
-/// 1. Each object's history is linearizable, with the reads through every edge behind the last
-///    fault: nothing acknowledged is lost and nothing stale is served (P1, P2).
-/// 2. Every byte read is a byte of one stored body (P3).
-/// 3. Replicas that applied the same entries hold the same state.
-/// 4. Slots come to rest, and those vote, and hold replicas, whom group 0 wants.
-/// 5. No process ends itself, no job leaves the simulator, no loop blocks.
+/// 1. Each object's history is linearizable, including final reads through every edge. So no
+///    acknowledged write is lost, and no stale data is served (P1, P2).
+/// 2. Every read returns bytes of one stored body (P3).
+/// 3. Replicas that have applied the same entries have the same state.
+/// 4. Slot moves finish, and voters and replicas match the group table.
+/// 5. No process exits unexpectedly, no job escapes the simulator, and no loop blocks.
 package final class SimulationRun {
     package let simulator: Simulator
     package let cluster: SimulatedCluster
-    private let story: SimulationStory
-    private var agreement = StateAgreement()
+    private let driver: SimulationDriver
+    private var replicas = ReplicaChecker()
     private var violations: [String] = []
 
-    /// How often states are compared while the run goes on.
+    /// The interval at which replicas are compared during the run.
     private static let observationPeriod: Duration = .seconds(5)
 
     package init(seed: UInt64, _ settings: SimulationSettings = SimulationSettings()) throws {
@@ -90,43 +90,45 @@ package final class SimulationRun {
         let plan = SimulationPlan(settings, seed: seed)
         clusterSettings.nodeCount = plan.machineCount
         clusterSettings.hasSpareVoters = plan.changesVoters
-        if plan.keepsShortLogs {
+        if plan.hasShortLogs {
             clusterSettings.log.entriesKeptForSlow = 32
             clusterSettings.log.snapshots.pieceBytes = 32 << 10
         }
         self.cluster = try SimulatedCluster(self.simulator, clusterSettings)
-        self.story = SimulationStory(self.cluster, settings, plan)
+        self.driver = SimulationDriver(self.cluster, settings, plan)
     }
 
-    /// What clients did to each object.
-    package var history: ObjectHistory { self.story.workload.history }
+    /// The clients' operations on each object.
+    package var history: ObjectHistory { self.driver.workload.history }
 
-    /// Has every line of the trace handed to `line` as it is written.
+    /// Calls `line` with each line of the trace as it is written.
     package func follow(_ line: @escaping (String) -> Void) { self.simulator.trace.echo = line }
 
-    /// Runs the seed to its end.
+    /// Runs the simulation and its checks, and discards the simulator.
+    ///
+    /// - Throws: An error if a replica's state cannot be read. Failed checks are in the report.
     package func run() throws -> SimulationReport {
         self.cluster.start()
-        let story = self.story
-        self.simulator.spawn("story") { await story.tell() }
+        let driver = self.driver
+        self.simulator.spawn("scenario") { await driver.run() }
         var outcome = self.simulator.run(for: Self.observationPeriod)
         while outcome.ending == .timeLimit {
-            self.violations += try self.agreement.observe(self.cluster)
+            self.violations += try self.replicas.observe(self.cluster)
             outcome = self.simulator.run(for: Self.observationPeriod)
         }
         if outcome.ending != .finished {
-            self.violations.append("the run ended with \(outcome.ending)")
+            self.violations.append("the run did not finish: \(outcome.ending)")
         } else {
-            self.violations += try self.agreement.settle(self.cluster)
+            self.violations += try self.replicas.settle(self.cluster)
         }
         if outcome.blockingCallsOnLoops > 0 {
             self.violations.append("\(outcome.blockingCallsOnLoops) calls blocked a loop")
         }
-        self.judge()
+        self.check()
         let report = SimulationReport(
-            seed: self.simulator.seed, violations: story.workload.violations + self.violations,
-            tally: story.workload.tally, faultCount: story.plan.faults.events.count,
-            stateComparisons: self.agreement.comparisons,
+            seed: self.simulator.seed, violations: driver.workload.violations + self.violations,
+            tally: driver.workload.tally, faultCount: driver.plan.faults.events.count,
+            stateComparisons: self.replicas.comparisons,
             truncationCount: self.sum { $0.meta?.counters.truncations.value },
             snapshotCount: self.sum { $0.meta?.counters.snapshots.installed.value },
             groupTableVersion: self.cluster.running.compactMap {
@@ -139,22 +141,22 @@ package final class SimulationRun {
         return report
     }
 
-    /// The sum of a counter over the nodes that run now.
+    /// Returns the sum of a counter over the running nodes.
     private func sum(_ counter: (Node) -> UInt64?) -> UInt64 {
         self.cluster.running.reduce(0) { sum, machine in
             sum + (self.cluster.node(on: machine).flatMap(counter) ?? 0)
         }
     }
 
-    private func judge() {
+    private func check() {
         for (key, operations) in self.history.operations {
-            switch LinearizabilityChecker.judge(operations) {
+            switch LinearizabilityChecker.check(operations) {
             case .linearizable: break
-            case .undecided: self.violations.append("\(key): the judge gave up")
-            case .impossible(let explained):
+            case .undecided: self.violations.append("\(key): the checker reached its step limit")
+            case .notLinearizable(let longestPrefix):
                 self.violations.append(
-                    "\(key): not linearizable; \(explained.count) of \(operations.count) "
-                        + "operations explained")
+                    "\(key): not linearizable; only \(longestPrefix.count) of \(operations.count) "
+                        + "operations can be ordered")
             }
         }
     }

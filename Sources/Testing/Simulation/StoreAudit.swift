@@ -10,16 +10,15 @@ import Primitives
 import SimulatedRuntime
 import Wire
 
-/// Holds what stores have against what objects name. When nothing is under way any more, every chunk
-/// that an object names rests at its homes, its references are counted right, and no other chunk rests
-/// anywhere.
+/// Compares the stores' contents with the metadata. In a quiescent cluster, every referenced chunk
+/// is on its homes and has the right reference count, and no other chunk is stored.
 package struct StoreAudit: Sendable {
-    /// What was found at one moment.
+    /// The result of one audit.
     package struct Findings: Sendable {
-        /// What no moment may show: chunks without a row, wrong counts, copies that are not there.
-        package var broken: [String] = []
-        /// What only a moment may show: bytes that nothing names, on their way to deletion, and copies on
-        /// their way home.
+        /// Problems that must never occur: chunks without a row, wrong counts, and missing copies.
+        package var violations: [String] = []
+        /// Problems that must be transient: unreferenced chunks, and copies that are not yet on
+        /// their homes.
         package var leftover: [String] = []
     }
 
@@ -31,22 +30,24 @@ package struct StoreAudit: Sendable {
         self.bucket = bucket
     }
 
-    /// What one view of the group's state knows of chunks.
-    private struct Knowledge: Sendable {
-        /// The chunks that manifests name, and how often.
-        var named: [ChunkKey: UInt64] = [:]
+    /// The chunk metadata in one snapshot of the group's state.
+    private struct ChunkRows: Sendable {
+        /// The number of references from manifests to each chunk.
+        var references: [ChunkKey: UInt64] = [:]
         var states: [ChunkKey: ChunkState] = [:]
     }
 
-    /// Looks again and again until nothing is found, and says what is there at the end.
+    /// Repeats the audit until it is clean or the limit passes, and returns the last findings.
+    ///
+    /// - Throws: `CancellationError` if the task is cancelled.
     package func settle(
-        _ sound: [SimulatedNode], within limit: Duration
+        _ healthy: [SimulatedNode], within limit: Duration
     ) async throws -> Findings {
         let loop = self.cluster.simulator.loop
         let end = loop.now + limit
         while true {
-            let findings = await self.findings(sound)
-            let isClean = findings.broken.isEmpty && findings.leftover.isEmpty
+            let findings = await self.findings(healthy)
+            let isClean = findings.violations.isEmpty && findings.leftover.isEmpty
             if isClean || loop.now >= end { return findings }
             try await loop.sleep(for: Self.pause)
         }
@@ -54,62 +55,65 @@ package struct StoreAudit: Sendable {
 
     private static let pause: Duration = .milliseconds(250)
 
-    /// - Parameter sound: the machines whose disks hold what they should. The first replica among them
-    ///   speaks for the group, so the replicas must have come together.
-    func findings(_ sound: [SimulatedNode]) async -> Findings {
+    /// - Parameter healthy: The machines with intact disks. The first replica among them represents
+    ///   the group, so the replicas must have converged.
+    func findings(_ healthy: [SimulatedNode]) async -> Findings {
         var findings = Findings()
         var held: [NodeID: Set<ChunkKey>] = [:]
-        for machine in sound {
+        for machine in healthy {
             guard let node = self.cluster.node(on: machine),
                 let chunks = await self.inventory(of: machine)
             else {
-                findings.broken.append("\(machine.name) does not say what it holds")
+                findings.violations.append("\(machine.name) did not return its inventory")
                 return findings
             }
             held[node.identity.configuration.node] = Set(chunks)
         }
         let all = held.values.reduce(into: Set<ChunkKey>()) { $0.formUnion($1) }
-        guard let reference = sound.first(where: { self.state(on: $0) != nil }),
+        guard let reference = healthy.first(where: { self.state(on: $0) != nil }),
             let layout = self.cluster.node(on: reference)?.cluster.layout,
-            let known = await self.knowledge(of: reference, about: all.sorted())
+            let known = await self.chunkRows(of: reference, about: all.sorted())
         else {
-            findings.broken.append("no machine says what it knows of chunks")
+            findings.violations.append("no replica returned its chunk rows")
             return findings
         }
         for (key, state) in known.states.sorted(by: { $0.key < $1.key }) {
-            self.examine(key, state, known.named[key], held, layout, &findings)
+            self.examine(key, state, known.references[key], held, layout, &findings)
         }
         return findings
     }
 
     private func examine(
-        _ key: ChunkKey, _ state: ChunkState, _ references: UInt64?,
+        _ key: ChunkKey, _ state: ChunkState, _ referenceCount: UInt64?,
         _ held: [NodeID: Set<ChunkKey>], _ layout: Layout, _ findings: inout Findings
     ) {
         let holders = held.keys.sorted().filter { held[$0]?.contains(key) == true }
-        guard let references else {
+        guard let referenceCount else {
             if !holders.isEmpty {
-                findings.leftover.append("\(key) rests on \(holders), unnamed: \(state)")
+                findings.leftover.append(
+                    "\(key) is unreferenced but stored on \(holders): \(state)")
             }
             return
         }
-        guard case .present(let row) = state, row.references == references else {
-            findings.broken.append("\(key) is named \(references) times: \(state)")
+        guard case .present(let row) = state, row.references == referenceCount else {
+            findings.violations.append("\(key) has \(referenceCount) references: \(state)")
             return
         }
         let missing = row.holders.filter { held[$0]?.contains(key) == false }
-        if !missing.isEmpty { findings.broken.append("\(key) is missing on \(missing): \(state)") }
-        // A home that is gone for good gets nothing.
+        if !missing.isEmpty {
+            findings.violations.append("\(key) is missing on \(missing): \(state)")
+        }
+        // A chunk cannot reach a home that is permanently lost.
         let homes = layout.homes(of: key.name)
         guard homes.allSatisfy({ held[$0] != nil }) else { return }
         if row.repair != nil || row.holders != homes {
-            findings.leftover.append("\(key) is on its way to \(homes): \(state)")
+            findings.leftover.append("\(key) is being moved to \(homes): \(state)")
         } else if holders != homes {
-            findings.leftover.append("\(key) rests on \(holders), and is wanted on \(homes)")
+            findings.leftover.append("\(key) is stored on \(holders), but its homes are \(homes)")
         }
     }
 
-    /// Every chunk that a machine's store has in its index, in order.
+    /// Returns all chunks in the index of a machine's store, in order.
     private func inventory(of machine: SimulatedNode) async -> [ChunkKey]? {
         guard let store = self.cluster.node(on: machine)?.store else { return nil }
         let found: [ChunkKey]?? = await self.cluster.ask(machine) {
@@ -126,15 +130,15 @@ package struct StoreAudit: Sendable {
         return found ?? nil
     }
 
-    /// What a machine's replica of the bucket's group has applied: all chunks that manifests name,
-    /// and the states of those and of `held`.
-    private func knowledge(
+    /// Reads the references of all manifests from a machine's replica, and the states of the
+    /// referenced and the `held` chunks.
+    private func chunkRows(
         of machine: SimulatedNode, about held: [ChunkKey]
-    ) async -> Knowledge? {
+    ) async -> ChunkRows? {
         guard let state = self.state(on: machine) else { return nil }
         let environment = machine.environment
-        let found: Knowledge?? = await self.cluster.ask(machine) {
-            await environment.blocking(.disk) { () -> Knowledge? in
+        let found: ChunkRows?? = await self.cluster.ask(machine) {
+            await environment.blocking(.disk) { () -> ChunkRows? in
                 do { return try Self.read(state.store.snapshot(), about: held) } catch {
                     return nil
                 }
@@ -143,7 +147,7 @@ package struct StoreAudit: Sendable {
         return found ?? nil
     }
 
-    /// A machine's replica of the bucket's group, if it votes there.
+    /// Returns a machine's replica of the bucket's group, if it has one.
     private func state(on machine: SimulatedNode) -> GroupState? {
         guard let node = self.cluster.node(on: machine),
             let group = node.cluster.group(owning: self.bucket.slot)
@@ -153,20 +157,20 @@ package struct StoreAudit: Sendable {
 
     private static func read(
         _ snapshot: any OrderedSnapshot, about held: [ChunkKey]
-    ) throws -> Knowledge? {
-        var known = Knowledge()
+    ) throws -> ChunkRows? {
+        var known = ChunkRows()
         let view = CatalogView(snapshot)
         let cursor = snapshot.scan(CatalogFamilies.manifests, .all)
         while let pair = try cursor.next() {
             var key = KeyReader(pair.key)
             let slot = Slot(rawValue: try key.read())
-            // Rows of slots that are coming here, or have gone, name nothing.
+            // Rows of slots that are moving in or have moved away don't count as references.
             guard case .owned = try view.ownership(of: slot) else { continue }
             for chunk in try ManifestRow(decoding: pair.value[...]).chunks {
-                known.named[ChunkKey(slot: slot, name: chunk.name), default: 0] += 1
+                known.references[ChunkKey(slot: slot, name: chunk.name), default: 0] += 1
             }
         }
-        var rest = Set(known.named.keys).union(held).sorted()[...]
+        var rest = Set(known.references.keys).union(held).sorted()[...]
         while !rest.isEmpty {
             let page = Array(rest.prefix(CatalogLimits.chunksPerSweep))
             rest = rest.dropFirst(page.count)

@@ -5,22 +5,22 @@ import Primitives
 import SimulatedRuntime
 import Synchronization
 
-/// Clients that put, get and delete a few objects through random nodes, each one thing at a time,
-/// and write down what they were told.
+/// Sequential clients that put, get and delete a few objects through random nodes, and record the
+/// history.
 package final class Workload: Sendable {
     fileprivate struct State {
         var violations: [String] = []
-        /// What is known of a value's entity tag, for conditional puts.
-        var tags: [UInt64: ObjectETag] = [:]
-        /// What was seen last of each object.
+        /// The known ETag of each value, for conditional puts.
+        var etags: [UInt64: ObjectETag] = [:]
+        /// The last observed value of each object.
         var seen: [ObjectKey: UInt64] = [:]
         var tally = OperationTally()
-        /// Those that were acknowledged in a bucket that keeps them.
-        var versions: [KeptVersion] = []
+        /// The acknowledged versions, if the bucket is versioned.
+        var versions: [StoredVersion] = []
     }
 
-    /// A version that must be there for ever, and whose body it has.
-    struct KeptVersion: Sendable {
+    /// A version that must remain readable, and the number of its body.
+    struct StoredVersion: Sendable {
         let key: ObjectKey
         let version: VersionID
         let value: UInt64
@@ -33,7 +33,7 @@ package final class Workload: Sendable {
     private let bodies = ObjectBodies()
     private let state = Mutex(State())
 
-    /// The largest body a client stores.
+    /// The maximum size of a body.
     static let maxBodyBytes = 700 << 10
 
     init(_ client: SimulatedClient, keyCount: Int) {
@@ -45,7 +45,7 @@ package final class Workload: Sendable {
     var violations: [String] { self.state.withLock { $0.violations } }
     var tally: OperationTally { self.state.withLock { $0.tally } }
 
-    /// One client's life until `end`.
+    /// Runs one client until `end`.
     func run(until end: Instant, _ seed: SeededGenerator) async {
         var generator = seed
         let loop = self.cluster.simulator.loop
@@ -58,9 +58,9 @@ package final class Workload: Sendable {
             switch generator.below(100) {
             case ..<20: _ = await self.get(key, through: machine)
             case ..<25: await self.getRange(key, through: machine, &generator)
-            case ..<40: _ = await self.getAtDoor(key, of: machine)
+            case ..<40: _ = await self.s3Get(key, through: machine)
             case ..<60: await self.put(key, .none, through: machine, &generator)
-            case ..<71: await self.putAtDoor(key, of: machine, &generator)
+            case ..<71: await self.s3Put(key, through: machine, &generator)
             case ..<75: await self.upload(key, &generator)
             case ..<82: await self.put(key, .absent, through: machine, &generator)
             case ..<92:
@@ -72,7 +72,7 @@ package final class Workload: Sendable {
         }
     }
 
-    /// Stores the first body of every object, so that there is something to lose.
+    /// Puts an initial body for every object, so that there is data to lose.
     func fill(_ seed: SeededGenerator) async {
         var generator = seed
         for key in self.keys {
@@ -92,45 +92,46 @@ package final class Workload: Sendable {
         switch await self.client.put(key, body, precondition, through: machine) {
         case .success(let stored):
             self.state.withLock { state in
-                state.tags[value] = stored.etag
+                state.etags[value] = stored.etag
                 state.seen[key] = value
-                state.keep(key, stored.version, value)
+                state.recordVersion(key, stored.version, value)
             }
             self.note(key, action, .done, call: call)
         case .failure(.preconditionFailed), .failure(.noSuchKey):
             self.note(key, action, .refused, call: call)
-        case .failure(let fault): self.note(key, action, failed: fault, call: call)
+        case .failure(let error): self.note(key, action, failed: error, call: call)
         case nil: self.note(key, action, .unknown, call: call)
         }
     }
 
-    private func putAtDoor(
-        _ key: ObjectKey, of machine: SimulatedNode, _ generator: inout SeededGenerator
+    private func s3Put(
+        _ key: ObjectKey, through machine: SimulatedNode, _ generator: inout SeededGenerator
     ) async {
         let (value, body) = self.bodies.make(sizeBytes: Self.size(&generator))
         let action = ObjectOperation.Action.put(value, .none)
         let call = self.history.mark()
-        switch await self.client.putAtDoor(key, body, of: machine) {
+        switch await self.client.s3Put(key, body, through: machine) {
         case .success: self.note(key, action, .done, call: call)
-        case .failure(let fault): self.note(key, action, failed: fault, call: call)
+        case .failure(let error): self.note(key, action, failed: error, call: call)
         case nil: self.note(key, action, .unknown, call: call)
         }
     }
 
-    /// Uploads a body in parts, each request through another node. What is left behind when a part
-    /// does not come is for the cluster to clear away.
+    /// Uploads a body in parts, each through a random node. After a failure, the upload is
+    /// abandoned for the cluster to clean up.
     private func upload(_ key: ObjectKey, _ generator: inout SeededGenerator) async {
         let (value, body) = self.bodies.make(sizeBytes: generator.below(Self.maxBodyBytes))
-        let tag = ObjectBodies.uploadTag(of: value)
+        let etag = ObjectBodies.uploadETag(of: value)
         guard let first = generator.pick(self.cluster.running),
-            let upload = self.begun(key, await self.client.openUpload(of: key, through: first))
+            let upload = self.intermediateResult(
+                key, await self.client.openUpload(of: key, through: first))
         else { return }
         let partBytes = max(1, body.count / (1 + generator.below(3)))
         var rest = body[...]
-        var number: PartNumber? = .least
+        var number: PartNumber? = .min
         while !rest.isEmpty, let part = number {
             guard let machine = generator.pick(self.cluster.running),
-                self.begun(
+                self.intermediateResult(
                     key,
                     await self.client.putPart(
                         part, of: upload, of: key, Array(rest.prefix(partBytes)),
@@ -142,30 +143,35 @@ package final class Workload: Sendable {
         guard let last = generator.pick(self.cluster.running) else { return }
         let action = ObjectOperation.Action.put(value, .none)
         let call = self.history.mark()
-        switch await self.client.completeUpload(upload, of: key, tag: tag, through: last) {
+        switch await self.client.completeUpload(upload, of: key, etag: etag, through: last) {
         case .success(let completed):
             self.state.withLock { state in
-                state.keep(key, completed.version, value)
-                state.tags[value] = tag
+                state.recordVersion(key, completed.version, value)
+                state.etags[value] = etag
                 state.seen[key] = value
                 state.tally.uploads += 1
             }
             self.note(key, action, .done, call: call)
-        // Given up, or completed by a first request whose answer was lost, and forgotten since.
+        // The upload expired, or was completed by an earlier attempt whose reply was lost.
         case .failure(.noSuchUpload): self.note(key, action, .unknown, call: call)
-        case .failure(let fault): self.note(key, action, failed: fault, call: call)
+        case .failure(let error): self.note(key, action, failed: error, call: call)
         case nil: self.note(key, action, .unknown, call: call)
         }
     }
 
-    /// What came of a step of an upload before its last, which changes no object.
-    private func begun<Value>(_ key: ObjectKey, _ answer: SimulatedClient.Answer<Value>) -> Value? {
-        switch answer {
+    /// Returns the result of an upload's request that doesn't change the object, or `nil` if it
+    /// failed.
+    private func intermediateResult<Value>(
+        _ key: ObjectKey, _ result: SimulatedClient.Answer<Value>
+    ) -> Value? {
+        switch result {
         case .success(let value): return value
-        // A leader whose clock is far ahead takes every upload for one that was given up.
+        // A leader whose clock is far ahead expires every upload.
         case .failure(.noSuchUpload): return nil
-        case .failure(let fault):
-            if fault.meaning == .wrong { self.violate("\(key): an upload failed with \(fault)") }
+        case .failure(let error):
+            if error.classification == .unexpected {
+                self.recordViolation("\(key): upload failed: \(error)")
+            }
             return nil
         case nil: return nil
         }
@@ -175,12 +181,12 @@ package final class Workload: Sendable {
         let call = self.history.mark()
         switch await self.client.delete(key, through: machine) {
         case .success: self.note(key, .delete, .done, call: call)
-        case .failure(let fault): self.note(key, .delete, failed: fault, call: call)
+        case .failure(let error): self.note(key, .delete, failed: error, call: call)
         case nil: self.note(key, .delete, .unknown, call: call)
         }
     }
 
-    /// Reads an object and says whether there was an answer; of a fault, the words.
+    /// Reads an object. Returns `nil` on success, or a description of the failure.
     func get(_ key: ObjectKey, through machine: SimulatedNode) async -> String? {
         let call = self.history.mark()
         switch await self.client.get(key, through: machine) {
@@ -190,15 +196,15 @@ package final class Workload: Sendable {
         case .failure(.noSuchKey):
             self.note(key, .get, .read(nil), call: call)
             return nil
-        case .failure(let fault):
-            self.note(key, .get, failed: fault, call: call)
-            return "\(fault)"
+        case .failure(let error):
+            self.note(key, .get, failed: error, call: call)
+            return "\(error)"
         case nil:
-            return "no answer"
+            return "no response"
         }
     }
 
-    /// Reads a part of an object that may begin and end anywhere, also behind its end.
+    /// Reads a random byte range, which may extend past the object's end.
     private func getRange(
         _ key: ObjectKey, through machine: SimulatedNode, _ generator: inout SeededGenerator
     ) async {
@@ -212,59 +218,59 @@ package final class Workload: Sendable {
                 let value = self.bodies.value(
                     ofBodyWith: object.head, having: object.body, in: range)
             else {
-                return self.violate("\(key): \(range) is not of a body that anybody stored")
+                return self.recordViolation("\(key): \(range) matches no stored body")
             }
             self.state.withLock { $0.tally.ranges += 1 }
             self.note(key, .get, .read(value), call: call)
         case .failure(.noSuchKey): self.note(key, .get, .read(nil), call: call)
-        case .failure(let fault): self.note(key, .get, failed: fault, call: call)
+        case .failure(let error): self.note(key, .get, failed: error, call: call)
         case nil: break
         }
     }
 
-    /// As `get`, by a request to the door of a machine's edge.
-    func getAtDoor(_ key: ObjectKey, of machine: SimulatedNode) async -> String? {
+    /// Reads an object like `get`, but with an S3 request.
+    func s3Get(_ key: ObjectKey, through machine: SimulatedNode) async -> String? {
         let call = self.history.mark()
-        switch await self.client.getAtDoor(key, of: machine) {
+        switch await self.client.s3Get(key, through: machine) {
         case .success(let body?):
             self.read(key, body, nil, call: call)
             return nil
         case .success(nil):
             self.note(key, .get, .read(nil), call: call)
             return nil
-        case .failure(let fault):
-            self.note(key, .get, failed: fault, call: call)
-            return "\(fault)"
+        case .failure(let error):
+            self.note(key, .get, failed: error, call: call)
+            return "\(error)"
         case nil:
-            return "no answer"
+            return "no response"
         }
     }
 
-    /// Some of the versions that must be there, from the whole run.
-    var keptVersions: [KeptVersion] {
+    /// An evenly spaced sample of the acknowledged versions.
+    var sampledVersions: [StoredVersion] {
         let versions = self.state.withLock { $0.versions }
         return stride(from: 0, to: versions.count, by: Self.versionsPerCheck).map { versions[$0] }
     }
 
     private static let versionsPerCheck = 8
 
-    /// Why a version does not have the body that was stored as it; nil: it has.
+    /// Reads a version. Returns `nil` if it has the right body, or a description of the failure.
     func failure(
-        reading kept: KeptVersion, through machine: SimulatedNode
+        reading stored: StoredVersion, through machine: SimulatedNode
     ) async -> String? {
-        let name = VersionName(of: kept.version)
-        let what = "\(kept.key), version \(name.text), through \(machine.name)"
-        switch await self.client.get(kept.key, version: name, through: machine) {
-        case .success(let object) where self.bodies.value(of: object.body) == kept.value:
+        let name = VersionName(of: stored.version)
+        let what = "\(stored.key), version \(name.text), through \(machine.name)"
+        switch await self.client.get(stored.key, version: name, through: machine) {
+        case .success(let object) where self.bodies.value(of: object.body) == stored.value:
             self.state.withLock { $0.tally.versions += 1 }
             return nil
-        case .success: return "\(what): is not what was stored"
-        case .failure(let fault): return "\(what): \(fault)"
-        case nil: return "\(what): no answer"
+        case .success: return "\(what): wrong content"
+        case .failure(let error): return "\(what): \(error)"
+        case nil: return "\(what): no response"
         }
     }
 
-    /// When nobody writes, a listing has just the objects that can be read.
+    /// Checks that a listing has exactly the readable objects. No write may be in flight.
     func checkListing(through machine: SimulatedNode) async {
         let expected = self.history.operations.compactMap { key, operations -> ObjectKey? in
             let last = operations.last { $0.action == .get }
@@ -273,21 +279,23 @@ package final class Workload: Sendable {
         }
         switch await self.client.list(through: machine) {
         case .success(let keys) where keys == expected: break
-        case let answer:
-            self.violate("a listing through \(machine.name) is \(answer.map { "\($0)" } ?? "none")")
+        case .success(let keys):
+            self.recordViolation("listing through \(machine.name): \(keys), expected \(expected)")
+        case .failure(let error): self.recordViolation("listing through \(machine.name): \(error)")
+        case nil: self.recordViolation("listing through \(machine.name): no response")
         }
     }
 
-    /// A body came back whole; it must be one that somebody stored.
+    /// Records a complete read, whose body must be one that was stored.
     private func read(_ key: ObjectKey, _ body: [UInt8], _ head: ObjectHead?, call: Int) {
         guard let value = self.bodies.value(of: body),
             head.map({ $0.size == UInt64(body.count) }) ?? true
         else {
-            return self.violate("\(key): \(body.count) bytes were read that nobody stored")
+            return self.recordViolation("\(key): read \(body.count) bytes that were never stored")
         }
         if let head {
             self.state.withLock { state in
-                state.tags[value] = head.etag
+                state.etags[value] = head.etag
                 state.seen[key] = value
             }
         }
@@ -298,11 +306,11 @@ package final class Workload: Sendable {
         switch condition {
         case .none: ObjectPrecondition.none
         case .absent: .absent
-        case .matches(let value): self.state.withLock { $0.tags[value] }.map { .matches($0) }
+        case .matches(let value): self.state.withLock { $0.etags[value] }.map { .matches($0) }
         }
     }
 
-    /// Half of the bodies rest in metadata; of the others some have several chunks.
+    /// Returns a random body size. Half of the bodies are inline, and some have several chunks.
     private static func size(_ generator: inout SeededGenerator) -> Int {
         switch generator.below(10) {
         case ..<5: generator.below(4 << 10)
@@ -311,7 +319,7 @@ package final class Workload: Sendable {
         }
     }
 
-    // MARK: Noting
+    // MARK: Recording
 
     private func note(
         _ key: ObjectKey, _ action: ObjectOperation.Action, _ outcome: ObjectOperation.Outcome,
@@ -322,41 +330,42 @@ package final class Workload: Sendable {
     }
 
     private func note(
-        _ key: ObjectKey, _ action: ObjectOperation.Action, failed fault: AccessError, call: Int
+        _ key: ObjectKey, _ action: ObjectOperation.Action, failed error: AccessError, call: Int
     ) {
-        switch fault.meaning {
+        switch error.classification {
         case .unknown: self.note(key, action, .unknown, call: call)
-        // The history knows nothing of it.
-        case .notDone: self.state.withLock { $0.tally.unavailable += 1 }
-        // Copies may be out of reach while faults last; the reads behind them must succeed.
+        // The operation had no effect, so it stays out of the history.
+        case .notApplied: self.state.withLock { $0.tally.unavailable += 1 }
+        // Copies may be unreachable during faults, but the final reads must succeed.
         case .unreadable: self.state.withLock { $0.tally.unreadable += 1 }
-        case .wrong: self.violate("\(key): \(action) failed with \(fault)")
+        case .unexpected: self.recordViolation("\(key): \(action) failed: \(error)")
         }
     }
 
-    func violate(_ violation: String) {
+    func recordViolation(_ violation: String) {
         self.cluster.simulator.note("violation", violation)
         self.state.withLock { $0.violations.append(violation) }
     }
 }
 
 extension Workload.State {
-    fileprivate mutating func keep(_ key: ObjectKey, _ version: VersionID, _ value: UInt64) {
+    fileprivate mutating func recordVersion(_ key: ObjectKey, _ version: VersionID, _ value: UInt64)
+    {
         guard version.isNumbered else { return }
         self.versions.append(.init(key: key, version: version, value: value))
     }
 }
 
-/// How many operations ended how.
+/// The numbers of operations by kind and outcome.
 package struct OperationTally: Sendable, Equatable {
     package internal(set) var puts = 0
-    /// Those of the puts that came in parts.
+    /// The puts that were multipart uploads.
     package internal(set) var uploads = 0
     package internal(set) var gets = 0
-    /// Those of the gets that asked for a part and got one.
+    /// The gets that returned a byte range.
     package internal(set) var ranges = 0
     package internal(set) var deletes = 0
-    /// Older versions that were read back at the end.
+    /// The versions that were read back at the end.
     package internal(set) var versions = 0
     package internal(set) var refused = 0
     package internal(set) var unknown = 0

@@ -2,7 +2,7 @@ import ClusterClient
 import IORuntime
 import Node
 
-/// Why a workload could not be run.
+/// An error that prevented a workload from running.
 enum BenchError: Error, CustomStringConvertible {
     case cannotJoin(OperatorError)
     case cluster(ClusterError)
@@ -10,17 +10,18 @@ enum BenchError: Error, CustomStringConvertible {
 
     var description: String {
         switch self {
-        case .cannotJoin(let fault): "\(fault)"
-        case .cluster(let fault): "the cluster cannot be used: \(fault)"
-        case .refused(let reason): "the cluster refused: \(reason)"
+        case .cannotJoin(let error): "\(error)"
+        case .cluster(let error): "cluster request failed: \(error)"
+        case .refused(let reason): "cannot run the workload: \(reason)"
         }
     }
 }
 
 extension ClusterOperator {
-    /// An operator's process that may also change buckets: it has an incarnation of its own.
+    /// Joins a cluster as an operator with its own incarnation, which lets it submit commands to
+    /// buckets.
     ///
-    /// - Parameter identityDirectory: of any node; only its `node.conf` is read.
+    /// - Parameter identityDirectory: The identity directory of any node. Only `node.conf` is read.
     static func joined(
         identityDirectory: String, authorityDirectory: String, in environment: RealEnvironment
     ) async throws(BenchError) -> ClusterClient {

@@ -1,16 +1,16 @@
 import Formats
 import Primitives
 
-/// What became of one operation.
+/// The outcome of one operation.
 enum BenchOutcome: Equatable {
     case done
-    /// A read whose bytes were compared.
+    /// A read that returned the expected bytes.
     case verified
     case wrongValue
     case failed
 }
 
-/// What one client has seen. Every latency is kept, so that percentiles are exact.
+/// One client's results. It keeps every latency, in milliseconds, so that percentiles are exact.
 struct BenchTally: Sendable {
     private(set) var latencies: [Float] = []
     private(set) var verified = 0
@@ -37,7 +37,8 @@ struct BenchTally: Sendable {
     }
 }
 
-/// A workload's outcome as one line of JSON, with the field names of the peers' generators.
+/// A workload's result as one line of JSON, in the format of the load generators that measure other
+/// systems.
 struct BenchReport {
     let operation: String
     let valueBytes: Int
@@ -54,7 +55,7 @@ struct BenchReport {
         let seconds = Double(elapsed.wholeNanoseconds) / 1e9
         let rate = Double(sorted.count) / seconds
         let processor = Double(processorTime.wholeNanoseconds) / 1e9 / seconds
-        /// The least latency, in milliseconds, that `fraction` of the operations do not exceed.
+        /// Returns the nearest-rank percentile of the latencies, in milliseconds.
         func percentile(_ fraction: Double) -> String {
             guard !sorted.isEmpty else { return "0" }
             let rank = max(1, Int((fraction * Double(sorted.count)).rounded(.up)))
@@ -79,7 +80,7 @@ struct BenchReport {
         self.json = String(decoding: document.bytes, as: UTF8.self)
     }
 
-    /// With three digits behind the point.
+    /// Formats a number with three decimal places.
     static func decimal(_ value: Double) -> String {
         let thousandths = Int((value * 1000).rounded())
         let digits = String(thousandths % 1000)

@@ -1,24 +1,26 @@
+// holdfast-bench generates load on the metadata groups of a running cluster, bypassing edges and
+// stores. Start with `HoldfastBench`, which dispatches to `MetaCommand` (throughput and latency of
+// `MetaWorkload`) and `ScaleCommand` (latency by bucket size, in `ScaleWorkload`).
+// ops/bench/README.md explains how to run them.
+
 import IORuntime
 import Settings
 
-/// Workloads against a running cluster, for comparisons with other systems.
 @main
 enum HoldfastBench {
     private static let usage = """
         usage: holdfast-bench COMMAND [OPTIONS]
 
-          meta    puts and reads of small objects straight at the metadata groups; prints one
-                  line of JSON
-          scale   whether requests to a bucket take longer as it grows to millions of objects;
-                  prints a table
+          meta    measure puts and reads of small objects on the metadata groups; prints JSON
+          scale   compare the latencies of a small and a very large bucket; prints a table
 
-        `holdfast-bench COMMAND --help` says more. The exit status is 0, 1 when the workload failed
-        or missed its bound, 2 for a wrong command line.
+        Run `holdfast-bench COMMAND --help` for details. Exits with 0 on success, 1 if the workload
+        failed or missed its bound, and 2 for a usage error.
 
         """
 
     static func main() {
-        // One loop, and it serves the client's connections: a hop between loops would be measured too.
+        // Use a single loop, so that no hop between loops is included in the latencies.
         RealEnvironment.run(loopCount: 1) { environment in
             var words = ProgramEnvironment.arguments
             guard !words.isEmpty else {
@@ -34,7 +36,7 @@ enum HoldfastBench {
                 return 0
             default:
                 Terminal.write(
-                    "error: unknown command \(command); see holdfast-bench --help\n", to: .errors)
+                    "error: unknown command '\(command)'; see holdfast-bench --help\n", to: .errors)
                 return 2
             }
         }

@@ -3,21 +3,21 @@ import Node
 import Primitives
 import Settings
 
-/// `holdfast-bench meta`: joins a cluster as a peer without a role, runs one workload against its
-/// metadata, and prints how it went.
+/// `holdfast-bench meta`: joins a cluster as a peer without roles, runs one workload against the
+/// metadata groups, and prints the result.
 enum MetaCommand {
     private static let usage = """
         usage: OP=put|range|mix [CLIENTS=32] [COUNT=10000] [SECS=10] [VALUE=256] [KEYS=10000] \\
                holdfast-bench meta --identity DIR --authority DIR [--buckets N]
 
-          --identity DIR   identity directory of any node: its node.conf names the cluster
-          --authority DIR  the cluster's authority (ca.pem, ca.key), which certifies this process
-          --buckets N      buckets the keys are spread over, and so groups (default 1)
+          --identity DIR   the identity directory of any node; only its node.conf is read
+          --authority DIR  the cluster's certificate authority (ca.pem, ca.key)
+          --buckets N      the number of buckets to spread the keys over (default 1)
 
-        put stores objects of VALUE bytes, sealed nowhere and kept inline, each by one command of
-        the catalog; range reads them back with their bytes, linearizably; mix does half and half.
-        Each of CLIENTS does one operation at a time. The run ends after COUNT operations or SECS
-        seconds. Keys that are not there are put before the clock starts.
+        put stores unencrypted inline objects of VALUE bytes, with one catalog command each. range
+        reads them back linearizably, and mix alternates between the two. Each of CLIENTS has one
+        operation in flight. The run ends after COUNT operations or SECS seconds. Missing keys are
+        stored before the measurement starts.
 
         """
 
@@ -28,15 +28,15 @@ enum MetaCommand {
             let workload = try Self.workload(options, ProgramEnvironment.variables)
             guard let identity = options.value("identity"),
                 let authority = options.value("authority")
-            else { return Self.refuse("--identity and --authority are needed") }
+            else { return Self.usageError("--identity and --authority are required") }
             return await Self.run(
                 workload, identity: identity, authority: authority, in: environment)
         } catch {
-            if case .helpWanted = error {
+            if case .helpRequested = error {
                 Terminal.write(Self.usage, to: .output)
                 return 0
             }
-            return Self.refuse("\(error)")
+            return Self.usageError("\(error)")
         }
     }
 
@@ -84,7 +84,7 @@ enum MetaCommand {
             keys: try number("KEYS", 10_000, MetaWorkload.keyCounts), buckets: buckets)
     }
 
-    private static func refuse(_ reason: String) -> Int32 {
+    private static func usageError(_ reason: String) -> Int32 {
         Terminal.write("error: \(reason); see holdfast-bench meta --help\n", to: .errors)
         return 2
     }

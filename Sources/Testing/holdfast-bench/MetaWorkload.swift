@@ -5,14 +5,14 @@ import Placement
 import Primitives
 import Synchronization
 
-/// A closed loop of clients that put and read small objects through one `ClusterClient`, as an edge
-/// does for its requests: same retries, same command identities, same connections.
+/// Closed-loop clients that put and read small objects through one `ClusterClient`, with the same
+/// retries, command IDs and connections as an edge.
 struct MetaWorkload: Sendable {
     enum Kind: String, Sendable {
         case put
-        /// Linearizable reads. (The word is that of the peers' generators.)
+        /// Linearizable reads. The name comes from the load generators of other systems.
         case range
-        /// Puts and reads by turns.
+        /// Alternating puts and reads.
         case mix
     }
 
@@ -51,7 +51,7 @@ struct MetaWorkload: Sendable {
                 objects, kind: .put, count: self.keys, until: Instant(nanoseconds: .max),
                 environment)
             guard filling.errors == 0 else {
-                throw .refused("\(filling.errors) of \(self.keys) keys could not be put first")
+                throw .refused("\(filling.errors) of \(self.keys) initial puts failed")
             }
         }
         let processorBefore = ProgramEnvironment.processorTime
@@ -92,7 +92,7 @@ struct MetaWorkload: Sendable {
             let before = environment.now
             guard number < count, before < end else { return tally }
             let isPut = kind == .put || (kind == .mix && number % 2 == 1)
-            // Puts walk over the keys, so that a long run has put each of them; reads jump.
+            // Puts are sequential, so that a long run covers every key. Reads are scattered.
             let key =
                 kind == .put ? number : Int(UInt32(truncatingIfNeeded: number) &* 2_654_435_761)
             let outcome =
@@ -102,13 +102,13 @@ struct MetaWorkload: Sendable {
     }
 }
 
-/// Numbers the operations of all clients.
+/// A counter that numbers the operations of all clients.
 final class OperationCount: Sendable {
     private let value = Atomic<Int>(0)
     func next() -> Int { self.value.wrappingAdd(1, ordering: .relaxed).oldValue }
 }
 
-/// The objects that a workload puts and reads. The bytes of each follow from its number.
+/// The objects of a workload. Each object's content is derived from its number.
 struct BenchObjects: Sendable {
     private let cluster: ClusterClient
     private let environment: any Environment
@@ -120,17 +120,17 @@ struct BenchObjects: Sendable {
     private let etag: ObjectETag
     private let layout: LayoutVersion
 
-    /// Makes the buckets that are not there.
+    /// Creates any missing buckets.
     ///
-    /// - Parameter areScattered: keys have no order; else they stand in that of their numbers.
+    /// - Parameter areScattered: Whether keys are hashed, rather than ordered by their numbers.
     init(
         cluster: ClusterClient, keys: Int, valueBytes: Int, names: [BucketName],
         areScattered: Bool = false, callTimeout: Duration, environment: any Environment
     ) async throws(BenchError) {
         guard let etag = ObjectETag(String(repeating: "0", count: 32)) else {
-            brokenInvariant("digits make a valid entity tag")
+            brokenInvariant("the ETag is valid")
         }
-        guard let layout = cluster.layout else { throw .refused("it has no layout") }
+        guard let layout = cluster.layout else { throw .refused("the cluster has no layout") }
         self.cluster = cluster
         self.environment = environment
         self.callTimeout = callTimeout
@@ -139,22 +139,22 @@ struct BenchObjects: Sendable {
         self.areScattered = areScattered
         self.etag = etag
         self.layout = layout.version
-        var made: [Bucket] = []
+        var buckets: [Bucket] = []
         for name in names {
             do throws(ClusterError) {
-                made.append(
+                buckets.append(
                     try await Self.bucket(
                         name, of: cluster, deadline: environment.now + callTimeout))
             } catch { throw .cluster(error) }
         }
-        self.buckets = made
+        self.buckets = buckets
     }
 
     private static func bucket(
         _ name: BucketName, of cluster: ClusterClient, deadline: Instant
     ) async throws(ClusterError) -> Bucket {
         guard let owner = OwnerID("bench") else { brokenInvariant("a fixed name is valid") }
-        let key = try await cluster.makeBucketKey(for: name, deadline: deadline)
+        let key = try await cluster.generateBucketKey(for: name, deadline: deadline)
         let create = CreateBucket(name: name, owner: owner, wrappedKey: key.bytes)
         let result = try await cluster.submit(create, deadline: deadline)
         guard let bucket = try await cluster.query(BucketQuery(name), deadline: deadline).found
@@ -164,7 +164,7 @@ struct BenchObjects: Sendable {
 
     private var deadline: Instant { self.environment.now + self.callTimeout }
 
-    /// Whether the last of the keys is not there, which a run puts last.
+    /// Returns whether the last key is missing, which means that the initial load is incomplete.
     func areMissing() async throws(BenchError) -> Bool {
         let (bucket, key) = self.name(self.keys - 1)
         do throws(ClusterError) {
@@ -174,7 +174,7 @@ struct BenchObjects: Sendable {
         } catch { throw .cluster(error) }
     }
 
-    /// One command of the catalog: what an edge submits for a small PUT.
+    /// Submits the catalog command that an edge would for a small PUT.
     func put(_ number: Int) async -> BenchOutcome {
         let (bucket, key) = self.name(number)
         do throws(ClusterError) {
@@ -203,8 +203,8 @@ struct BenchObjects: Sendable {
         } catch { return .failed }
     }
 
-    /// A page of keys behind this one, of a full page's length where the bucket goes on so far.
-    func list(behind number: Int) async -> BenchOutcome {
+    /// Lists one page after a key, and checks that it is full unless it is the last page.
+    func list(after number: Int) async -> BenchOutcome {
         let (bucket, key) = self.name(number)
         do throws(ClusterError) {
             let answer = try await self.cluster.query(
@@ -221,14 +221,14 @@ struct BenchObjects: Sendable {
         if self.areScattered {
             let place = StableHash.of("\(number)".utf8)
             guard let key = ObjectKey("bench/" + String(place, radix: 16)) else {
-                brokenInvariant("digits make a valid key")
+                brokenInvariant("the key is valid")
             }
             return (self.buckets[number % self.buckets.count], key)
         }
         let digits = String(number)
         let padded = String(repeating: "0", count: max(0, 10 - digits.utf8.count)) + digits
         guard let key = ObjectKey("bench/" + padded) else {
-            brokenInvariant("digits make a valid key")
+            brokenInvariant("the key is valid")
         }
         return (self.buckets[number % self.buckets.count], key)
     }

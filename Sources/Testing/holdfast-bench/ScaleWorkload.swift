@@ -3,21 +3,20 @@ import ClusterClient
 import IORuntime
 import Primitives
 
-/// Whether a bucket gets slower as it grows: the same requests, by turns, to a bucket of some
-/// thousand objects and to one of some million.
+/// Measures whether a bucket slows down as it grows, by sending the same requests to a bucket with
+/// thousands of objects and to one with millions.
 ///
-/// The buckets belong to different groups, so that neither's rows lie between the other's, and the
-/// turns are short, so that what else the machine does falls on both.
+/// The buckets are in different groups, so their rows don't share a store. They alternate in short
+/// turns, so background load affects both equally.
 struct ScaleWorkload: Sendable {
     static let objectCounts = 1_000...100_000_000
     static let roundCounts = 1...1_000
     static let clientCounts = 1...256
-    /// Puts under way while a bucket is filled: many share an entry of the log.
-    private static let fillingClients = 768
-    private static let fillingReport: Duration = .seconds(10)
+    /// The number of concurrent puts while filling a bucket, high enough for large log batches.
+    private static let loadingClients = 768
     private static let callTimeout: Duration = .seconds(60)
     private static let valueBytes = 64
-    /// Of each kind, each turn.
+    /// The number of operations of each kind per turn.
     private static let operationsPerTurn: [ScaleOperation: Int] = [.get: 400, .put: 200, .list: 40]
 
     let small: Int
@@ -26,7 +25,7 @@ struct ScaleWorkload: Sendable {
     let clients: Int
     let report: @Sendable (String) -> Void
 
-    /// Fills the buckets where they are not full yet, and measures both.
+    /// Fills the buckets if necessary, and measures both.
     func run(
         by cluster: ClusterClient, in environment: any Environment
     ) async throws(BenchError) -> ScaleReport {
@@ -35,7 +34,7 @@ struct ScaleWorkload: Sendable {
         try await self.fill(small, self.small, environment)
         let large = try await self.bucket(names.1, self.large, cluster, environment)
         try await self.fill(large, self.large, environment)
-        // Once without being counted: connections, sessions, caches.
+        // A warm-up round for connections, sessions and caches.
         _ = try await self.round(1, small, large, environment)
         var report = ScaleReport(small: self.small, large: self.large)
         for number in 0..<self.rounds {
@@ -44,7 +43,7 @@ struct ScaleWorkload: Sendable {
         return report
     }
 
-    /// Two buckets that belong to different groups.
+    /// Returns two bucket names that belong to different groups.
     private static func names(
         in cluster: ClusterClient
     ) throws(BenchError) -> (BucketName, BucketName) {
@@ -59,7 +58,7 @@ struct ScaleWorkload: Sendable {
             }
             if known.group != group { return (known.name, name) }
         }
-        throw .refused("it has no two data groups")
+        throw .refused("the cluster needs at least two data groups")
     }
 
     private func bucket(
@@ -77,7 +76,7 @@ struct ScaleWorkload: Sendable {
         let numbers = OperationCount()
         let start = environment.now
         let failures = await withTaskGroup(of: Int.self) { group in
-            for _ in 0..<Self.fillingClients {
+            for _ in 0..<Self.loadingClients {
                 group.addTask {
                     var failures = 0
                     while case let number = numbers.next(), number < count {
@@ -95,19 +94,19 @@ struct ScaleWorkload: Sendable {
         guard failures == 0 else { throw .refused("\(failures) of \(count) puts failed") }
     }
 
-    /// One turn of each kind for either bucket.
+    /// Runs one turn of each operation on each bucket.
     private func round(
         _ number: Int, _ small: BenchObjects, _ large: BenchObjects, _ environment: any Environment
     ) async throws(BenchError) -> ScaleReport {
         var report = ScaleReport(small: self.small, large: self.large)
         for operation in ScaleOperation.allCases {
-            // Who goes first changes, so that neither always finds the machine just used.
+            // Alternate the order, so that neither bucket always runs second.
             let isLargeFirst = number.isMultiple(of: 2)
             for isLarge in [isLargeFirst, !isLargeFirst] {
                 let tally = await self.turn(
                     operation, number, isLarge ? large : small, environment)
                 guard tally.errors == 0, tally.wrongValues == 0 else {
-                    throw .refused("\(tally.errors) failures, \(tally.wrongValues) wrong answers")
+                    throw .refused("\(tally.errors) failures, \(tally.wrongValues) wrong values")
                 }
                 report.add(operation, isLarge: isLarge, tally)
             }
@@ -126,7 +125,7 @@ struct ScaleWorkload: Sendable {
                 group.addTask {
                     var tally = BenchTally()
                     while case let number = numbers.next(), number < count {
-                        // Over the whole bucket, and elsewhere in each round.
+                        // Spread the keys over the whole bucket, differently in each round.
                         let key = Int(
                             StableHash.of(
                                 [UInt8](
@@ -136,7 +135,7 @@ struct ScaleWorkload: Sendable {
                             switch operation {
                             case .get: await objects.read(key)
                             case .put: await objects.put(key)
-                            case .list: await objects.list(behind: key)
+                            case .list: await objects.list(after: key)
                             }
                         tally.record(outcome, took: environment.now - before)
                     }
@@ -152,14 +151,14 @@ struct ScaleWorkload: Sendable {
 
 enum ScaleOperation: String, CaseIterable, Sendable {
     case get, put
-    /// One page of keys, from a place in the middle of the bucket.
+    /// A listing of one page from a random position.
     case list
 }
 
-/// The latencies of each kind of request, from the small bucket and from the large one.
+/// The latencies of each operation on the small and the large bucket.
 struct ScaleReport: Sendable {
     private let counts: [Int]
-    /// In milliseconds, by operation: of the small bucket, of the large one.
+    /// The latencies in milliseconds: first the small bucket's, then the large one's.
     private var latencies: [ScaleOperation: [[Float]]] = [:]
 
     init(small: Int, large: Int) { self.counts = [small, large] }
@@ -177,14 +176,14 @@ struct ScaleReport: Sendable {
         }
     }
 
-    /// Whether the medians of the large bucket are within `percent` of the small one's.
-    func holds(withinPercent percent: Int) -> Bool {
+    /// Returns whether the large bucket's medians exceed the small one's by at most `percent`.
+    func passes(withinPercent percent: Int) -> Bool {
         ScaleOperation.allCases.allSatisfy {
             self.ratio($0, 0.5) <= 1 + Double(percent) / 100
         }
     }
 
-    /// A table in Markdown.
+    /// The report as a Markdown table.
     var lines: [String] {
         var lines = [
             "| operation | p50 at \(self.counts[0]) | p50 at \(self.counts[1]) | ratio "
@@ -209,7 +208,7 @@ struct ScaleReport: Sendable {
         return small == 0 ? 0 : self.percentile(operation, 1, fraction) / small
     }
 
-    /// The least latency that `fraction` of the operations do not exceed.
+    /// Returns the nearest-rank percentile of the latencies.
     private func percentile(
         _ operation: ScaleOperation, _ place: Int, _ fraction: Double
     ) -> Double {

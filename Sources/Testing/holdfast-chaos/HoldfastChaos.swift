@@ -1,42 +1,43 @@
+// holdfast-chaos runs a fault scenario against a temporary cluster of real processes, and prints a
+// report. `HoldfastChaos` parses the options and manages the cluster's directory. The scenarios
+// themselves are `KillNodes` and `Failover` in ChaosKit, and chaos/README.md describes them.
+
 import ChaosKit
 import IORuntime
 import Primitives
 import Settings
 
-/// Runs a scenario of chaos against a cluster of its own. Exit statuses: 0 the promises hold, 1 they
-/// do not or could not be checked, 2 not understood.
 @main
 enum HoldfastChaos {
     private static let help = """
-        holdfast-chaos kill-nodes [--minutes M] [--seed S] [--dir DIR]
-        holdfast-chaos failover [--kills N] [--pauses N] [--dir DIR]
+        usage: holdfast-chaos kill-nodes [--minutes M] [--seed S] [--dir DIR]
+               holdfast-chaos failover [--kills N] [--pauses N] [--dir DIR]
 
-        Both make a cluster of five processes on free ports of this machine. Exit status 1 when a
-        promise is broken.
+        Runs a fault scenario against a new cluster of five processes on free local ports. Exits
+        with 0 on success, 1 if a check failed, and 2 for a usage error.
 
-        kill-nodes keeps uploads and downloads going through all edges, while it kills (-9) one node
-        after another, then any two at once, and starts them again. Reads every acknowledged byte
-        back.
+        kill-nodes uploads and downloads through all edges while it kills (SIGKILL) and restarts
+        nodes, one at a time and then two at once. It then reads back every acknowledged write.
 
-          --minutes M        how long the load goes on, 1 to 1440 (2)
-          --seed S           decides contents and kills (a new one each time); timing still varies
+          --minutes M   the duration of the load, 1 to 1440 (default 2)
+          --seed S      determines contents and kills, but not timing (default: random)
 
-        failover measures how long small writes wait when the leader of a group is killed (-9), and
-        when it stands still (SIGSTOP): median, 99th percentile, worst.
+        failover measures how long small writes stall when a group's leader is killed (SIGKILL) or
+        paused (SIGSTOP), and reports the median, the 99th percentile and the maximum.
 
-          --kills N          leaders killed, one after the other, 0 to 1000 (50)
-          --pauses N         leaders stopped after that, 0 to 1000 (10)
+          --kills N     the number of leaders to kill, 0 to 1000 (default 50)
+          --pauses N    the number of leaders to pause afterwards, 0 to 1000 (default 10)
 
-        For both:
+        Both scenarios:
 
-          --dir DIR          for the cluster, must not exist; kept when something is wrong
-                             (a new one below TMPDIR)
+          --dir DIR     the cluster's directory, which must not exist; it is kept after a failure
+                        (default: a new directory in TMPDIR)
 
         """
 
     private static let minutesRange = 1...1440
     private static let defaultMinutes = 2
-    private static let blowsRange = 0...1000
+    private static let faultCountRange = 0...1000
     private static let defaultKills = 50
     private static let defaultPauses = 10
 
@@ -47,8 +48,8 @@ enum HoldfastChaos {
 
     static func main() {
         var words = ProgramEnvironment.arguments[...]
-        guard let name = words.popFirst() else { Self.leave(2, Self.help) }
-        if ["help", "--help", "-h"].contains(name) { Self.leave(0, Self.help) }
+        guard let name = words.popFirst() else { Self.exit(2, Self.help) }
+        if ["help", "--help", "-h"].contains(name) { Self.exit(0, Self.help) }
         let scenario: Scenario
         let options: ParsedOptions
         do throws(OptionError) {
@@ -58,15 +59,15 @@ enum HoldfastChaos {
             case "failover":
                 options = try OptionParser(values: ["kills", "pauses", "dir"]).parse(Array(words))
             default:
-                Self.leave(2, "error: there is no scenario \(name); see holdfast-chaos --help\n")
+                Self.exit(2, "error: unknown scenario '\(name)'; see holdfast-chaos --help\n")
             }
         } catch {
-            if error == .helpWanted { Self.leave(0, Self.help) }
-            Self.leave(2, "error: \(error); see holdfast-chaos --help\n")
+            if error == .helpRequested { Self.exit(0, Self.help) }
+            Self.exit(2, "error: \(error); see holdfast-chaos --help\n")
         }
         do throws(SettingsError) {
             scenario = try Self.scenario(name, SettingSources(options: options), options)
-        } catch { Self.leave(2, "error: \(error)\n") }
+        } catch { Self.exit(2, "error: \(error)\n") }
         let directory = options.value("dir")
         ResourceLimits.raiseDescriptorLimit()
         RealEnvironment.run(loopCount: 1) { environment in
@@ -80,8 +81,9 @@ enum HoldfastChaos {
         if name == "failover" {
             return .failover(
                 Failover.Plan(
-                    kills: try sources.number("kills", in: Self.blowsRange) ?? Self.defaultKills,
-                    pauses: try sources.number("pauses", in: Self.blowsRange)
+                    kills: try sources.number("kills", in: Self.faultCountRange)
+                        ?? Self.defaultKills,
+                    pauses: try sources.number("pauses", in: Self.faultCountRange)
                         ?? Self.defaultPauses))
         }
         return .killNodes(
@@ -92,7 +94,7 @@ enum HoldfastChaos {
     private static func seed(_ options: ParsedOptions) throws(SettingsError) -> UInt64? {
         guard let text = options.value("seed") else { return nil }
         guard let seed = UInt64(text) else {
-            throw .malformed("--seed", value: text, wanted: "a whole number")
+            throw .malformed("--seed", value: text, expected: "an integer")
         }
         return seed
     }
@@ -103,12 +105,12 @@ enum HoldfastChaos {
         let base = ProgramEnvironment.variable("TMPDIR") ?? "/tmp"
         let directory =
             directory ?? "\(base)/holdfast-chaos-\(Hex.encode(environment.randomBytes(6)))"
-        guard let program = HoldfastProgram.besideThisOne else {
-            return Self.failed("this program's own path is not known, so neither is holdfast's")
+        guard let program = HoldfastProgram.path else {
+            return Self.failed("cannot find the holdfast executable")
         }
         Terminal.write("cluster in \(directory)\n", to: .output)
         do throws(ProcessClusterError) {
-            let cluster = try await ProcessCluster.make(
+            let cluster = try await ProcessCluster.create(
                 ProcessCluster.Plan(program: program, directory: directory), in: environment)
             let status = await Self.run(scenario, on: cluster, environment)
             await cluster.killAll()
@@ -121,25 +123,25 @@ enum HoldfastChaos {
     private static func run(
         _ scenario: Scenario, on cluster: ProcessCluster, _ environment: RealEnvironment
     ) async -> Int32 {
-        let tell: @Sendable (String) -> Void = { Terminal.write($0 + "\n", to: .output) }
+        let log: @Sendable (String) -> Void = { Terminal.write($0 + "\n", to: .output) }
         let lines: [String]
-        let holds: Bool
+        let passed: Bool
         do throws(ChaosError) {
             switch scenario {
             case .killNodes(let minutes, let seed):
                 let seed =
                     seed ?? environment.randomBytes(4).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
-                tell("seed \(seed)")
+                log("seed \(seed)")
                 let plan = KillNodes.Plan(seed: seed, span: .seconds(60 * minutes))
-                let report = try await KillNodes(plan, on: cluster, report: tell).run()
-                (lines, holds) = (report.lines, report.holds)
+                let report = try await KillNodes(plan, on: cluster, report: log).run()
+                (lines, passed) = (report.lines, report.passed)
             case .failover(let plan):
-                let report = try await Failover(plan, on: cluster, report: tell).run()
-                (lines, holds) = (report.lines, report.holds)
+                let report = try await Failover(plan, on: cluster, report: log).run()
+                (lines, passed) = (report.lines, report.passed)
             }
         } catch { return Self.failed("\(error)") }
-        tell("\n" + lines.joined(separator: "\n"))
-        return holds ? 0 : 1
+        log("\n" + lines.joined(separator: "\n"))
+        return passed ? 0 : 1
     }
 
     private static func remove(_ directory: String, _ environment: RealEnvironment) async -> Int32 {
@@ -149,7 +151,7 @@ enum HoldfastChaos {
                 try files.removeTree(directory)
             }
             return 0
-        } catch { return Self.failed("\(directory) cannot be removed: \(error)") }
+        } catch { return Self.failed("cannot remove \(directory): \(error)") }
     }
 
     private static func failed(_ text: String) -> Int32 {
@@ -157,7 +159,7 @@ enum HoldfastChaos {
         return 1
     }
 
-    private static func leave(_ status: Int32, _ text: String) -> Never {
+    private static func exit(_ status: Int32, _ text: String) -> Never {
         Terminal.write(text, to: status == 0 ? .output : .errors)
         RealEnvironment.run(loopCount: 1) { _ in status }
     }

@@ -1,47 +1,50 @@
+// holdfast-simulate runs deterministic simulations from the command line, to explore more seeds and
+// crash points than the tests do, or to replay a failure with its trace. Start with
+// `HoldfastSimulate`, which parses the options and calls `SeedRuns` or `ScenarioRuns`. Both spread
+// their runs over `WorkerProcesses`.
+
 import IORuntime
 import Settings
 import Simulation
 
-/// Runs whole clusters in the simulator: one for each seed, or one for each step of a story at which
-/// a machine may die.
 @main
 enum HoldfastSimulate {
+    private static let scenarioNames = CrashScenario.allCases.map(\.rawValue).joined(
+        separator: ", ")
     private static let usage = """
         usage: holdfast-simulate [OPTIONS]
-               holdfast-simulate --story NAME [OPTIONS]
+               holdfast-simulate --scenario NAME [OPTIONS]
 
-        Runs clusters of production nodes in one thread and in virtual time, under clients and
-        faults that a seed decides, and checks every promise. A seed that fails is printed and can be
-        run again: the same seed does the same things in every process.
+        Runs a cluster of production nodes on one thread in virtual time, with a random workload
+        and random faults, and checks the result. A seed reproduces its run exactly.
 
-          --seed S     the first seed (default 1)
-          --seeds N    how many seeds, counting up (default 1)
-          --nodes N    nodes of the cluster: 1, or 3 and more (default 5); one more in seeds in which
-                       others come to vote
-          --minutes M  virtual minutes of work and faults (default 1)
-          --trace      print every line of the trace to standard error
-          --jobs N     worlds to run at once, each in a process of its own (default: as many as the
-                       machine has processors; a single world runs in this process)
+          --seed S         the first seed (default 1)
+          --seeds N        the number of consecutive seeds (default 1)
+          --nodes N        the number of nodes: 1, or at least 3 (default 5); seeds that change
+                           voters add a spare
+          --minutes M      virtual minutes of workload and faults (default 1)
+          --trace          print the trace to standard error
+          --jobs N         the number of worker processes (default: one per processor)
 
-        With a story, short acts of one client are told again and again on five nodes, each time with
-        a death right before another step: a sync, a change of a name, a batch of a store, a message.
-        Then everything is mended and compared with what was acknowledged.
+        With --scenario, one client runs a short script on five nodes, and machines crash just
+        before a chosen step: a sync, a directory change, a write batch or a message. After
+        recovery, the objects are compared with what was acknowledged. A crash mode is a kill or a
+        power cut of one machine, or a power cut of all.
 
-          --story NAME  \(CrashStory.allCases.map(\.rawValue).joined(separator: ", ")), or all
-          --every-step  walk all steps of every machine, killed and without power, and of all
-                        machines when all lose power
-          --sample N    of each of these walks, N steps at equal distances
-          --at PLACE    tell it once, or once for each step of a range: n3-killed:117,
-                        n1-power-cut:1-20, all-power-cut:9
+          --scenario NAME  \(scenarioNames), or all
+          --every-step     crash at every step, in every mode
+          --sample N       crash at N evenly spaced steps, in every mode
+          --at MODE:STEPS  crash at one step or at each step of a range: n3-killed:117,
+                           n1-power-cut:1-20, all-power-cut:9
 
-        Prints one line for each world, or for each walk. The exit status is 0, 1 when a world broke
-        a promise, 2 for a wrong command line.
+        Prints one line per run, or per crash mode. Exits with 0 on success, 1 if a check failed,
+        and 2 for a usage error.
 
         """
 
     private static let parser = OptionParser(
         flags: ["trace", "every-step"],
-        values: ["seed", "seeds", "nodes", "minutes", "jobs", "story", "sample", "at"])
+        values: ["seed", "seeds", "nodes", "minutes", "jobs", "scenario", "sample", "at"])
 
     static func main() {
         RealEnvironment.run(loopCount: 1) { environment in
@@ -52,25 +55,25 @@ enum HoldfastSimulate {
     private static func run(_ words: [String], in environment: RealEnvironment) async -> Int32 {
         let options: ParsedOptions
         do throws(OptionError) { options = try Self.parser.parse(words) } catch {
-            if error == .helpWanted {
+            if error == .helpRequested {
                 Terminal.write(Self.usage, to: .output)
                 return 0
             }
-            return Self.refuse("\(error)")
+            return Self.usageError("\(error)")
         }
-        let isGood: Bool
+        let passed: Bool
         do throws(UsageError) {
             let jobs = try Self.number(options, "jobs", in: 1...1024)
             let workers = try WorkerProcesses(environment, width: jobs.map(Int.init))
-            if options.isGiven("story") {
-                isGood = try await StoryRuns(options, workers).run()
+            if options.isGiven("scenario") {
+                passed = try await ScenarioRuns(options, workers).run()
             } else {
-                isGood = try await SeedRuns(options, workers).run()
+                passed = try await SeedRuns(options, workers).run()
             }
         } catch {
-            return Self.refuse(error.reason)
+            return Self.usageError(error.reason)
         }
-        return isGood ? 0 : 1
+        return passed ? 0 : 1
     }
 
     static func number(
@@ -79,17 +82,17 @@ enum HoldfastSimulate {
         guard let text = options.value(name) else { return nil }
         guard let number = UInt64(text), range.contains(number) else {
             throw UsageError(
-                reason: "--\(name) is a number from \(range.lowerBound) to \(range.upperBound), "
-                    + "not \(text)")
+                reason: "--\(name): invalid value '\(text)': expected a number from "
+                    + "\(range.lowerBound) to \(range.upperBound)")
         }
         return number
     }
 
-    private static func refuse(_ reason: String) -> Int32 {
+    private static func usageError(_ reason: String) -> Int32 {
         Terminal.write("error: \(reason); see holdfast-simulate --help\n", to: .errors)
         return 2
     }
 }
 
-/// Why a command line cannot be carried out.
+/// An invalid command line.
 struct UsageError: Error { let reason: String }

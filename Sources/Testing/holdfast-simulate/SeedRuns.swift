@@ -2,25 +2,27 @@ import IORuntime
 import Settings
 import Simulation
 
-/// Seeds as the command line wants them: one in this process, several in processes of their own.
+/// Runs the requested seeds: a single one in this process, or several in worker processes.
 struct SeedRuns {
     private let settings: SimulationSettings
     private let seeds: [UInt64]
     private let isTraced: Bool
-    /// What a worker is told beside its seed.
+    /// The options that are passed on to workers.
     private let inherited: [String]
     private let workers: WorkerProcesses
 
     init(_ options: ParsedOptions, _ workers: WorkerProcesses) throws(UsageError) {
         for name in ["every-step", "sample", "at"] where options.isGiven(name) {
-            throw UsageError(reason: "--\(name) is for a --story")
+            throw UsageError(reason: "option '--\(name)' can only be used with --scenario")
         }
         var settings = SimulationSettings()
         var inherited: [String] = []
         let first = try HoldfastSimulate.number(options, "seed", in: 0...UInt64.max) ?? 1
         let count = try HoldfastSimulate.number(options, "seeds", in: 1...1_000_000) ?? 1
         if let nodes = try HoldfastSimulate.number(options, "nodes", in: 1...64) {
-            guard nodes != 2 else { throw UsageError(reason: "two nodes make no cluster") }
+            guard nodes != 2 else {
+                throw UsageError(reason: "a cluster needs 1 node, or at least 3")
+            }
             settings.nodeCount = Int(nodes)
             inherited += ["--nodes", String(nodes)]
         }
@@ -36,17 +38,17 @@ struct SeedRuns {
         self.workers = workers
     }
 
-    /// Whether every seed kept every promise.
+    /// Returns whether every seed passed.
     func run() async -> Bool {
         if self.seeds.count == 1 { return self.runHere(self.seeds[0]) }
         var failed: [UInt64] = []
         let jobs = self.seeds.map { ["--seed", String($0)] + self.inherited }
-        await self.workers.run(jobs) { index, leavings in
-            for line in leavings.output { Terminal.write(line + "\n", to: .output) }
-            if let trouble = leavings.trouble {
-                Terminal.write("seed \(self.seeds[index]): FAILED: \(trouble)\n", to: .output)
+        await self.workers.run(jobs) { index, result in
+            for line in result.output { Terminal.write(line + "\n", to: .output) }
+            if let abnormalExit = result.abnormalExit {
+                Terminal.write("seed \(self.seeds[index]): FAILED: \(abnormalExit)\n", to: .output)
             }
-            if !leavings.isGood { failed.append(self.seeds[index]) }
+            if !result.passed { failed.append(self.seeds[index]) }
         }
         guard !failed.isEmpty else { return true }
         let seeds = failed.map(String.init).joined(separator: " ")
@@ -63,9 +65,9 @@ struct SeedRuns {
             for violation in report.violations {
                 Terminal.write("  violation: \(violation)\n", to: .output)
             }
-            return report.isGood
+            return report.passed
         } catch {
-            Terminal.write("seed \(seed): could not be run: \(error)\n", to: .output)
+            Terminal.write("seed \(seed): could not run: \(error)\n", to: .output)
             return false
         }
     }

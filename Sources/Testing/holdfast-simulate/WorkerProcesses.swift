@@ -1,34 +1,32 @@
 import IORuntime
 import Primitives
 
-/// Processes of this very program that run one part of the work each, as many at a time as there are
-/// processors.
+/// Runs jobs in parallel in child processes of this program.
 ///
-/// Tasks of simulated processes that were killed are never resumed, and what they hold stays in
-/// memory until the real process ends: 40 MB for a usual seed. A world that traps ends only its
-/// process, too, and the others go on.
+/// Tasks of killed simulated processes leak their memory, about 40 MB for a typical seed, until the
+/// real process exits. Separate processes also keep one run's trap from stopping the others.
 struct WorkerProcesses: Sendable {
-    /// What a worker left behind.
-    struct Leavings: Sendable {
+    /// A worker's output and exit status.
+    struct WorkerResult: Sendable {
         let output: [String]
-        /// Nil for one that did not end in time and was killed.
+        /// The exit status, or `nil` if the worker timed out and was killed.
         let status: ChildProcess.ExitStatus?
 
-        /// Whether the worker did what it was asked and found nothing wrong.
-        var isGood: Bool { self.status == .exited(0) }
+        /// Whether the worker finished and all its checks passed.
+        var passed: Bool { self.status == .exited(0) }
 
-        /// How it ended, where that was not of its own will.
-        var trouble: String? {
+        /// A description of the crash or timeout, or `nil` if the worker exited normally.
+        var abnormalExit: String? {
             switch self.status {
             case .exited(0), .exited(1): nil
-            case .exited(let status): "ended with status \(status)"
-            case .signalled(let signal): "was ended by signal \(signal)"
-            case nil: "did not end within \(WorkerProcesses.limit)"
+            case .exited(let status): "exited with status \(status)"
+            case .signalled(let signal): "was killed by signal \(signal)"
+            case nil: "did not exit within \(WorkerProcesses.limit)"
             }
         }
     }
 
-    /// How long a worker may take, by the real clock.
+    /// A worker's timeout, in real time.
     private static let limit: Duration = .seconds(900)
     private static let outputLimitBytes = 4 << 20
 
@@ -38,37 +36,36 @@ struct WorkerProcesses: Sendable {
 
     init(_ environment: RealEnvironment, width: Int?) throws(UsageError) {
         guard let program = ProgramEnvironment.executablePath else {
-            throw UsageError(reason: "the file of this program cannot be found")
+            throw UsageError(reason: "cannot find this program's executable")
         }
         self.environment = environment
         self.program = program
         self.width = width ?? ProgramEnvironment.processorCount
     }
 
-    /// Runs a worker for each list of arguments. What they leave is handed over in the order of the
-    /// lists.
-    func run(_ jobs: [[String]], each: (Int, Leavings) -> Void) async {
-        var waiting: [Int: Leavings] = [:]
-        var handedOver = 0
-        await withTaskGroup(of: (Int, Leavings).self) { group in
+    /// Runs one worker per argument list, and passes the results to `each` in the order of `jobs`.
+    func run(_ jobs: [[String]], each: (Int, WorkerResult) -> Void) async {
+        var waiting: [Int: WorkerResult] = [:]
+        var delivered = 0
+        await withTaskGroup(of: (Int, WorkerResult).self) { group in
             var next = 0
-            while handedOver < jobs.count {
-                while next < jobs.count, next - handedOver - waiting.count < self.width {
+            while delivered < jobs.count {
+                while next < jobs.count, next - delivered - waiting.count < self.width {
                     let index = next
                     group.addTask { (index, await self.run(jobs[index])) }
                     next += 1
                 }
-                guard let (index, leavings) = await group.next() else { return }
-                waiting[index] = leavings
-                while let leavings = waiting.removeValue(forKey: handedOver) {
-                    each(handedOver, leavings)
-                    handedOver += 1
+                guard let (index, result) = await group.next() else { return }
+                waiting[index] = result
+                while let result = waiting.removeValue(forKey: delivered) {
+                    each(delivered, result)
+                    delivered += 1
                 }
             }
         }
     }
 
-    private func run(_ arguments: [String]) async -> Leavings {
+    private func run(_ arguments: [String]) async -> WorkerResult {
         let command = ChildCommand(
             program: self.program, arguments: arguments,
             output: .captured(limitBytes: Self.outputLimitBytes))
@@ -77,10 +74,10 @@ struct WorkerProcesses: Sendable {
             let status = await child.exitStatus(by: self.environment.now + Self.limit)
             if status == nil { child.send(.kill) }
             let output = String(decoding: await child.capturedOutput(), as: UTF8.self)
-            return Leavings(
+            return WorkerResult(
                 output: output.split(separator: "\n").map(String.init), status: status)
         } catch {
-            return Leavings(output: ["could not be started: \(error)"], status: .exited(2))
+            return WorkerResult(output: ["cannot start a worker: \(error)"], status: .exited(2))
         }
     }
 }

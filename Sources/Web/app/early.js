@@ -1,19 +1,19 @@
-// Asks for what the page shows first, while its other scripts are still on their way.
+// Prefetches the data for the first screen while main.js is still loading.
 
-import {askEarly} from "./core/early-answers.js";
-import {queryText, queryToOpen} from "./core/queries.js";
-import {mayBeSignedIn, rememberedUser} from "./core/remembered.js";
+import {prefetch} from "./api/prefetch.js";
+import {queryString, queryToOpen} from "./api/queries.js";
 import {currentRoute} from "./core/route.js";
+import {mayBeSignedIn, cachedUser} from "./core/storage.js";
 
-async function ask() {
-    const user = askEarly("/v1/me");
+async function start() {
+    const user = prefetch("/v1/me");
     const [view = "files", ...names] = currentRoute();
     if (view !== "files") return;
-    askEarly("/v1/changes");
-    const username = rememberedUser()?.username ?? (await user).document.username;
+    prefetch("/v1/changes");
+    const username = cachedUser()?.username ?? (await user).json.username;
     const [drive = username] = names;
-    if (drive === username) askEarly("/v1/files" + queryText(queryToOpen([drive, ...names.slice(1)].join("/"))));
+    if (drive === username) prefetch("/v1/files" + queryString(queryToOpen([drive, ...names.slice(1)].join("/"))));
 }
 
-// The page asks again for what didn't come.
-if (mayBeSignedIn()) ask().catch(() => {});
+// The app repeats any request that fails here.
+if (mayBeSignedIn()) start().catch(() => {});

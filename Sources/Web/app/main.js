@@ -1,37 +1,41 @@
-// Starts the page: signs somebody in, and then shows the place that the URL names.
+// The web app's entry point: signs the user in, and shows the view that the URL names.
 
-import {onReauthenticationRequired, sessionEvents} from "./core/api.js";
+import {confirmPassword} from "./accounts/password.js";
+import {onReauthenticationRequired, sessionEvents} from "./api/client.js";
+import {reloadPage} from "./api/edges.js";
+import {clearPrefetched} from "./api/prefetch.js";
+import {currentUser, onUserChanged} from "./api/session.js";
 import {button, element} from "./core/dom.js";
-import {forgetEarlyAnswers} from "./core/early-answers.js";
-import {reloadPage} from "./core/edges.js";
-import {forgetUser, mayBeSignedIn, rememberedUser} from "./core/remembered.js";
 import {currentRoute} from "./core/route.js";
-import {currentUser, onUserChanged} from "./core/session.js";
+import {clearCachedUser, mayBeSignedIn, cachedUser} from "./core/storage.js";
+import {InvitationView} from "./views/invitation.js";
+import {Shell} from "./views/shell.js";
+import {SignInView} from "./views/sign-in.js";
 
 const root = element("div", {class: "root"});
 document.body.prepend(root);
 let shell = null;
-/** Uploads of somebody whose session has ended. They go on when the same user signs in here again. */
+/** The upload queue of an expired session. It resumes when the same user signs in again in this tab. */
 let suspended = null;
 
 async function start() {
-    if (isInvitation()) return welcome();
-    const remembered = rememberedUser();
-    const answer = remembered || mayBeSignedIn() ? currentUser() : null;
-    if (!remembered) {
-        const user = await answer;
-        return user ? enter(user) : askToSignIn();
+    if (isInvitation()) return showInvitation();
+    const cached = cachedUser();
+    const pending = cached || mayBeSignedIn() ? currentUser() : null;
+    if (!cached) {
+        const user = await pending;
+        return user ? showShell(user) : showSignIn();
     }
-    // The page doesn't wait to hear that nothing has changed. Its views report what fails.
-    answer.then(user => { if (user) refresh(user, remembered); }, () => {});
-    await enter(remembered);
+    // Render from the cached profile without waiting for the response. Views report their own errors.
+    pending.then(user => { if (user) refresh(user, cached); }, () => {});
+    await showShell(cached);
 }
 
-/** Shows what has changed since the browser was last here. */
-function refresh(user, remembered) {
-    const isSame = user.username === remembered.username && user.administrator === remembered.administrator
-        && user.drive.id === remembered.drive.id;
-    if (isSame) shell?.showUse(user.drive);
+/** Applies the differences between the cached profile and the current one. */
+function refresh(user, cached) {
+    const isSame = user.username === cached.username && user.administrator === cached.administrator
+        && user.drive.id === cached.drive.id;
+    if (isSame) shell?.showUsage(user.drive);
     else reloadPage();
 }
 
@@ -39,15 +43,13 @@ function isInvitation() {
     return currentRoute()[0] === "invitation";
 }
 
-async function welcome() {
-    const {InvitationView} = await import("./views/invitation.js");
+function showInvitation() {
     const view = new InvitationView(currentRoute().slice(1));
     root.replaceChildren(view.element);
     view.focus();
 }
 
-async function enter(user) {
-    const {Shell} = await import("./views/shell.js");
+async function showShell(user) {
     const isSame = suspended?.username === user.username;
     if (!isSame) suspended?.stop();
     shell = new Shell(user, isSame ? suspended : null);
@@ -56,48 +58,47 @@ async function enter(user) {
     shell.start();
 }
 
-async function askToSignIn() {
-    leave();
-    forgetUser();
-    forgetEarlyAnswers();
-    const {SignInView} = await import("./views/sign-in.js");
-    const view = new SignInView(user => enter(user).catch(showFailure));
+async function showSignIn() {
+    closeShell();
+    clearCachedUser();
+    clearPrefetched();
+    const view = new SignInView(user => showShell(user).catch(showFailure));
     root.replaceChildren(view.element);
     view.focus();
 }
 
-function leave() {
+function closeShell() {
     if (shell) suspended = shell.close();
     shell = null;
 }
 
-/** Another tab has signed in or out. After a reload this one could not read the files that wait here. */
-async function follow(username) {
+/** Follows a sign-in or sign-out in another tab. Avoids reloading during uploads, which would lose the files. */
+async function switchUser(username) {
     if (username === null && suspended) return;
-    if (username === null && shell?.isUploading) return askToSignIn();
+    if (username === null && shell?.isUploading) return showSignIn();
     if (username !== null && username === suspended?.username) {
         const user = await currentUser();
-        if (user && !shell) return enter(user);
+        if (user && !shell) return showShell(user);
     }
-    leave();
+    closeShell();
     suspended?.stop();
     suspended = null;
     reloadPage();
 }
 
 function showFailure(error) {
-    const again = button("Try again", reloadPage, {kind: "primary"});
-    root.replaceChildren(element("main", {class: "message whole"},
-        element("h1", {}, "Holdfast can’t be shown"), element("p", {}, error.message), again));
+    const retry = button("Try again", reloadPage, {kind: "primary"});
+    root.replaceChildren(element("main", {class: "message full-page"},
+        element("h1", {}, "Couldn’t load Holdfast"), element("p", {}, error.message), retry));
 }
 
-sessionEvents.addEventListener("signed-out", () => { if (shell) askToSignIn().catch(showFailure); });
-onReauthenticationRequired(async () => (await import("./accounts/password.js")).confirmPassword());
-onUserChanged(username => follow(username).catch(showFailure));
-// Invitations are not a part of what surrounds the other views.
+sessionEvents.addEventListener("signed-out", () => { if (shell) showSignIn().catch(showFailure); });
+onReauthenticationRequired(confirmPassword);
+onUserChanged(username => switchUser(username).catch(showFailure));
+// The invitation view is outside the shell, so entering or leaving it reloads the app.
 const startedWithInvitation = isInvitation();
 addEventListener("hashchange", () => {
     if (startedWithInvitation || isInvitation()) reloadPage();
 });
-// In a task of its own: the browser lays the page out when this script ends, and the early answers wait behind it.
+// Start in a separate task. Otherwise the prefetched responses would wait for the layout that follows this script.
 setTimeout(() => start().catch(showFailure));

@@ -3,7 +3,7 @@ import Primitives
 import Testing
 
 @Suite struct KeyEncodingTests {
-    /// A tuple of every kind of component, with its order written down naively.
+    /// A tuple with every kind of component, and a naive implementation of its order.
     private struct Tuple: Equatable {
         var name: [UInt8]
         var sign: Int32
@@ -11,7 +11,8 @@ import Testing
         var tail: [UInt8]
 
         init(from random: inout SeededGenerator) {
-            // Few values, so that prefixes, equal components and the escaped bytes meet often.
+            // Few distinct values, so that prefixes, equal components and escaped bytes occur
+            // often.
             let alphabet: [UInt8] = [0x00, 0x01, 0x02, 0x61, 0xfe, 0xff]
             func bytes() -> [UInt8] {
                 (0..<Int.random(in: 0...4, using: &random)).map { _ in
@@ -59,7 +60,7 @@ import Testing
         }
     }
 
-    @Test func `a key gives back its components`() throws {
+    @Test func `a key decodes to its components`() throws {
         var random = SeededGenerator(seed: 2)
         for _ in 0..<5_000 {
             let tuple = Tuple(from: &random)
@@ -67,7 +68,7 @@ import Testing
         }
     }
 
-    @Test func `the bytes of a key stay what they are`() {
+    @Test func `the encoding of a key never changes`() {
         var writer = KeyWriter()
         writer.write(UInt16(0x0102))
         writer.write(Int8(-1))
@@ -96,7 +97,7 @@ import Testing
         arguments: [
             [], [0x61], [0x61, 0x00], [0x61, 0x00, 0x02], [0x00, 0x00], [0x00, 0x01, 0x80],
         ] as [[UInt8]])
-    func `a damaged key is a fault`(_ key: [UInt8]) {
+    func `a corrupt key is an error`(_ key: [UInt8]) {
         #expect(throws: FormatError.self) { try Tuple(decoding: key) }
     }
 

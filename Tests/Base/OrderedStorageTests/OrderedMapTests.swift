@@ -46,18 +46,18 @@ import Testing
             let probe = Self.key(&random)
             #expect(map.count == oracle.pairs.count)
             #expect(map[probe] == oracle.pairs.first { $0.key == probe }?.value)
-            let notAbove = oracle.pairs.last { !probe.lexicographicallyPrecedes($0.key) }
-            #expect(map.last(notAbove: probe)?.key == notAbove?.key)
-            let notBelow = oracle.pairs.first { !$0.key.lexicographicallyPrecedes(probe) }
-            #expect(map.first(notBelow: probe)?.key == notBelow?.key)
+            let atOrBefore = oracle.pairs.last { !probe.lexicographicallyPrecedes($0.key) }
+            #expect(map.last(atOrBefore: probe)?.key == atOrBefore?.key)
+            let atOrAfter = oracle.pairs.first { !$0.key.lexicographicallyPrecedes(probe) }
+            #expect(map.first(atOrAfter: probe)?.key == atOrAfter?.key)
         }
-        var walk = OrderedMap.Walk(over: map, in: .all)
+        var cursor = OrderedMap.Cursor(over: map, in: .all)
         for pair in oracle.pairs {
-            let next = walk.next()
+            let next = cursor.next()
             #expect(next?.key == pair.key)
             #expect(next?.value == pair.value)
         }
-        #expect(walk.next() == nil)
+        #expect(cursor.next() == nil)
     }
 
     @Test func `a copy does not see what happens to the original`() {
@@ -72,16 +72,16 @@ import Testing
         #expect(map.count == 50)
     }
 
-    @Test func `a walk stays inside its range`() {
+    @Test func `a cursor stays inside its range`() {
         var map = OrderedMap<Int>()
         for number in 0..<200 as Range<UInt8> { map.set([number], to: Int(number)) }
-        var walk = OrderedMap.Walk(over: map, in: KeyRange(start: [10], end: [12]))
-        #expect(walk.next()?.value == 10)
-        walk.seek([3])
-        #expect(walk.next()?.value == 10)
-        #expect(walk.next()?.value == 11)
-        #expect(walk.next() == nil)
-        walk.seek([100])
-        #expect(walk.next() == nil)
+        var cursor = OrderedMap.Cursor(over: map, in: KeyRange(start: [10], end: [12]))
+        #expect(cursor.next()?.value == 10)
+        cursor.seek([3])
+        #expect(cursor.next()?.value == 10)
+        #expect(cursor.next()?.value == 11)
+        #expect(cursor.next() == nil)
+        cursor.seek([100])
+        #expect(cursor.next() == nil)
     }
 }

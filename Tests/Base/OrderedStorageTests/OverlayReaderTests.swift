@@ -80,7 +80,7 @@ import Testing
         }
     }
 
-    @Test func `a put behind a range delete is seen, and a put before it is not`() throws {
+    @Test func `a put after a range delete is visible, and a put before it is not`() throws {
         let base = MemoryStore(families: Self.families)
         var old = WriteBatch()
         for number in 0..<9 as Range<UInt8> { old.put(Self.a, [number], [0]) }

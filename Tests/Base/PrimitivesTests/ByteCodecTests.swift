@@ -2,7 +2,7 @@ import Primitives
 import Testing
 
 @Suite struct ByteCodecTests {
-    @Test func `fields lie in the bytes as the format says`() {
+    @Test func `fields are encoded as the format specifies`() {
         var writer = ByteWriter()
         writer.write(UInt32(0x0102_0304))
         writer.writeBigEndian(UInt32(0x0102_0304))
@@ -49,7 +49,7 @@ import Testing
         try reader.finish()
     }
 
-    @Test func `a patched number stands where it was asked to`() {
+    @Test func `a patch overwrites the number at its offset`() {
         var writer = ByteWriter()
         writer.write(UInt8(1))
         writer.write(UInt32(0))
@@ -94,7 +94,7 @@ import Testing
         #expect(failure([]) { r throws(FormatError) in _ = try r.readRaw(-1) } != nil)
     }
 
-    @Test func `a reader of random bytes faults or ends, and never traps`() {
+    @Test func `reading random bytes succeeds or throws, and never traps`() {
         for seed: UInt64 in 0..<5_000 {
             var generator = SeededGenerator(seed: seed)
             let length = Int.random(in: 0...40, using: &generator)

@@ -2,7 +2,7 @@ import Primitives
 import Testing
 
 @Suite struct ChecksumTests {
-    @Test func `the check values of the catalogue of CRCs hold`() {
+    @Test func `the check values of the CRC catalogue match`() {
         let check = Array("123456789".utf8)
         #expect(CRC32.of(check) == 0xcbf4_3926)
         #expect(CRC32C.of(check) == 0xe306_9283)
@@ -11,13 +11,13 @@ import Testing
     }
 
     /// RFC 3720 appendix B.4.
-    @Test func `the examples of iSCSI hold`() {
+    @Test func `the iSCSI test vectors match`() {
         #expect(CRC32C.of([UInt8](repeating: 0, count: 32)) == 0x8a91_36aa)
         #expect(CRC32C.of([UInt8](repeating: 0xff, count: 32)) == 0x62a8_ab43)
         #expect(CRC32C.of(Array(0..<32)) == 0x46dd_794e)
     }
 
-    @Test func `a checksum goes on where it was left, at every cut and alignment`() {
+    @Test func `a checksum can be continued at every split and alignment`() {
         let bytes = (0..<300).map { UInt8(truncatingIfNeeded: $0 &* 7) }
         let whole = CRC32C.of(bytes)
         let wholePlain = CRC32.of(bytes)

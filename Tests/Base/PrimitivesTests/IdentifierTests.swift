@@ -2,8 +2,8 @@ import Primitives
 import Testing
 
 @Suite struct IdentifierTests {
-    /// Slots and partitions are computed from these: another value would be another cluster.
-    @Test func `the stable hash is this for ever`() {
+    /// Slots and partitions derive from these values, so a change would break existing clusters.
+    @Test func `the stable hash never changes`() {
         #expect(StableHash.of([]) == 0xefd0_1f60_ba99_2926)
         #expect(StableHash.of("bucket".utf8) == 0x2a17_1d9e_6773_df28)
         #expect(StableHash.mix(0) == 0)
@@ -11,8 +11,8 @@ import Testing
         #expect(Slot(hashing: "bucket".utf8).rawValue == 0x2a17)
     }
 
-    /// xoshiro256** and SplitMix64, computed apart from this code.
-    @Test func `a seed gives these numbers for ever`() {
+    /// xoshiro256** and SplitMix64, computed by an independent implementation.
+    @Test func `the numbers for a seed never change`() {
         var generator = SeededGenerator(seed: 0)
         #expect(
             (0..<3).map { _ in generator.next() } == [
@@ -29,7 +29,7 @@ import Testing
             ])
     }
 
-    @Test func `a chunk falls in this partition for ever`() {
+    @Test func `the partition of a chunk never changes`() {
         #expect(
             (0..<4).map { ChunkName(incarnation: 1, counter: $0).partition().rawValue }
                 == [32110, 4589, 24932, 55494])
@@ -45,13 +45,13 @@ import Testing
             }
         }
         // 65,536 balls in 256 bins: mean 256, standard deviation 16. Chi-squared with 255 degrees
-        // of freedom lies below 350 but for one time in 30,000.
+        // of freedom exceeds 350 once in 30,000 trials.
         let chiSquared = chunks.reduce(0.0) { $0 + Double(($1 - 256) * ($1 - 256)) / 256 }
         #expect(chiSquared < 350)
         #expect(chiSquared > 170, "suspiciously even for a hash")
     }
 
-    @Test func `a partition is the first bits of one with more bits`() {
+    @Test func `a partition number is a prefix of the number with more bits`() {
         for counter: UInt64 in 0..<1_000 {
             let name = ChunkName(incarnation: 77, counter: counter)
             let fine = name.partition(partitionBits: 20).rawValue
@@ -68,7 +68,7 @@ import Testing
         #expect(ChunkName(incarnation: 255, counter: 16).description == "ff-10")
     }
 
-    @Test func `a cluster's name is 16 bytes and reads back from its text`() {
+    @Test func `a cluster ID has 16 bytes and round-trips through text`() {
         let bytes = Array(0..<16) as [UInt8]
         let cluster = ClusterID(bytes: bytes)
         #expect(cluster?.description == "000102030405060708090a0b0c0d0e0f")

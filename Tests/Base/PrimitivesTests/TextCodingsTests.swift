@@ -2,14 +2,14 @@ import Primitives
 import Testing
 
 @Suite struct TextCodingsTests {
-    @Test func `hexadecimal reads both cases and writes the lower`() {
+    @Test func `hex decodes both cases and encodes lowercase`() {
         #expect(Hex.encode([0x00, 0xff, 0x1a]) == "00ff1a")
         #expect(Hex.decode("00Ff1A") == [0x00, 0xff, 0x1a])
         #expect(Hex.decode("") == [])
     }
 
     @Test(arguments: ["0", "0g", "000", " 00", "0x00", "\u{ff10}0"])
-    func `what is not hexadecimal is nothing`(text: String) {
+    func `invalid hex is rejected`(text: String) {
         #expect(Hex.decode(text) == nil)
     }
 
@@ -23,7 +23,7 @@ import Testing
         #expect(Base64.decode(coded) == Array(plain.utf8))
     }
 
-    @Test func `the form for links has no character that a link would escape`() {
+    @Test func `base64url needs no percent-encoding`() {
         let bytes: [UInt8] = [0xfb, 0xff, 0xbf, 0xfe]
         #expect(Base64.encode(bytes) == "+/+//g==")
         #expect(Base64.encodeForURL(bytes) == "-_-__g")
@@ -36,11 +36,11 @@ import Testing
     @Test(arguments: [
         "Zg=", "Zg", "Z", "Z===", "Zh==", "Zm9=", "Zm 9", "====", "Zg==Zg==", "Zm9v\n",
     ])
-    func `a text that is not the one encoding of its bytes is nothing`(text: String) {
+    func `non-canonical base64 is rejected`(text: String) {
         #expect(Base64.decode(text) == nil)
     }
 
-    @Test func `every byte string comes back`() {
+    @Test func `every byte string round-trips`() {
         var generator = SeededGenerator(seed: 1)
         for length in 0..<200 {
             let bytes = (0..<length).map { _ in UInt8.random(in: 0...255, using: &generator) }

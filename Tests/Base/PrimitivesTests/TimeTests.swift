@@ -57,7 +57,7 @@ import Testing
         #expect(Timestamp(milliseconds: 1999).seconds == 1)
     }
 
-    @Test func `a span of time is whole nanoseconds`() {
+    @Test func `a duration converts to whole nanoseconds`() {
         #expect(Duration.milliseconds(-3).wholeNanoseconds == -3_000_000)
         #expect(Duration.seconds(Int64.max).wholeNanoseconds == .max)
         #expect(Duration.seconds(Int64.min).wholeNanoseconds == .min)
@@ -88,7 +88,7 @@ import Testing
     }
 
     @Test(arguments: ["", "-", ".5", "1.", "+1", "1e3"])
-    func `what is no time in decimal seconds is refused`(text: String) {
+    func `invalid decimal seconds are rejected`(text: String) {
         #expect(Timestamp.nanoseconds(ofDecimalSeconds: text) == nil)
     }
 }

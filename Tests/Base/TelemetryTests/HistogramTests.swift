@@ -17,7 +17,7 @@ import Testing
         #expect(histogram.sumMicroseconds == 55)
     }
 
-    @Test func `a percentile is at most a sixteenth above the value it stands for`() throws {
+    @Test func `a percentile is at most a sixteenth above the exact value`() throws {
         var generator = SeededGenerator(seed: 7)
         for _ in 0..<2_000 {
             let value = generator.next() >> UInt64.random(in: 25...63, using: &generator)
@@ -34,7 +34,7 @@ import Testing
         histogram.record(microseconds: .max)
         #expect(histogram.count == 1)
         #expect(histogram.percentile(0.99) == .max)
-        #expect(histogram.maximumMicroseconds == .max)
+        #expect(histogram.maxMicroseconds == .max)
         #expect(histogram.count(belowPowerOfTwo: 39) == 0)
     }
 
@@ -62,7 +62,7 @@ import Testing
         #expect(first == both)
     }
 
-    @Test func `a span is rounded down to microseconds and never negative`() {
+    @Test func `a duration is rounded down to microseconds and never negative`() {
         let histogram = Histogram()
         histogram.record(.nanoseconds(2_999))
         histogram.record(.seconds(-1))

@@ -43,7 +43,7 @@ import Testing
         ("\u{2028}", #""\u{2028}""#),
         ("Grüße", #""Grüße""#),
     ])
-    func `a value can neither end the line nor pass for another field`(
+    func `a value cannot inject a line break or another field`(
         value: String, written: String
     ) {
         let line = Self.line { $0.warning("m", ["k": value]) }
@@ -54,13 +54,13 @@ import Testing
         #expect(Self.line { $0.error("m", ["a key=": 1]) }.hasSuffix(" message=m a_key_=1"))
     }
 
-    @Test func `a very long value is cut`() {
+    @Test func `a very long value is truncated`() {
         let line = Self.line { $0.error("m", ["k": String(repeating: "x", count: 100_000)]) }
         #expect(line.utf8.count < Logger.fieldLimitBytes + 200)
         #expect(line.hasSuffix("x..."))
     }
 
-    @Test func `a line below the minimum is not even made`() {
+    @Test func `a message below the minimum level is not evaluated`() {
         let lines = Lines()
         func message() -> String { brokenInvariant("the message of a silent line was made") }
         Self.logger(lines, minimum: .warning).info(message())

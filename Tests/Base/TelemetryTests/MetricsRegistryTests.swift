@@ -27,7 +27,7 @@ import Testing
         #expect(metrics.exposition.contains("calls_total{a=\"1\",b=\"2\"} 2\n"))
     }
 
-    @Test func `a label's value cannot leave its quotes`() {
+    @Test func `label values are escaped`() {
         let metrics = MetricsRegistry()
         metrics.counter("x_total", ["path": "a\"b\\c\nd"], help: "one\ntwo\\").add()
         #expect(metrics.exposition.contains(#"x_total{path="a\"b\\c\nd"} 1"#))

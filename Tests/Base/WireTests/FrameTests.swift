@@ -3,7 +3,7 @@ import Testing
 import Wire
 
 @Suite struct FrameTests {
-    @Test func `the bytes of a frame are these for ever`() {
+    @Test func `the encoding of a frame never changes`() {
         var bytes: [UInt8] = []
         Frame(
             kind: .requestHead, isLast: false, tag: 0x0102, call: 0x1112_1314_1516_1718,
@@ -16,12 +16,12 @@ import Wire
                 + "313233343536373839")
     }
 
-    @Test func `the raw values of the kinds are these for ever`() {
+    @Test func `the raw values of frame kinds never change`() {
         #expect(FrameKind.allCases.map(\.rawValue) == [1, 2, 3, 4, 5, 6, 7, 8, 9, 10])
     }
 
     @Test(arguments: [1, 2, 27, 28, 29, 1_000, 70_000])
-    func `frames arrive whole however the stream is cut`(piece: Int) throws {
+    func `frames are decoded however the stream is split`(piece: Int) throws {
         let frames = Self.frames(seed: 3, count: 60)
         var stream: [UInt8] = []
         for frame in frames { frame.append(to: &stream) }
@@ -31,7 +31,7 @@ import Wire
         #expect(arrived == frames)
     }
 
-    @Test func `random cuts of random frames change nothing`() throws {
+    @Test func `random frames survive random splits`() throws {
         for seed: UInt64 in 0..<40 {
             var generator = SeededGenerator(seed: seed)
             let frames = Self.frames(seed: seed, count: 20)
@@ -48,21 +48,21 @@ import Wire
         }
     }
 
-    @Test func `a large payload is read where it stays, with no byte behind it`() throws {
+    @Test func `a large payload is read in place, without reading past its end`() throws {
         var stream: [UInt8] = []
         let frame = Frame(kind: .requestPart, payload: Self.bytes(FrameHeader.payloadLimitBytes))
         frame.append(to: &stream)
         frame.append(to: &stream)
         var decoder = FrameDecoder()
-        var rooms: [Int] = []
+        var capacities: [Int] = []
         var position = 0
         var arrived = 0
         while position < stream.count {
-            _ = decoder.fill { room -> Int? in
-                rooms.append(room.count)
-                let count = min(room.count, stream.count - position)
+            _ = decoder.fill { destination -> Int? in
+                capacities.append(destination.count)
+                let count = min(destination.count, stream.count - position)
                 stream.withUnsafeBytes {
-                    room.copyMemory(
+                    destination.copyMemory(
                         from: UnsafeRawBufferPointer(rebasing: $0[position...].prefix(count)))
                 }
                 position += count
@@ -75,8 +75,8 @@ import Wire
         }
         let buffered = FrameDecoder.bufferSizeBytes - FrameHeader.sizeBytes
         #expect(arrived == 2)
-        #expect(rooms[0] == FrameDecoder.bufferSizeBytes)
-        #expect(rooms[1] == FrameHeader.payloadLimitBytes - buffered)
+        #expect(capacities[0] == FrameDecoder.bufferSizeBytes)
+        #expect(capacities[1] == FrameHeader.payloadLimitBytes - buffered)
     }
 
     @Test func `every flipped bit of a small frame is noticed`() {
@@ -88,11 +88,11 @@ import Wire
             var decoder = FrameDecoder()
             Self.fill(damaged, into: &decoder)
             #expect(throws: FormatError.self, "bit \(bit)") { try decoder.next() }
-            #expect(throws: FormatError.self, "a fault is for ever") { try decoder.next() }
+            #expect(throws: FormatError.self, "the error is permanent") { try decoder.next() }
         }
     }
 
-    @Test func `a payload without a checksum is taken only where the channel proves bytes`() throws
+    @Test func `a payload without a checksum is accepted only on an authenticated channel`() throws
     {
         let payload = Self.bytes(70_000)
         var bytes: [UInt8] = []
@@ -105,7 +105,7 @@ import Wire
 
         for isProven in [true, false] {
             var decoder = FrameDecoder()
-            decoder.takesUncheckedPayloads = isProven
+            decoder.allowsUncheckedPayloads = isProven
             var arrived: [Frame] = []
             let feed = {
                 try Self.feed(bytes, in: { 30_000 }, to: &decoder) { arrived.append($0) }
@@ -119,7 +119,7 @@ import Wire
         }
     }
 
-    @Test func `a payload in a sealed record is read apart, and only behind its header`() throws {
+    @Test func `a sealed payload is read separately, and only after its header`() throws {
         let payload = Self.bytes(70_000)
         var header: [UInt8] = []
         FrameHeader(
@@ -129,15 +129,16 @@ import Wire
         #expect(header[4] == 7)
 
         var decoder = FrameDecoder()
-        decoder.takesUncheckedPayloads = true
+        decoder.allowsUncheckedPayloads = true
         Self.fill(header, into: &decoder)
         #expect(try decoder.next() == nil)
         #expect(decoder.awaitsSealed)
         for part in [0..<30_000, 30_000..<70_000] {
-            _ = decoder.fillSealed { room, filled -> Int? in
-                #expect(room.count == payload.count)
+            _ = decoder.fillSealed { destination, filled -> Int? in
+                #expect(destination.count == payload.count)
                 #expect(filled == part.lowerBound)
-                UnsafeMutableRawBufferPointer(rebasing: room[part]).copyBytes(from: payload[part])
+                UnsafeMutableRawBufferPointer(rebasing: destination[part]).copyBytes(
+                    from: payload[part])
                 return part.count
             }
         }
@@ -148,12 +149,12 @@ import Wire
         Self.fill(header, into: &unproven)
         #expect(throws: FormatError.invalid(field: "flags", offset: 4)) { try unproven.next() }
         var followed = FrameDecoder()
-        followed.takesUncheckedPayloads = true
+        followed.allowsUncheckedPayloads = true
         Self.fill(header + [1], into: &followed)
         #expect(throws: FormatError.invalid(field: "flags", offset: 4)) { try followed.next() }
     }
 
-    @Test func `a length over the limit is refused with a true checksum too`() {
+    @Test func `a length over the limit is rejected even with a valid checksum`() {
         var writer = ByteWriter()
         writer.write(FrameHeader.magic)
         writer.write(FrameHeader.version)
@@ -172,7 +173,7 @@ import Wire
         ) { try decoder.next() }
     }
 
-    @Test func `a version of the future says so`() {
+    @Test func `a future version is reported as unknown`() {
         var bytes: [UInt8] = []
         Frame(kind: .ping).append(to: &bytes)
         bytes[2] = 9
@@ -181,8 +182,8 @@ import Wire
         #expect(throws: FormatError.unknownVersion(9)) { try decoder.next() }
     }
 
-    @Test func `no stream of random or mutated bytes is more than a fault`() {
-        var faults = 0
+    @Test func `random or mutated input causes at most an error`() {
+        var errors = 0
         for seed: UInt64 in 0..<4_000 {
             var generator = SeededGenerator(seed: seed)
             var stream: [UInt8] = []
@@ -208,9 +209,9 @@ import Wire
                 ) { frame in
                     #expect(frame.payload.count <= FrameHeader.payloadLimitBytes)
                 }
-            } catch { faults += 1 }
+            } catch { errors += 1 }
         }
-        #expect(faults > 2_000)
+        #expect(errors > 2_000)
     }
 
     private static func frames(seed: UInt64, count: Int, longest: Int = 100_000) -> [Frame] {
@@ -235,8 +236,8 @@ import Wire
     }
 
     private static func fill(_ bytes: [UInt8], into decoder: inout FrameDecoder) {
-        _ = decoder.fill { room -> Int? in
-            room.copyBytes(from: bytes)
+        _ = decoder.fill { destination -> Int? in
+            destination.copyBytes(from: bytes)
             return bytes.count
         }
     }
@@ -248,10 +249,10 @@ import Wire
         var position = 0
         while position < stream.count {
             let wanted = piece()
-            _ = decoder.fill { room -> Int? in
-                let count = min(room.count, wanted, stream.count - position)
+            _ = decoder.fill { destination -> Int? in
+                let count = min(destination.count, wanted, stream.count - position)
                 stream.withUnsafeBytes {
-                    room.copyMemory(
+                    destination.copyMemory(
                         from: UnsafeRawBufferPointer(rebasing: $0[position..<position + count]))
                 }
                 position += count

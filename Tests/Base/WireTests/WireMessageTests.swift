@@ -20,13 +20,13 @@ import Wire
         }
     }
 
-    @Test func `a message comes back as it was`() throws {
+    @Test func `a message round-trips`() throws {
         let pair = Pair(name: "a", number: 0x0201)
         #expect(Hex.encode(pair.encoded) == "01000000610102")
         #expect(try Pair(decoding: pair.encoded) == pair)
     }
 
-    @Test func `bytes behind a message are a fault`() {
+    @Test func `trailing bytes after a message are an error`() {
         #expect(throws: FormatError.trailing(count: 1)) {
             try Pair(decoding: Pair(name: "a", number: 1).encoded + [0])
         }

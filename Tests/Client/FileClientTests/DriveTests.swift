@@ -1,6 +1,6 @@
 import Cryptography
-import Formats
 import FileClient
+import Formats
 import Primitives
 import Testing
 
@@ -10,7 +10,7 @@ import Testing
     @Test(arguments: [
         ("bob:1k9x", "bob:1k9x", ""), ("bob:1k9x/plans/a", "bob:1k9x", "plans/a"),
     ])
-    func `a path may begin with the id of a folder`(text: String, folder: String, key: String) {
+    func `a path may start with a folder ID`(text: String, folder: String, key: String) {
         let path = RemotePath(text)
         #expect(path?.bucket == folder)
         #expect(path?.key == key)
@@ -19,11 +19,11 @@ import Testing
     }
 
     @Test(arguments: ["bob:", "bob:1k9x:2", "bob:1-2", "b:1", ":1", "bob:1K"])
-    func `what is no id begins no path`(text: String) { #expect(RemotePath(text) == nil) }
+    func `a malformed ID is rejected`(text: String) { #expect(RemotePath(text) == nil) }
 
     @Test(
         arguments: [
-            // size, wanted, size of a chunk and their number in MiB
+            // file size, requested chunk size, chunk size (all in MiB), chunk count
             (1, nil, 4, 1), (9, nil, 4, 3), (9, 5, 8, 2), (9, 8, 8, 2), (40_000, nil, 4, 10_000),
             (40_001, nil, 8, 5_001), (80_001, 4, 12, 6_667),
         ] as [(UInt64, UInt64?, UInt64, Int)])
@@ -36,7 +36,7 @@ import Testing
         #expect(plan.partCount == count)
     }
 
-    @Test func `an opened upload says which chunks are missing`() throws {
+    @Test func `an opened upload lists its missing chunks`() throws {
         let text = """
             {"id":"ada:1","status":"uploading","chunks":[{"number":1,"status":"uploaded","url":null},
             {"number":2,"status":"not-uploaded","url":"http://edge/x"}]}
@@ -50,7 +50,7 @@ import Testing
         sizes.enumerated().map { PlannedUpload(path: "\($0)", key: "\($0)", sizeBytes: $1) }
     }
 
-    @Test func `small files go together, and large and few ones alone`() {
+    @Test func `small files are archived unless there are only a few`() {
         let few = ArchiveUpload.split(self.planned([1, 2, 3]))
         #expect(few.archives.isEmpty && few.others.count == 3)
         let mixed = ArchiveUpload.split(self.planned([1, 2 * Self.mebibyte, 3, 4, 5]))
@@ -58,7 +58,7 @@ import Testing
         #expect(mixed.others.map(\.sizeBytes) == [2 * Self.mebibyte])
     }
 
-    @Test func `an archive has bounds, and no file is left out`() {
+    @Test func `archives are bounded and include every file`() {
         let small = self.planned(Array(repeating: 1, count: 2_500))
         let byCount = ArchiveUpload.split(small)
         #expect(byCount.archives.map(\.count) == [1_000, 1_000, 500])
@@ -68,7 +68,7 @@ import Testing
         #expect(bySize.archives.map(\.count) == [8, 8, 4])
     }
 
-    @Test func `a report that does not name each failure is not whole`() throws {
+    @Test func `a report must name every failure to be complete`() throws {
         let named = ArchiveReport(
             Array(
                 #"{"files":2,"folders":0,"failed":1,"failures":[{"path":"a","detail":"no"}]}"#.utf8)
@@ -84,16 +84,16 @@ import Testing
         #expect(ArchiveReport(Array("<html>".utf8)) == nil)
     }
 
-    @Test func `names that differ in case or accents are one name in a drive`() throws {
+    @Test func `names that differ in case or normalization conflict in a drive`() throws {
         var plan = UploadPlan(to: RemotePath(bucket: "ada"), isSingleFile: false)
         for name in ["Docs/a", "docs/A", "e\u{301}", "\u{e9}", "other", "ΟΔΟΣ", "οδος"] {
             try plan.add(fileInFolder: name, path: "in/\(name)", sizeBytes: 0)
         }
-        #expect(plan.namesakes.map(\.first.path) == ["in/Docs/a", "in/e\u{301}", "in/ΟΔΟΣ"])
-        #expect(plan.namesakes.map(\.second.path) == ["in/docs/A", "in/\u{e9}", "in/οδος"])
+        #expect(plan.nameConflicts.map(\.first.path) == ["in/Docs/a", "in/e\u{301}", "in/ΟΔΟΣ"])
+        #expect(plan.nameConflicts.map(\.second.path) == ["in/docs/A", "in/\u{e9}", "in/οδος"])
     }
 
-    @Test func `the content hash of a drive is compared block by block`() throws {
+    @Test func `a content hash is verified block by block`() throws {
         let block = Int(4 * Self.mebibyte)
         let bytes = [UInt8](repeating: 7, count: block + 5)
         let hash = SHA256.hash(
@@ -105,7 +105,7 @@ import Testing
         #expect(ContentCheck("abc", sizeBytes: 3) == nil)
     }
 
-    @Test func `a listing goes on where its token says`() {
+    @Test func `a listing token round-trips`() {
         let folders = [
             DriveListing.Folder(id: "bob:1", prefix: "", cursor: "x"),
             DriveListing.Folder(id: "bob:2", prefix: "a \"b\"/", cursor: nil),

@@ -7,7 +7,7 @@ import Synchronization
 import Telemetry
 import Testing
 
-/// Files go to drives and come from them over the files API.
+/// Uploads to and downloads from drives over the files API.
 @Suite struct DriveTransferTests {
     private static let chunkBytes = 4 << 20
     /// Three chunks, the last of them short.
@@ -43,21 +43,21 @@ import Testing
                 try await client.put("/f", as: Self.path("large"), progress: first)
             }
             #expect(first.counts.bytesDone == 0)
-            #expect(first.counts.bytesStanding > 0)
+            #expect(first.counts.bytesResumable > 0)
             world.store.state.withLock { $0.partLimit = nil }
             let before = self.count("PUT /v1/uploads/", world)
             let second = TransferProgress()
             try await client.put("/f", as: Self.path("large"), progress: second)
             #expect(self.count("PUT /v1/uploads/", world) == before + 2)
-            #expect(second.counts.bytesKept == first.counts.bytesStanding)
+            #expect(second.counts.bytesKept == first.counts.bytesResumable)
             #expect(
                 second.counts.bytesDone + second.counts.bytesKept == UInt64(Self.content.count))
-            #expect(second.counts.bytesStanding == 0)
+            #expect(second.counts.bytesResumable == 0)
         }
         #expect(world.store.content("ada", "large") == Self.content)
     }
 
-    @Test func `small files go up by one request, and one that it refuses goes alone`() {
+    @Test func `small files are uploaded as one archive, and a rejected one individually`() {
         let world = EdgeWorld()
         var files = Self.files
         files["1/odd"] = [1, 2, 3]
@@ -80,7 +80,7 @@ import Testing
     }
 
     @Test(arguments: [nil, 700, 9_000])
-    func `a folder comes as an archive, and what that lacks comes file by file`(
+    func `a folder is downloaded as an archive, and the rest individually if it is truncated`(
         cutAfter: Int?
     ) {
         let world = EdgeWorld(troubles: [cutAfter.map { [.cutAfter($0)] } ?? []], pageKeys: 3)
@@ -103,7 +103,7 @@ import Testing
         #expect((self.count("GET /v1/content/", world) > 0) == (cutAfter != nil))
     }
 
-    @Test func `a file of an archive that comes with other bytes is fetched again`() {
+    @Test func `a corrupt file in an archive is downloaded again`() {
         let world = EdgeWorld(troubles: [[.corrupt]], pageKeys: 3)
         for (name, bytes) in Self.files { world.store.set("ada", "box/\(name)", bytes) }
         world.run(configure: Self.configure) { client, environment in
@@ -144,7 +144,7 @@ import Testing
         }
     }
 
-    @Test func `a drive is listed folder by folder, from its id on`() {
+    @Test func `a shared folder is listed one folder at a time`() {
         let world = EdgeWorld(pageKeys: 2)
         for (name, bytes) in Self.files { world.store.set("ada", "box/\(name)", bytes) }
         world.run(configure: Self.configure) { client, _ in
@@ -157,7 +157,7 @@ import Testing
                 token = page.next
             } while token != nil
             #expect(keys.sorted() == Self.files.keys.sorted())
-            // Everything in a folder comes together.
+            // The contents of each folder are contiguous.
             let folders = keys.compactMap(\.first)
             #expect(zip(folders, folders.dropFirst()).count { $0 != $1 } == 2)
         }

@@ -5,7 +5,7 @@ import Testing
 @Suite struct EdgeAttemptsTests {
     private let start = Instant(nanoseconds: 1_000_000_000)
 
-    @Test func `every edge is asked once before any is asked again`() {
+    @Test func `every edge is tried once before any is retried`() {
         var attempts = EdgeAttempts(edgeCount: 3, first: 1)
         #expect(attempts.edge == 1)
         #expect(
@@ -19,7 +19,7 @@ import Testing
         #expect(attempts.attemptCount == 4)
     }
 
-    @Test func `pauses grow to a bound and end`() {
+    @Test func `pauses grow up to a limit, and retries end`() {
         var attempts = EdgeAttempts(edgeCount: 1, first: 0)
         var pauses: [Duration] = []
         while case .again(0, let pause) = attempts.failed(
@@ -31,7 +31,7 @@ import Testing
         #expect(pauses.allSatisfy { $0 <= .seconds(2) })
     }
 
-    @Test func `the rest that an edge asks for is kept, up to a bound`() {
+    @Test func `the Retry-After header is honored up to a limit`() {
         var attempts = EdgeAttempts(edgeCount: 2, first: 0)
         _ = attempts.failed(.overloaded(retryAfter: .seconds(7)), at: self.start, jitter: 0)
         #expect(
@@ -43,12 +43,12 @@ import Testing
                 == .again(edge: 0, after: .seconds(10)))
     }
 
-    @Test func `an edge that is not who it should be is not asked again`() {
+    @Test func `an untrusted edge is not retried`() {
         var attempts = EdgeAttempts(edgeCount: 2, first: 0)
         _ = attempts.failed(.untrusted(reason: "name"), at: self.start, jitter: 0)
         for _ in 0..<3 {
             guard case .again(1, _) = attempts.failed(.broken, at: self.start, jitter: 0) else {
-                Issue.record("the trusted edge is asked on")
+                Issue.record("the trusted edge should be retried")
                 return
             }
         }
@@ -64,7 +64,7 @@ import Testing
         #expect(attempts.failed(.timedOut, at: later(300), jitter: 0) == .giveUp)
     }
 
-    @Test func `progress begins the count anew`() {
+    @Test func `progress resets the retry budget`() {
         var attempts = EdgeAttempts(edgeCount: 1, first: 0)
         for second in 0..<100 {
             attempts.progressed()
@@ -73,12 +73,12 @@ import Testing
         }
     }
 
-    @Test func `new requests take turns and pass over an edge that just failed`() {
-        var turns = EdgeTurns(edgeCount: 3, first: 2)
+    @Test func `new requests rotate and skip an edge that just failed`() {
+        var turns = EdgeRotation(edgeCount: 3, first: 2)
         #expect((0..<4).map { _ in turns.next(at: self.start) } == [2, 0, 1, 2])
         turns.failed(0, at: self.start)
         #expect((0..<3).map { _ in turns.next(at: self.start) } == [1, 2, 1])
-        let rested = self.start + EdgeTurns.restAfterFailure
+        let rested = self.start + EdgeRotation.cooldown
         #expect((0..<3).map { _ in turns.next(at: rested) } == [2, 0, 1])
         for edge in 0..<3 { turns.failed(edge, at: self.start) }
         #expect(turns.next(at: self.start) == 2)

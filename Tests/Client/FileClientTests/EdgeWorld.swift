@@ -8,14 +8,14 @@ import Synchronization
 import Telemetry
 import Testing
 
-/// Simulated machines: one edge each, and last the machine of a user.
+/// Simulated machines: one per edge, and one for the user.
 struct EdgeWorld {
     let simulator: Simulator
     let store = FakeStore()
     let edges: [FakeEdge]
     let edgeNodes: [SimulatedNode]
     let user: SimulatedNode
-    /// Edges and client speak through a channel in which each end is known.
+    /// Whether connections use an authenticated channel.
     let isSecure: Bool
 
     init(
@@ -46,9 +46,9 @@ struct EdgeWorld {
         }
     }
 
-    /// Starts the edges and runs `work` on the user's machine to its end.
+    /// Starts the edges and runs `work` to completion on the user's machine.
     ///
-    /// - Parameter configure: what the client is told besides.
+    /// - Parameter configure: Adjusts the client's options.
     @discardableResult
     func run(
         configure: @escaping @Sendable (inout FileClientOptions) -> Void = { _ in },
@@ -72,7 +72,7 @@ struct EdgeWorld {
         let security = self.isSecure ? ClearChannelSecurity(identity: .anonymous) : nil
         self.simulator.spawn("work", on: environment.simulatedLoops[0]) {
             do {
-                // The edges listen first.
+                // Let the edges start listening.
                 try await environment.loops[0].sleep(for: .seconds(1))
                 var options = FileClientOptions(
                     edges: addresses, accessKey: "key", secret: Redacted("secret"))
@@ -131,7 +131,7 @@ extension Environment {
     }
 }
 
-/// What a transfer reported, in order.
+/// Collects the events of a transfer in order.
 final class Reports: Sendable {
     private let state = Mutex<[TransferEvent]>([])
     var events: [TransferEvent] { self.state.withLock { $0 } }
@@ -140,8 +140,8 @@ final class Reports: Sendable {
     }
 }
 
-/// Bytes that a seed decides. They repeat after a prime number, so that no two pieces are equal and
-/// one in the wrong place is seen.
+/// Returns pseudorandom bytes that repeat with a prime period, so that a misplaced buffer is
+/// detected.
 func noise(_ count: Int, seed: UInt64 = 7) -> [UInt8] {
     let period = 65_521
     var generator = SeededGenerator(seed: seed)

@@ -5,16 +5,15 @@ import HTTPTransport
 import Primitives
 import Synchronization
 
-/// An upload in chunks, as the store that several edges share keeps it.
+/// A chunked upload in the shared fake store.
 struct FakeDriveUpload {
     let key: String
     let hashes: [String]
     var chunks: [Int: [UInt8]] = [:]
 }
 
-/// What a client sees of the files API. The only drive is `ada`, whose files are those of the bucket.
-///
-/// The id of a file or folder is its path in hexadecimal.
+/// A minimal files API. The only drive is `ada`, backed by the bucket of that name. An item's ID is
+/// its path in hexadecimal.
 extension FakeEdge {
     private static let drive = "ada"
 
@@ -48,7 +47,7 @@ extension FakeEdge {
 
     static func id(_ key: String) -> String { "\(self.drive):f\(Hex.encode(Array(key.utf8)))" }
 
-    /// The key for a path that begins with the drive or with an id.
+    /// Returns the key for a path that starts with the drive's name or an ID.
     private static func key(_ path: String) -> String {
         var words = path.split(separator: "/").map(String.init)
         guard let first = words.first, let colon = first.firstIndex(of: ":") else {
@@ -124,7 +123,7 @@ extension FakeEdge {
 
     // MARK: - Archives
 
-    /// Reports files whose names end in `odd`, and does not store them.
+    /// Unpacks an archive. Files whose names end in `odd` are reported as failed.
     private func unpack(_ exchange: HTTPExchange) async throws(HTTPExchangeError) {
         var rest = try await exchange.collectBody(limit: 1 << 28)[...]
         func take(_ count: Int) -> [UInt8] {
@@ -138,7 +137,7 @@ extension FakeEdge {
             do throws(TarReader.Failure) {
                 switch try reader.read(header: take(TarWriter.blockBytes)) {
                 case .next: continue
-                case .readDetails(let count): try reader.read(details: take(count))
+                case .readExtendedHeader(let count): try reader.read(extendedHeader: take(count))
                 case .skip(_, let size, _): _ = take(Int(size))
                 case .end: break reading
                 case .entry(let entry):

@@ -5,16 +5,16 @@ import IORuntime
 import Primitives
 import Synchronization
 
-/// An upload in parts, as the store that several edges share keeps it.
+/// A multipart upload in the shared fake store.
 struct FakeUpload {
     let name: String
     let partBytes: String
     var parts: [Int: [UInt8]] = [:]
 }
 
-/// What a client sees of multipart uploads and of copies.
+/// Minimal multipart uploads and copies.
 extension FakeEdge {
-    /// True when the request was one of these, and is answered.
+    /// Handles a multipart request, or returns `false` for any other.
     func answerUpload(
         _ bucket: String, _ key: String, _ head: RequestHead, _ exchange: HTTPExchange
     ) async throws(HTTPExchangeError) -> Bool {

@@ -6,23 +6,23 @@ import Primitives
 import Signing
 import Synchronization
 
-/// As much of an S3 door as a client sees, over a store that several edges share. Checks that the
-/// signed payload hash is that of the body, and misbehaves where a test wants it to.
+/// The state that fake edges share. Each `FakeEdge` serves a minimal S3 API from it, checks signed
+/// payload hashes, and injects the faults that a test requests.
 final class FakeStore: Sendable {
     struct State {
         var buckets: [String: [String: [UInt8]]] = [:]
-        /// `METHOD target` of every request, with the edge's number in front.
+        /// Every request as `EDGE METHOD target`.
         var requests: [String] = []
-        /// `x-amz-content-sha256` of every object that was put.
+        /// The `x-amz-content-sha256` of every uploaded object.
         var payloads: [String] = []
         var uploads: [String: FakeUpload] = [:]
         var uploadCount = 0
         var driveUploads: [String: FakeDriveUpload] = [:]
-        /// Of objects that were made of parts: what was said of their size and their checksum.
+        /// The part size and checksum of each multipart object.
         var partsOf: [String: (partBytes: String, checksum: String?)] = [:]
-        /// How many more parts are taken; nil for any number.
+        /// The number of further parts to accept, or `nil` for no limit.
         var partLimit: Int?
-        /// Bytes of objects that were sent to clients.
+        /// The number of object bytes sent to clients.
         var sentBytes = 0
         var maxAtOnce = 0
         var atOnce = 0
@@ -45,22 +45,22 @@ final class FakeStore: Sendable {
 final class FakeEdge: HTTPResponder {
     enum Trouble: Sendable {
         case status(Status, retryAfter: Int?)
-        /// Sends so many bytes of a GET's body and cuts the connection.
+        /// Sends this many bytes of a GET response and then drops the connection.
         case cutAfter(Int)
         case corrupt
-        /// Keeps another body than the one that was sent, and says so in its ETag.
+        /// Stores altered content, and returns its checksums.
         case storeWrongly
-        /// Does not say the SHA-256 of what it stored.
+        /// Stores altered content, and returns only its MD5.
         case storeWronglyAndSaysMD5
     }
 
     let store: FakeStore
     let number: Int
-    /// Taken one after the other by GETs and PUTs of objects.
+    /// The faults to inject, consumed in order by GETs and PUTs of objects.
     let troubles: Mutex<[Trouble?]>
     let pageKeys: Int
     private let loop: any EventLoop
-    /// Time to think, so that requests made at once are seen at once.
+    /// A delay that makes concurrent requests overlap.
     private static let thinkingTime: Duration = .milliseconds(20)
 
     init(
@@ -84,7 +84,7 @@ final class FakeEdge: HTTPResponder {
             try await self.loop.sleep(for: Self.thinkingTime)
             try await self.answer(request.head, exchange)
         } catch {
-            // The client has gone; the test looks at its other end.
+            // The client has disconnected.
         }
         self.store.state.withLock { $0.atOnce -= 1 }
     }
@@ -175,7 +175,7 @@ final class FakeEdge: HTTPResponder {
             OutgoingResponse(status, headers: headers), length: UInt64(body.count))
         if case .cutAfter(let count) = trouble {
             try await exchange.write(Array(body.prefix(count)))
-            // Closing would let what is still in the client's buffers go.
+            // Flush first, since aborting discards buffered bytes.
             try await exchange.flush()
             return exchange.abort()
         }
@@ -183,7 +183,8 @@ final class FakeEdge: HTTPResponder {
         try exchange.finish()
     }
 
-    private static func headers(ofParts parts: (partBytes: String, checksum: String?)) -> HeaderBlock
+    private static func headers(ofParts parts: (partBytes: String, checksum: String?))
+        -> HeaderBlock
     {
         var headers = HeaderBlock()
         if let etag = ETag("0123-2") { headers.add(etag: etag) }
@@ -193,7 +194,7 @@ final class FakeEdge: HTTPResponder {
                 try headers.add("x-amz-checksum-sha256", checksum)
             }
         } catch {
-            brokenInvariant("digits can stand in a field")
+            brokenInvariant("digits are a valid header value")
         }
         return headers
     }
@@ -206,7 +207,7 @@ final class FakeEdge: HTTPResponder {
                 try headers.add("x-holdfast-sha256", Hex.encode(SHA256.hash(body)))
             }
         } catch {
-            brokenInvariant("digits can stand in a field")
+            brokenInvariant("digits are a valid header value")
         }
         return headers
     }
@@ -255,7 +256,7 @@ final class FakeEdge: HTTPResponder {
         }
     }
 
-    /// Keeps what is called `stays`; returns an error for each such key.
+    /// Deletes the listed keys, but returns an error for each that ends in `stays`.
     private func delete(_ document: String, in bucket: String) -> String {
         var errors = ""
         for part in document.components(between: "<Key>", and: "</Key>") {
@@ -302,7 +303,7 @@ final class FakeEdge: HTTPResponder {
 }
 
 extension String {
-    /// The texts between two marks, in order.
+    /// Returns the substrings between two delimiters, in order.
     fileprivate func components(between start: String, and end: String) -> [String] {
         self.ranges(of: start).map { range in
             let rest = self[range.upperBound...]

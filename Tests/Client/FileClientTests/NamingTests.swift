@@ -5,7 +5,7 @@ import Testing
     @Test(arguments: [
         ("box", "box", "", ""), ("box/", "box", "", ""), ("box/p", "box", "p", "p/"),
         ("box/p/", "box", "p/", "p/"), ("box//p", "box", "/p", "/p/"),
-        // A slash with an accent on it is a slash.
+        // A slash followed by a combining mark is still a separator.
         ("box/\u{301}a", "box", "\u{301}a", "\u{301}a/"),
     ])
     func `a remote path is a bucket and a key`(
@@ -18,7 +18,7 @@ import Testing
     }
 
     @Test(arguments: ["", "/", "ab", "ab/c", "/box/p"])
-    func `what has no bucket is no remote path`(text: String) {
+    func `a path without a valid bucket is rejected`(text: String) {
         #expect(RemotePath(text) == nil)
     }
 
@@ -27,7 +27,9 @@ import Testing
         ("", true, "a.txt"), ("p/", true, "p/a.txt"), ("p", true, "p"),
         ("p", false, "p/a.txt"), ("p/", false, "p/a.txt"),
     ])
-    func `a file that was named`(destination: String, isSole: Bool, key: String) throws {
+    func `a source file gets its key from the destination`(
+        destination: String, isSole: Bool, key: String
+    ) throws {
         var plan = UploadPlan(
             to: RemotePath(bucket: "box", key: destination), isSingleFile: isSole)
         try plan.add(file: "dir/a.txt", sizeBytes: 3)
@@ -35,20 +37,22 @@ import Testing
     }
 
     @Test(arguments: [("", "x/y"), ("p", "p/x/y"), ("p/", "p/x/y")])
-    func `a file in a folder that was named`(destination: String, key: String) throws {
+    func `a file in a source folder keeps its relative path`(destination: String, key: String)
+        throws
+    {
         var plan = UploadPlan(to: RemotePath(bucket: "box", key: destination), isSingleFile: false)
         try plan.add(fileInFolder: "x/y", path: "in/x/y", sizeBytes: 0)
         #expect(plan.uploads.map(\.key) == [key])
     }
 
-    @Test func `names that only look alike are two names`() throws {
+    @Test func `canonically equivalent names are distinct keys`() throws {
         var plan = UploadPlan(to: RemotePath(bucket: "box"), isSingleFile: false)
         try plan.add(fileInFolder: "caf\u{E9}", path: "1", sizeBytes: 0)
         try plan.add(fileInFolder: "cafe\u{301}", path: "2", sizeBytes: 0)
         #expect(plan.uploads.count == 2)
     }
 
-    @Test func `a name that is too long has no place`() {
+    @Test func `a key that is too long is refused`() {
         var plan = UploadPlan(to: RemotePath(bucket: "box"), isSingleFile: false)
         let long = String(repeating: "x", count: 1025)
         #expect(throws: UploadPlan.Refusal.keyTooLong(path: long, sizeBytes: 1025)) {
@@ -62,7 +66,7 @@ import Testing
         ("p/", "p/a", .file("a")), ("p/", "p/", .folder("")), ("", "a/b/", .folder("a/b")),
         ("p", "p/.hidden", .file(".hidden")), ("p", "p/...", .file("...")),
     ])
-    func `an object has a place below the directory`(
+    func `an object maps to a path below the directory`(
         asked: String, key: String, place: DownloadName.Place
     ) throws {
         let path = RemotePath(bucket: "box", key: asked)
@@ -76,11 +80,11 @@ import Testing
         ("p", "p//b", .emptySegment),
         ("", "a//", .emptySegment), ("", "a/../", .dotSegment), ("", "a\0b", .nulByte),
         ("p", "pq/a", .outsideFolder), ("p/", "p", .outsideFolder), ("x/..", "x/..", .dotSegment),
-        // To Swift "/" and an accent are one character, which is not "/".
+        // Swift treats "/" and a combining mark as one character that differs from "/".
         ("", "..\u{2F}\u{301}x", .dotSegment),
         ("", String(repeating: "n", count: 256), .segmentTooLong(sizeBytes: 256)),
     ])
-    func `a key that would land elsewhere is refused`(
+    func `a key that would escape the directory is refused`(
         asked: String, key: String, refusal: DownloadName.Refusal
     ) {
         #expect(throws: refusal) {
@@ -97,7 +101,7 @@ import Testing
         ("https://[::1]:9000", "https://[::1]:9000", "[::1]:9000"),
         ("https://[::1]", "https://[::1]", "[::1]"),
     ])
-    func `an edge's address is read`(text: String, shown: String, host: String) {
+    func `an edge address is parsed`(text: String, shown: String, host: String) {
         let edge = EdgeAddress(text)
         #expect(edge?.description == shown)
         #expect(edge?.host == host)
@@ -107,7 +111,7 @@ import Testing
         "", "edge", "http://", "https:///", "ftp://edge:1", "http://edge/path", "http://a@b:1",
         "edge:0", "edge:99999", "http://e dge:1", "http://edge:1\r\nx",
     ])
-    func `what is no origin is no edge`(text: String) {
+    func `an edge address must be an origin`(text: String) {
         #expect(EdgeAddress(text) == nil)
     }
 }

@@ -10,7 +10,7 @@ import Testing
         (33 * mebibyte, 16 * mebibyte, 3), (160_000 * mebibyte, 16 * mebibyte, 10_000),
         (160_000 * mebibyte + 1, 32 * mebibyte, 5001), (5 << 40, 1024 * mebibyte, 5120),
     ])
-    func `parts grow so that there are never more than can be`(
+    func `the part size grows to stay within the part limit`(
         sizeBytes: UInt64, partBytes: UInt64, count: Int
     ) {
         let plan = PartPlan(sizeBytes: sizeBytes)
@@ -18,19 +18,19 @@ import Testing
         #expect(plan.partCount == count)
     }
 
-    @Test func `a wanted size holds where it makes no more parts than can be`() {
+    @Test func `a requested part size is used unless it needs too many parts`() {
         #expect(PartPlan(sizeBytes: 40 << 20, wanted: 5 << 20).partCount == 8)
         #expect(PartPlan(sizeBytes: 1 << 40, wanted: 5 << 20).partBytes == 128 << 20)
     }
 
-    @Test func `the parts are the whole, one behind the other`() {
+    @Test func `the parts cover the object contiguously`() {
         let plan = PartPlan(sizeBytes: (16 << 20) * 2 + 7)
         let ranges = (0..<plan.partCount).map(plan.range)
         #expect(ranges.map(\.lowerBound) == [0, 16 << 20, 32 << 20])
         #expect(ranges.map(\.upperBound) == [16 << 20, 32 << 20, plan.sizeBytes])
     }
 
-    @Test func `the digest of parts does not depend on how the bytes come`() {
+    @Test func `the composite digest doesn't depend on buffer boundaries`() {
         let bytes = noise(1000)
         let parts = stride(from: 0, to: 1000, by: 300).map {
             SHA256.hash(Array(bytes[$0..<min($0 + 300, 1000)]))
@@ -52,7 +52,7 @@ import Testing
         object: RemotePath(bucket: "box", key: "a/b"), uploadID: "1f", sizeBytes: 0x0102,
         modified: Timestamp(milliseconds: 3), partBytes: 5 << 20)
 
-    @Test func `a record lies in its file byte by byte as before`() {
+    @Test func `the record format is stable`() {
         let bytes = UploadRecordFormat.encode(self.record)
         #expect(
             Hex.encode(bytes.dropLast(4))
@@ -61,7 +61,7 @@ import Testing
         #expect(UploadRecordFormat.decode(bytes) == self.record)
     }
 
-    @Test func `bytes that are no record are none, whatever they are`() {
+    @Test func `corrupt records are rejected`() {
         let bytes = UploadRecordFormat.encode(self.record)
         var generator = SeededGenerator(seed: 5)
         for _ in 0..<3000 {
@@ -79,7 +79,7 @@ import Testing
         }
     }
 
-    @Test func `an upload goes on only with the same file`() {
+    @Test func `an upload resumes only if the file is unchanged`() {
         func decide(
             _ record: UploadRecord?, key: String = "a/b", size: UInt64 = 0x0102, at: Int64 = 3
         ) -> UploadResumption {
@@ -88,9 +88,9 @@ import Testing
                 modified: Timestamp(milliseconds: at))
         }
         #expect(decide(nil) == .begin)
-        #expect(decide(self.record) == .goOn(self.record))
-        #expect(decide(self.record, size: 9) == .beginAnew(aborting: self.record))
-        #expect(decide(self.record, at: 4) == .beginAnew(aborting: self.record))
+        #expect(decide(self.record) == .resume(self.record))
+        #expect(decide(self.record, size: 9) == .restart(aborting: self.record))
+        #expect(decide(self.record, at: 4) == .restart(aborting: self.record))
         #expect(decide(self.record, key: "other") == .begin)
     }
 }
@@ -104,7 +104,7 @@ import Testing
         return record
     }
 
-    @Test func `what is there is found again, for the same version only`() {
+    @Test func `a record is valid only for the same version`() {
         let bytes = self.record.bytes
         let read = PartialRecord(bytes, etag: "\"e\"", sizeBytes: Self.size)
         #expect(read == self.record)
@@ -115,7 +115,7 @@ import Testing
         #expect(bytes[54] == 1)
     }
 
-    @Test func `bytes that are no record are none, whatever they are`() {
+    @Test func `corrupt records are rejected`() {
         let bytes = self.record.bytes
         var generator = SeededGenerator(seed: 6)
         for _ in 0..<3000 {
@@ -133,7 +133,7 @@ import Testing
 }
 
 @Suite struct UsageCountTests {
-    @Test func `folders are told of when they are complete, the whole last`() {
+    @Test func `folders are reported once complete, and the total last`() {
         var count = UsageCount("box", prefix: "", depth: 1)
         var told: [Usage] = []
         for (key, size) in [("a", 1), ("b/c", 2), ("b/d/e", 4), ("b0", 8), ("c/", 0)] {
@@ -148,7 +148,7 @@ import Testing
             ])
     }
 
-    @Test func `deeper folders stand before those they lie in`() {
+    @Test func `nested folders come before their parents`() {
         var count = UsageCount("p/", prefix: "p/", depth: 2)
         var told: [Usage] = []
         for key in ["p/a/b/c/d", "p/a/x", "p/z"] { told += count.add(key: key, sizeBytes: 1) }
@@ -169,7 +169,7 @@ import Testing
         ("box/a/", "new", "a/x", "new/x"), ("box", "new/c", "x", "new/c/x"),
         ("box", "new", "a/x", "new/a/x"),
     ])
-    func `each object has its place`(
+    func `each object maps to its destination`(
         source: String, destination: String, key: String, place: String
     ) throws {
         let plan = CopyPlan(

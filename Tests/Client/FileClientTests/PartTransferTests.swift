@@ -6,7 +6,7 @@ import SimulatedRuntime
 import Synchronization
 import Testing
 
-/// Large files travel in parts, and an interrupted transfer goes on where it stopped.
+/// Multipart transfers, and resuming them after an interruption.
 @Suite struct PartTransferTests {
     private static let partBytes: UInt64 = 5 << 20
     /// Three parts, the last of them short.
@@ -23,7 +23,7 @@ import Testing
         world.store.requests.count { $0.contains(" PUT /box/large?partNumber=") }
     }
 
-    @Test func `a large file goes up and comes down in parts through several edges`() {
+    @Test func `a large file is transferred in parts across several edges`() {
         let world = EdgeWorld(troubles: [[], []])
         world.store.set("box", "other", [])
         world.run(configure: Self.configure) { client, environment in
@@ -37,7 +37,7 @@ import Testing
             #expect(try await environment.read("/out/large") == Self.content)
             #expect(try await environment.names("/out") == ["large"])
             #expect(progress.counts.bytesDone == UInt64(Self.content.count))
-            #expect(progress.counts.bytesStanding == 0)
+            #expect(progress.counts.bytesResumable == 0)
         }
         #expect(world.store.content("box", "large") == Self.content)
         #expect(self.parts(world) == 3)
@@ -49,7 +49,7 @@ import Testing
     }
 
     @Test(arguments: [0, 100, Int(partBytes), 2 * Int(partBytes) + 7])
-    func `what comes through a pipe becomes an object, however long it is`(sizeBytes: Int) {
+    func `a stream of any length becomes an object`(sizeBytes: Int) {
         let world = EdgeWorld(troubles: [[], []])
         world.store.set("box", "other", [])
         let content = Array(Self.content.prefix(sizeBytes))
@@ -71,7 +71,7 @@ import Testing
         #expect(world.store.state.withLock { $0.uploads.isEmpty })
     }
 
-    @Test func `nothing is left of a pipe that breaks`() {
+    @Test func `a failing stream leaves nothing behind`() {
         let world = EdgeWorld()
         world.store.set("box", "other", [])
         let count = Mutex(0)
@@ -92,7 +92,7 @@ import Testing
         #expect(world.store.state.withLock { $0.uploads.isEmpty && $0.uploadCount == 1 })
     }
 
-    @Test func `a pipe that is given up leaves no upload behind`() {
+    @Test func `an aborted stream leaves no upload behind`() {
         let world = EdgeWorld()
         world.store.set("box", "other", [])
         let count = Mutex(0)
@@ -107,7 +107,7 @@ import Testing
                                 return count
                             }
                             guard number == 1 else {
-                                // The pipe's other end has nothing more to say for now.
+                                // The writer of the pipe stalls.
                                 do { try await loop.sleep(for: .seconds(3_600)) } catch {}
                                 throw .unreadableInput
                             }
@@ -118,7 +118,7 @@ import Testing
             while world.store.state.withLock({ $0.uploads.isEmpty }) {
                 try await loop.sleep(for: .milliseconds(1))
             }
-            await client.abandonStreams()
+            await client.abortStreams()
             #expect(world.store.state.withLock { $0.uploads.isEmpty && $0.uploadCount == 1 })
             world.user.crash()
         }
@@ -134,7 +134,7 @@ import Testing
             await #expect(throws: FileClientError.self) {
                 try await client.put("/f", as: Self.object, progress: first)
             }
-            #expect(first.counts.bytesStanding == Self.partBytes)
+            #expect(first.counts.bytesResumable == Self.partBytes)
             #expect(first.counts.bytesDone == 0)
             world.store.state.withLock { $0.partLimit = nil }
             let before = self.parts(world)
@@ -149,7 +149,7 @@ import Testing
         #expect(world.store.state.withLock { $0.uploads.isEmpty })
     }
 
-    @Test func `a file that changed begins anew, and the old upload is given up`() {
+    @Test func `a changed file starts over and aborts the old upload`() {
         let world = EdgeWorld()
         world.store.set("box", "other", [])
         world.store.state.withLock { $0.partLimit = 1 }
@@ -170,7 +170,7 @@ import Testing
         #expect(world.store.requests.contains { $0.hasPrefix("0 DELETE /box/large?uploadId=1") })
     }
 
-    @Test func `a part that is there with other bytes is sent again`() {
+    @Test func `an uploaded part with different content is sent again`() {
         let world = EdgeWorld()
         world.store.set("box", "other", [])
         world.store.state.withLock { $0.partLimit = 1 }
@@ -190,7 +190,7 @@ import Testing
         #expect(world.store.content("box", "large") == Self.content)
     }
 
-    @Test func `without a place to note it down an upload that fails leaves nothing`() {
+    @Test func `without a state directory a failed upload is aborted`() {
         let world = EdgeWorld()
         world.store.set("box", "other", [])
         world.store.state.withLock { $0.partLimit = 1 }
@@ -211,7 +211,7 @@ import Testing
     }
 
     @Test func `an interrupted get fetches only what is missing`() {
-        // One range is served, and what comes then is refused.
+        // The first range is served, and the next is refused.
         let world = EdgeWorld(troubles: [[.none, .status(.forbidden, retryAfter: nil)]])
         world.store.set("box", "large", Self.content)
         world.run(
@@ -225,7 +225,7 @@ import Testing
             try await client.get(
                 Self.object, into: "/out", progress: first, report: reports.sink)
             #expect(first.counts.filesFailed == 1)
-            #expect(first.counts.bytesStanding == Self.partBytes)
+            #expect(first.counts.bytesResumable == Self.partBytes)
             #expect(try await environment.names("/out").allSatisfy { $0.hasSuffix(".part") })
             let sent = world.store.state.withLock { $0.sentBytes }
             let second = TransferProgress()
@@ -241,7 +241,7 @@ import Testing
         }
     }
 
-    @Test func `bytes that arrive wrong are fetched anew, and then refused`() {
+    @Test func `a corrupt multipart download starts over`() {
         let world = EdgeWorld(troubles: [[.corrupt]])
         world.store.set("box", "large", Self.content)
         world.run(configure: Self.configure) { client, environment in
@@ -253,13 +253,13 @@ import Testing
         #expect(world.store.state.withLock { $0.sentBytes } == 2 * Self.content.count)
     }
 
-    @Test func `what the other side has is left alone when that is wanted`() {
+    @Test func `unchanged files are skipped on request`() {
         let world = EdgeWorld()
         world.run(configure: Self.configure) { client, environment in
             try await environment.write("/in/large", Self.content)
             try await environment.write("/in/small", [1, 2, 3])
             var options = TransferOptions()
-            options.skipsSame = true
+            options.skipsUnchanged = true
             options.verifies = true
             let box = RemotePath(bucket: "box")
             var counts: [TransferProgress.Counts] = []
@@ -271,19 +271,19 @@ import Testing
                 counts.append(progress.counts)
             }
             #expect(counts.map(\.filesDone) == [2, 0])
-            #expect(counts.map(\.filesSame) == [0, 2])
+            #expect(counts.map(\.filesUnchanged) == [0, 2])
             try await environment.write("/in/small", [1, 2, 4])
             let progress = TransferProgress()
             try await client.get(box, into: "/in", options: options, progress: progress) {
                 Issue.record("\($0)")
             }
             #expect(progress.counts.filesDone == 1)
-            #expect(progress.counts.filesSame == 1)
+            #expect(progress.counts.filesUnchanged == 1)
             #expect(try await environment.read("/in/small") == [1, 2, 3])
         }
     }
 
-    @Test func `only files that the filter wants travel`() throws {
+    @Test func `only files that the filter selects are transferred`() throws {
         let filter = PathFilter([
             PathFilter.Rule(try PathPattern("skipped"), includes: false),
             PathFilter.Rule(try PathPattern("*.txt"), includes: true),
@@ -344,7 +344,7 @@ import Testing
         #expect(world.store.content("box", "m/x/3") == Array("<a/x/3>".utf8))
     }
 
-    @Test func `an object is streamed as it is, over a cut connection too`() {
+    @Test func `streaming an object resumes after a lost connection`() {
         let world = EdgeWorld(troubles: [[.cutAfter(1000)], []])
         world.store.set("box", "large", Self.content)
         world.run { client, _ in

@@ -4,17 +4,17 @@ import Testing
 
 @Suite struct PathPatternTests {
     @Test(arguments: [
-        // A pattern may begin behind any slash, unless it begins at the top itself.
+        // A pattern matches after any slash, unless it is anchored by a leading one.
         ("a.txt", "a.txt", true), ("a.txt", "x/a.txt", true), ("a.txt", "xa.txt", false),
         ("/a.txt", "a.txt", true), ("/a.txt", "x/a.txt", false), ("b/c", "a/b/c", true),
         ("b/c", "ab/c", false),
-        // One star stays in its part, two do not.
+        // One star stays within a component; two cross slashes.
         ("*.o", "x/y.o", true), ("/*.o", "x/y.o", false), ("/**.o", "x/y.o", true),
         ("*", "a/b", true), ("/a*z", "abcz", true), ("/a*z", "ab/cz", false),
         ("/a**z", "ab/cz", true), ("?.c", "a.c", true), ("/?/c", "a/c", true),
         ("/a?c", "a/c", false), ("a/**/b", "a/b", true), ("a/**/b", "a/x/y/b", true),
         ("a/**/b", "axb", false), ("**/b", "b", true),
-        // What matches a folder matches all in it.
+        // A pattern that matches a folder matches its contents.
         ("build", "build/x/y", true), ("build", "a/build/x", true), ("build", "builds/x", false),
         ("build/", "build", false), ("build/", "build/x", true), ("/a/", "b/a/x", false),
         ("build/", "x/build/", true),
@@ -26,7 +26,7 @@ import Testing
         ("\\*", "*", true), ("\\*", "a", false), ("\\{a}", "{a}", true), ("[{]a", "{a", true),
         ("é*", "église", true), ("??", "日本", true),
     ])
-    func `a pattern matches as its table says`(
+    func `patterns match as documented`(
         pattern: String, path: String, isMatch: Bool
     ) throws {
         #expect(try PathPattern(pattern).matches(path) == isMatch, "\(pattern) over \(path)")
@@ -38,16 +38,16 @@ import Testing
         ("{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}", .tooManyAlternatives(limit: 64)),
         (String(repeating: "a", count: 1025), .tooLong(limitCharacters: 1024)),
     ])
-    func `a pattern that says nothing clear is refused`(text: String, error: PathPattern.Failure) {
+    func `an invalid pattern is refused`(text: String, error: PathPattern.Failure) {
         #expect(throws: error) { try PathPattern(text) }
     }
 
-    @Test func `no pattern takes long`() throws {
+    @Test func `a pathological pattern matches quickly`() throws {
         let pattern = try PathPattern(String(repeating: "*a", count: 100) + "b")
         #expect(!pattern.matches(String(repeating: "a", count: 1000)))
     }
 
-    /// Stars alone, tried one length after the other.
+    /// A backtracking matcher that supports only stars.
     private func oracle(_ pattern: Substring, _ path: Substring) -> Bool {
         guard let first = pattern.first else { return path.isEmpty || path.first == "/" }
         if first == "*" {
@@ -61,18 +61,18 @@ import Testing
         return path.first == first && self.oracle(pattern.dropFirst(), path.dropFirst())
     }
 
-    @Test func `random patterns agree with trying everything, and none traps`() throws {
+    @Test func `random patterns agree with a backtracking oracle and never trap`() throws {
         var generator = SeededGenerator(seed: 11)
-        func text(_ letters: [Character], _ most: UInt64) -> String {
-            let count = generator.next() % most + 1
+        func text(_ alphabet: [Character], _ maxLength: UInt64) -> String {
+            let count = generator.next() % maxLength + 1
             return String(
-                (0..<count).map { _ in letters[Int(generator.next() % UInt64(letters.count))] })
+                (0..<count).map { _ in alphabet[Int(generator.next() % UInt64(alphabet.count))] })
         }
         var matches = 0
         for _ in 0..<4000 {
             let stars = text(["a", "b", "*"], 6)
             let path = text(["a", "b", "/"], 8)
-            // Three stars are two; a slash at the end of the path is a folder's.
+            // The oracle handles neither three stars nor folder paths.
             guard !stars.contains("***"), path.last != "/" else { continue }
             let isMatch = try PathPattern("/" + stars).matches(path)
             #expect(isMatch == self.oracle(stars[...], path[...]), "\(stars) over \(path)")
@@ -102,14 +102,14 @@ import Testing
         #expect(!filter.wants("a/b.o"))
     }
 
-    @Test func `what no rule matches goes along, unless something is included`() throws {
+    @Test func `an unmatched path is selected unless there is an include rule`() throws {
         #expect(PathFilter.all.wants("a"))
         #expect(try self.filter("-b").wants("a"))
         #expect(try !self.filter("+b").wants("a"))
         #expect(try !self.filter("-c", "+b").wants("a"))
     }
 
-    @Test func `a folder is left out only when nothing in it can be wanted`() throws {
+    @Test func `a folder is skipped only if nothing in it can be selected`() throws {
         #expect(try self.filter("-.git").leavesOut(folder: "x/.git/"))
         #expect(try !self.filter("-.git").leavesOut(folder: "x/git/"))
         #expect(try !self.filter("-.git", "+*.c").leavesOut(folder: ".git/"))

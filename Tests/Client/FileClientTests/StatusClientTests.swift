@@ -17,54 +17,54 @@ private struct FixedStatus: HTTPResponder {
             try await exchange.respond(
                 OutgoingResponse(isStatus ? self.status : .notFound), body: Array(self.text.utf8))
         } catch {
-            // The client has gone.
+            // The client has disconnected.
         }
     }
 }
 
 @Suite struct StatusClientTests {
-    @Test func `every node is asked, and each that does not answer is told apart`() {
-        let good = #"{"node":7,"cluster":"ff","zone":"a","version":"1","promise":"p"}"#
+    @Test func `every node is queried, and each kind of failure is distinguished`() {
+        let good = #"{"node":7,"cluster":"ff","zone":"a","version":"1","durability":"p"}"#
         let answers: [FixedStatus?] = [
             FixedStatus(status: .ok, text: good), FixedStatus(status: .ok, text: "<html>"),
             FixedStatus(status: .unavailable, text: good), nil,
         ]
         let simulator = Simulator(seed: 3)
         var addresses: [SocketAddress] = []
-        for (index, answer) in answers.enumerated() {
+        for (index, result) in answers.enumerated() {
             let node = simulator.makeNode("n\(index)", host: "10.0.0.\(index + 1)")
             let address = SocketAddress(host: node.host, port: 9100)
             addresses.append(address)
-            guard let answer else { continue }
+            guard let result else { continue }
             let environment = node.environment
             environment.simulatedLoops[0].spawn {
                 do throws(StreamError) {
-                    _ = try await HTTPServer(environment, responder: answer).start(on: address)
+                    _ = try await HTTPServer(environment, responder: result).start(on: address)
                 } catch {
                     Issue.record(error)
                 }
             }
         }
         let environment = simulator.makeNode("user", host: "10.0.0.99").environment
-        let silent = simulator.makeNode("silent", host: "10.0.0.50")
-        addresses.append(SocketAddress(host: silent.host, port: 9100))
-        silent.powerCut()
-        let asked = addresses
+        let missing = simulator.makeNode("silent", host: "10.0.0.50")
+        addresses.append(SocketAddress(host: missing.host, port: 9100))
+        missing.powerCut()
+        let results = addresses
         simulator.spawn("ask", on: environment.simulatedLoops[0]) {
             do { try await environment.loops[0].sleep(for: .seconds(1)) } catch { return }
             let start = environment.now
-            let nodes = await StatusClient(environment, loop: environment.loops[0]).ask(asked)
-            #expect(nodes.map(\.address) == asked)
+            let nodes = await StatusClient(environment, loop: environment.loops[0]).query(results)
+            #expect(nodes.map(\.address) == results)
             var node: UInt32?
-            var faults: [NodeStatusError] = []
-            for answer in nodes.map(\.answer) {
-                switch answer {
+            var errors: [NodeStatusError] = []
+            for result in nodes.map(\.result) {
+                switch result {
                 case .success(let status): node = status.node
-                case .failure(let failure): faults.append(failure)
+                case .failure(let failure): errors.append(failure)
                 }
             }
             #expect(node == 7)
-            #expect(faults == [.malformed, .refused(status: 503), .unreachable, .noAnswer])
+            #expect(errors == [.malformed, .refused(status: 503), .unreachable, .noAnswer])
             #expect(environment.now - start <= .seconds(6))
         }
         #expect(simulator.run(for: .seconds(60)).unfinished == [])

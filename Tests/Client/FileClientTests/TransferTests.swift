@@ -8,7 +8,7 @@ import Synchronization
 import Testing
 
 @Suite struct TransferTests {
-    @Test func `a folder goes up below the prefix and comes down equal`() {
+    @Test func `a folder round-trips below a prefix`() {
         let world = EdgeWorld(troubles: [[], []], pageKeys: 2)
         let large = noise(3_000_000)
         world.run { client, environment in
@@ -37,7 +37,7 @@ import Testing
         #expect(world.store.keys("box") == ["p/a.txt", "p/deep/er/é +%.bin", "p/empty"])
     }
 
-    @Test func `as many files travel at once as there are jobs`() {
+    @Test func `the number of concurrent transfers equals the number of jobs`() {
         let world = EdgeWorld()
         for number in 0..<12 { world.store.set("box", "\(number)", noise(300_000)) }
         world.run { client, environment in
@@ -48,7 +48,7 @@ import Testing
         #expect(world.store.state.withLock { $0.maxAtOnce } == 4)
     }
 
-    @Test func `a write goes to the next edge when one is dead or silent`() {
+    @Test func `a write fails over when an edge is down or unresponsive`() {
         let world = EdgeWorld(troubles: [[], [], []])
         world.store.set("box", "k", [])
         world.edgeNodes[0].crash()
@@ -63,7 +63,7 @@ import Testing
         #expect(world.store.requests.allSatisfy { $0.hasPrefix("2 ") })
     }
 
-    @Test func `a write that no edge confirms is a fault`() {
+    @Test func `a write that no edge acknowledges fails`() {
         let world = EdgeWorld(troubles: [[], []])
         for node in world.edgeNodes { node.crash() }
         world.run { client, environment in
@@ -71,7 +71,7 @@ import Testing
             let error = await #expect(throws: FileClientError.self) {
                 try await client.put("/f", as: RemotePath(bucket: "box", key: "k"))
             }
-            guard case .noEdgeAnswered("/f", _, .unreachable, nil, let attempts) = error else {
+            guard case .retriesExhausted("/f", _, .unreachable, nil, let attempts) = error else {
                 Issue.record("\(String(describing: error))")
                 return
             }
@@ -79,7 +79,7 @@ import Testing
         }
     }
 
-    @Test func `an edge that is overloaded is asked again after its rest`() {
+    @Test func `an overloaded edge is retried after its Retry-After`() {
         let world = EdgeWorld(troubles: [
             [.status(.unavailable, retryAfter: 3), .status(.internalError, retryAfter: nil)]
         ])
@@ -113,18 +113,18 @@ import Testing
         let content = noise(9_000_000)
         world.run { client, environment in
             try await environment.write("/f", content)
-            var faults: [FileClientError] = []
+            var errors: [FileClientError] = []
             for number in 0..<2 {
                 do throws(FileClientError) {
                     try await client.put("/f", as: RemotePath(bucket: "box", key: "k\(number)"))
                 } catch {
-                    faults.append(error)
+                    errors.append(error)
                 }
             }
-            // One of the two edges kept other bytes, and no signed hash could have told it so.
-            #expect(faults.count == 1)
-            guard case .storedDifferently(_, let sent, _) = faults.first else {
-                Issue.record("\(faults)")
+            // One edge stored altered bytes, and had no signed hash to detect that.
+            #expect(errors.count == 1)
+            guard case .uploadChecksumMismatch(_, let sent, _) = errors.first else {
+                Issue.record("\(errors)")
                 return
             }
             #expect(sent == Hex.encode(SHA256.hash(content)))
@@ -132,7 +132,7 @@ import Testing
         #expect(world.store.payloads.contains("UNSIGNED-PAYLOAD"))
     }
 
-    @Test func `in clear text the signature covers the bytes, however many`() {
+    @Test func `without TLS the signature covers a body of any size`() {
         let world = EdgeWorld()
         world.store.set("box", "k", [])
         let content = noise(9_000_000)
@@ -163,7 +163,7 @@ import Testing
         #expect(world.store.keys("box") == ["k"])
     }
 
-    @Test func `an interrupted download leaves no half of a file`() {
+    @Test func `an interrupted download leaves no partial file`() {
         let world = EdgeWorld()
         world.store.set("box", "k", noise(30_000_000))
         world.run { client, environment in
@@ -186,7 +186,7 @@ import Testing
         }
     }
 
-    @Test func `a store that kept other bytes is found out`() {
+    @Test func `a checksum mismatch after an upload is detected`() {
         let world = EdgeWorld(troubles: [[.storeWrongly, .storeWronglyAndSaysMD5]])
         world.store.set("box", "k", [])
         world.run { client, environment in
@@ -195,14 +195,14 @@ import Testing
             for (sent, stored) in [
                 (SHA256.hash([1]), SHA256.hash([1, 0])), (MD5.hash([1]), MD5.hash([1, 0])),
             ] {
-                let error = FileClientError.storedDifferently(
+                let error = FileClientError.uploadChecksumMismatch(
                     subject: "box/k", sent: Hex.encode(sent), stored: Hex.encode(stored))
                 await #expect(throws: error) { try await client.put("/f", as: object) }
             }
         }
     }
 
-    @Test func `a download goes on at the next edge where the first one died`() {
+    @Test func `a download resumes on the next edge`() {
         let world = EdgeWorld(troubles: [[.cutAfter(2_500_000)], [.cutAfter(100)]])
         let content = noise(6_000_000)
         world.store.set("box", "k", content)
@@ -216,7 +216,7 @@ import Testing
         }
     }
 
-    @Test func `bytes that were changed on the way are fetched again`() {
+    @Test func `a corrupt download is retried`() {
         let world = EdgeWorld(troubles: [[.corrupt]])
         world.store.set("box", "k", noise(50_000))
         world.run { client, environment in
@@ -226,7 +226,7 @@ import Testing
         #expect(world.store.requests == ["0 GET /box/k", "0 GET /box/k"])
     }
 
-    @Test func `bytes that stay wrong are named and leave nothing behind`() {
+    @Test func `a persistently corrupt download is reported and leaves nothing behind`() {
         let world = EdgeWorld(troubles: [[.corrupt, .corrupt]])
         world.store.set("box", "p/k", noise(50_000))
         world.store.set("box", "p/l", [1])
@@ -248,7 +248,7 @@ import Testing
         }
     }
 
-    @Test func `a key that would leave the directory is refused and the others come`() {
+    @Test func `a key that would escape the directory is refused while the others download`() {
         let world = EdgeWorld()
         for key in ["p/../x", "p/good", "p//x", "p/a/../../x"] {
             world.store.set("box", key, [1])
@@ -262,24 +262,24 @@ import Testing
             #expect(progress.counts.filesFailed == 3)
             #expect(
                 reports.events.contains(
-                    .failed(.noDownloadPlace(subject: "box/p/../x", .dotSegment))))
+                    .failed(.invalidDownloadPath(subject: "box/p/../x", .dotSegment))))
             #expect(try await environment.names("/home") == ["out"])
             #expect(try await environment.names("/home/out") == ["good"])
         }
     }
 
-    @Test func `a name that nothing has is not an empty success`() {
+    @Test func `downloading a missing path is an error`() {
         let world = EdgeWorld()
         world.store.set("box", "pq", [1])
         world.run { client, environment in
             let path = RemotePath(bucket: "box", key: "p")
-            await #expect(throws: FileClientError.nothingThere(path)) {
+            await #expect(throws: FileClientError.noSuchObject(path)) {
                 try await client.get(path, into: "/out", progress: TransferProgress()) { _ in }
             }
         }
     }
 
-    @Test func `removing a folder leaves its neighbours, removing a bucket leaves nothing`() {
+    @Test func `removing a folder leaves its siblings, and removing a bucket leaves nothing`() {
         let world = EdgeWorld(pageKeys: 2)
         for key in ["p", "p/1", "p/2", "p/3", "pq", "z"] { world.store.set("box", key, [1]) }
         world.run { client, environment in
@@ -294,7 +294,7 @@ import Testing
         }
     }
 
-    @Test func `an object that stays in one bucket does not keep another bucket`() {
+    @Test func `a failure in one bucket does not prevent removing another`() {
         let world = EdgeWorld()
         world.store.set("one", "stays", [1])
         world.store.set("two", "goes", [1])
@@ -310,7 +310,7 @@ import Testing
         }
     }
 
-    @Test func `many objects go by few requests, and each that stays is told of`() {
+    @Test func `objects are removed in batches, and each failure is reported`() {
         let world = EdgeWorld()
         let keys = (0..<600).map { "p/\($0) &\n" }
         for key in keys + ["p/stays"] { world.store.set("box", key, [1]) }
@@ -345,19 +345,19 @@ import Testing
         #expect(world.store.keys("box") == ["p/1"])
     }
 
-    @Test func `while no edge answers somebody is told why, and the reason stays in the end`() {
+    @Test func `retries are reported, and the final error keeps the edge's reason`() {
         let refusals = [FakeEdge.Trouble?](
             repeating: .status(.unavailable, retryAfter: nil), count: 100)
         let world = EdgeWorld(troubles: [refusals, []])
         world.store.set("box", "k", [])
         world.edgeNodes[1].crash()
-        let told = Mutex<[EdgeTrouble]>([])
-        world.run(configure: { $0.waits = { trouble in told.withLock { $0.append(trouble) } } }) {
+        let told = Mutex<[FailedAttempt]>([])
+        world.run(configure: { $0.onRetry = { trouble in told.withLock { $0.append(trouble) } } }) {
             client, environment in
             let error = await #expect(throws: FileClientError.self) {
                 try await client.objects.put(bytes: [1], as: RemotePath(bucket: "box", key: "k"))
             }
-            guard case .noEdgeAnswered(_, let edge, .overloaded, .some, _) = error else {
+            guard case .retriesExhausted(_, let edge, .overloaded, .some, _) = error else {
                 Issue.record("\(String(describing: error))")
                 return
             }
@@ -374,7 +374,7 @@ import Testing
             try await environment.write("/b/same", [2])
             let refusal = UploadPlan.Refusal.sameKey(
                 "same", first: "/a/same", second: "/b/same")
-            await #expect(throws: FileClientError.noUploadPlace(refusal)) {
+            await #expect(throws: FileClientError.invalidUploadKey(refusal)) {
                 try await client.put(
                     ["/a", "/b"], to: RemotePath(bucket: "box"), progress: TransferProgress()
                 ) { _ in }
@@ -383,7 +383,7 @@ import Testing
         #expect(world.store.requests == [])
     }
 
-    @Test func `small objects travel between memory and the edges, checked like files`() {
+    @Test func `in-memory objects are verified like files`() {
         let world = EdgeWorld(troubles: [[.status(.badGateway, retryAfter: nil)]])
         world.store.set("box", "k", [])
         world.run { client, environment in
@@ -391,7 +391,7 @@ import Testing
             #expect(try await client.objects.bytes(of: object, limit: 100) == nil)
             try await client.objects.put(bytes: [1, 2, 3], as: object)
             #expect(try await client.objects.bytes(of: object, limit: 3) == [1, 2, 3])
-            let tooLarge = FileClientError.answerTooLarge(subject: "box/new", limitBytes: 2)
+            let tooLarge = FileClientError.responseTooLarge(subject: "box/new", limitBytes: 2)
             await #expect(throws: tooLarge) {
                 try await client.objects.bytes(of: object, limit: 2)
             }
@@ -407,7 +407,7 @@ import Testing
         }
     }
 
-    @Test func `links come in order from the edge that made them`() {
+    @Test func `links are returned in order with the address of their edge`() {
         let world = EdgeWorld(troubles: [[], []])
         world.run { client, environment in
             let links = try await client.links.create(
@@ -430,7 +430,7 @@ import Testing
         }
     }
 
-    @Test func `the same seed makes the same transfer`() {
+    @Test func `the same seed produces the same transfer`() {
         let hashes = (0..<2).map { _ in
             let world = EdgeWorld(seed: 5, troubles: [[.cutAfter(10)], []], pageKeys: 3)
             for number in 0..<10 { world.store.set("box", "p/\(number)", noise(3000)) }

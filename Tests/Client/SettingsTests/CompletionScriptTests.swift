@@ -13,7 +13,7 @@ import Testing
                 name: "node", summary: "run", parser: OptionParser(), verbs: ["add", "list"]),
         ])
 
-    @Test func `every shell learns the commands, their options and their verbs`() {
+    @Test func `every shell's script has the commands, options and verbs`() {
         let bash = self.script.text(for: .bash)
         #expect(bash.contains("verbs='put node'"))
         #expect(bash.contains("options='--include --jobs --quiet --help'"))

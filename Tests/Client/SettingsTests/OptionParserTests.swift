@@ -10,7 +10,7 @@ import Testing
         ["--jobs", "4", "--quiet", "box"], ["box", "--quiet", "--jobs=4"],
         ["--quiet", "box", "--jobs", "4"],
     ])
-    func `options may stand anywhere and be written two ways`(words: [String]) throws {
+    func `options can appear anywhere, with or without an equals sign`(words: [String]) throws {
         let parsed = try self.parser.parse(words)
         #expect(parsed.value("jobs") == "4")
         #expect(parsed.flag("quiet"))
@@ -44,13 +44,13 @@ import Testing
         (["--quiet=yes", "b"], .unexpectedValue("--quiet")),
         (["--quiet"], .missingOperand("BUCKET")), ([], .missingOperand("BUCKET")),
         (["a", "b", "c"], .unexpectedOperand("c")),
-        (["a", "--help", "b", "c"], .helpWanted), (["-h"], .helpWanted),
+        (["a", "--help", "b", "c"], .helpRequested), (["-h"], .helpRequested),
     ])
-    func `what is wrong is said`(words: [String], error: OptionError) {
+    func `invalid arguments throw a specific error`(words: [String], error: OptionError) {
         #expect(throws: error) { try self.parser.parse(words) }
     }
 
-    @Test func `options that may come again keep the order of the words`() throws {
+    @Test func `repeatable options keep their order`() throws {
         let parser = OptionParser(flags: ["quiet"], lists: ["in", "out"])
         let parsed = try parser.parse(["--in", "a", "--out=b", "--quiet", "--in", "--c"])
         #expect(parsed.repeated.map(\.name) == ["in", "out", "in"])
@@ -62,7 +62,9 @@ import Testing
     @Test func `a message names the option`() {
         #expect(
             OptionError.unknown("--job", nearest: "--jobs").description
-                == "unknown option --job; did you mean --jobs?")
-        #expect(OptionError.repeated("--jobs").description == "--jobs is given twice")
+                == "unknown option '--job'; did you mean '--jobs'?")
+        #expect(
+            OptionError.repeated("--jobs").description
+                == "option '--jobs' cannot be used more than once")
     }
 }

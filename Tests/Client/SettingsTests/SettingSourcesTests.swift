@@ -23,7 +23,7 @@ import Testing
         ("= x", .malformed(line: 1)), ("jobs = 1\njobs = 1", .repeated("jobs", line: 2)),
         ("colour = red", .unknown("colour", line: 1)),
     ])
-    func `a settings file that says nothing clear is refused`(
+    func `a malformed settings file is rejected`(
         text: String, error: SettingsFile.Failure
     ) {
         #expect(throws: error) { try self.file(text) }
@@ -35,7 +35,7 @@ import Testing
         }
     }
 
-    @Test func `options win over variables, and these over the file`() throws {
+    @Test func `options override variables, which override the file`() throws {
         let parser = OptionParser(values: ["jobs", "edges"])
         let file = try self.file("jobs = 1\nedges = file\nspan = 2h")
         let variables = ["HOLDFAST_JOBS": "2", "HOLDFAST_EDGES": ""]
@@ -72,7 +72,7 @@ import Testing
             try SettingSources(options: bare, variables: variables).isOn("compression") == isOn)
         #expect(try SettingSources(options: bare).isOn("compression") == nil)
         #expect(
-            throws: SettingsError.malformed("--compression", value: "yes", wanted: "on or off")
+            throws: SettingsError.malformed("--compression", value: "yes", expected: "on or off")
         ) {
             let options = try OptionParser(values: ["compression"]).parse(["--compression=yes"])
             _ = try SettingSources(options: options).isOn("compression")
@@ -80,17 +80,18 @@ import Testing
     }
 
     @Test(arguments: [("90s", 90), ("15m", 900), ("1h", 3600), ("7d", 604_800)])
-    func `spans of time have a unit`(text: String, seconds: Int64) throws {
+    func `durations have a unit`(text: String, seconds: Int64) throws {
         let parser = OptionParser(values: ["expires"])
         let sources = SettingSources(options: try parser.parse(["--expires", text]))
         #expect(try sources.seconds("expires", in: 1...604_800) == seconds)
+        #expect(DurationText.format(seconds) == text)
     }
 
     @Test(arguments: ["", "1", "h", "-1h", "1.5h", "1w", "9223372036854775807d"])
-    func `what is no span of time is an error`(text: String) throws {
+    func `an invalid duration is an error`(text: String) throws {
         let parser = OptionParser(values: ["expires"])
         let sources = SettingSources(options: try parser.parse(["--expires=\(text)"]))
-        #expect(throws: SettingsError.notASpan("--expires", value: text)) {
+        #expect(throws: SettingsError.invalidDuration("--expires", value: text)) {
             try sources.seconds("expires", in: 1...604_800)
         }
     }
@@ -145,7 +146,17 @@ import Testing
         #expect(settings.authorities == "PEM")
     }
 
-    @Test func `the secret is found at the strongest place and never shown`() throws {
+    @Test func `a session saved by an earlier release is still accepted`() throws {
+        let session = "edges = a:1\nperson = ada\ntoken = t\n"  // legacy name
+        let settings = try self.settings(["--config", "/session"], files: ["/session": session])
+        guard case .session(let token) = settings.options.credentials else {
+            Issue.record("the session isn't used")
+            return
+        }
+        #expect(token.secret == "t")
+    }
+
+    @Test func `the secret follows precedence and is never printed`() throws {
         let variables = [
             "HOLDFAST_EDGES": "a:1", "HOLDFAST_KEY": "k", "HOLDFAST_SECRET": "variable",
         ]
@@ -161,21 +172,24 @@ import Testing
     }
 
     @Test(arguments: [
-        ([:], "edges is not set: give --edges or set HOLDFAST_EDGES"),
-        (["HOLDFAST_EDGES": "a:1"], "key is not set: give --key or set HOLDFAST_KEY"),
+        ([:], "edges is not set: pass --edges or set HOLDFAST_EDGES"),
+        (["HOLDFAST_EDGES": "a:1"], "key is not set: pass --key or set HOLDFAST_KEY"),
         (
             ["HOLDFAST_EDGES": "a:1", "HOLDFAST_KEY": "k"],
             "secret is not set: set HOLDFAST_SECRET"
         ),
         (
             ["HOLDFAST_EDGES": "a:1,b", "HOLDFAST_KEY": "k", "HOLDFAST_SECRET": "s"],
-            "HOLDFAST_EDGES: b is not an edge: http://host:port, https://host:port or host:port"
+            "HOLDFAST_EDGES: invalid value 'b': expected http://host:port, https://host:port or "
+                + "host:port"
         ),
         (
-            ["HOLDFAST_CONFIG": "/none"], "HOLDFAST_CONFIG: /none cannot be read"
+            ["HOLDFAST_CONFIG": "/none"], "HOLDFAST_CONFIG: cannot read /none"
         ),
     ])
-    func `what is missing or wrong is named`(variables: [String: String], message: String) {
+    func `a missing or invalid setting is named in the error`(
+        variables: [String: String], message: String
+    ) {
         let error = #expect(throws: SettingsError.self) {
             try self.settings(variables: variables)
         }

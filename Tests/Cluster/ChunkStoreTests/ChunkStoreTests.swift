@@ -49,7 +49,7 @@ struct ChunkStoreTests {
         }
     }
 
-    @Test func `other bytes under a name that is taken are refused, and harm nothing`() {
+    @Test func `different content under an existing name is refused and harms nothing`() {
         let machine = StoreMachine()
         machine.run { store in
             let chunk = TestChunk(1, plainBytes: 5000)
@@ -63,7 +63,7 @@ struct ChunkStoreTests {
                 Issue.record("the other bytes were answered with \(answer)")
                 return
             }
-            #expect(reason.contains("with other bytes"))
+            #expect(reason.contains("with different content"))
             #expect(await store.holds(chunk))
         }
     }
@@ -79,7 +79,7 @@ struct ChunkStoreTests {
         }
     }
 
-    @Test func `stored is said only when the sync is over`() {
+    @Test func `a put is acknowledged only after its sync`() {
         let machine = StoreMachine()
         machine.node.disk.conditions.syncTime = .seconds(2)...(.seconds(2))
         machine.run { store in
@@ -103,7 +103,7 @@ struct ChunkStoreTests {
         #expect(ChunkStore.diskFailureStatus == 70)
     }
 
-    @Test func `the same chunk is kept once, whenever it comes again`() {
+    @Test func `a repeated put stores the chunk once`() {
         let machine = StoreMachine()
         machine.run { store in
             let chunk = TestChunk(1)
@@ -119,7 +119,7 @@ struct ChunkStoreTests {
         #expect(size.map { ($0 + 4095) / 4096 } == 2, "two records of one page each")
     }
 
-    @Test func `a chunk whose copy has rotted is written anew when it comes again`() {
+    @Test func `a repeated put replaces a corrupt copy`() {
         let machine = StoreMachine()
         machine.run { store in
             let chunk = TestChunk(1)
@@ -136,7 +136,7 @@ struct ChunkStoreTests {
         }
     }
 
-    @Test func `bytes that are not as their checksums say are refused with the frame`() {
+    @Test func `a checksum mismatch is refused and names the frame`() {
         let machine = StoreMachine()
         machine.run { store in
             let chunk = TestChunk(1, plainBytes: 3 * 65_536)
@@ -156,7 +156,7 @@ struct ChunkStoreTests {
         }
     }
 
-    @Test func `over its budget of memory a store refuses, and takes chunks again once drained`() {
+    @Test func `a store over its memory budget refuses chunks until it has drained`() {
         let machine = StoreMachine(intakeBudgetBytes: 100_000)
         machine.run { store in
             let chunks = (1...10).map { TestChunk($0, plainBytes: 40_000) }
@@ -170,7 +170,7 @@ struct ChunkStoreTests {
         }
     }
 
-    @Test func `a flipped bit is found, and the frame it lies in is named`() throws {
+    @Test func `a flipped bit is detected and its frame is reported`() throws {
         let machine = StoreMachine()
         let chunk = TestChunk(1, plainBytes: 4 * 65_536)
         machine.run { store in
@@ -182,8 +182,8 @@ struct ChunkStoreTests {
             let good = chunk.sealed(frames: 0..<2) + chunk.sealed(frames: 3..<4)
             let isRest = whole == (chunk.found(bad: [2]), good)
             #expect(isRest, "the other frames are served")
-            let sound = await store.read(ReadChunkRequest(name: chunk.name, frames: 0..<2))
-            let isSame = sound.1 == chunk.sealed(frames: 0..<2)
+            let intact = await store.read(ReadChunkRequest(name: chunk.name, frames: 0..<2))
+            let isSame = intact.1 == chunk.sealed(frames: 0..<2)
             #expect(isSame)
             machine.node.disk.flipBits(1, in: path, at: 9)
             let rotten = await store.read(chunk)
@@ -192,7 +192,7 @@ struct ChunkStoreTests {
         }
     }
 
-    @Test func `a directory in use is refused to a second store, until the first is closed`() {
+    @Test func `a directory is locked until its store is closed`() {
         let machine = StoreMachine()
         machine.run { store in
             await #expect(throws: ChunkStoreError.inUse(directory: "/chunks")) {
@@ -205,7 +205,7 @@ struct ChunkStoreTests {
         }
     }
 
-    @Test func `closing finishes the chunks that wait and refuses new ones`() {
+    @Test func `closing commits queued chunks and refuses new ones`() {
         let machine = StoreMachine()
         let chunks = (1...5).map { TestChunk($0) }
         let answers = Notes<[PutChunkAnswer]>()

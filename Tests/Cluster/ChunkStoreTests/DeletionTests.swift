@@ -6,7 +6,7 @@ import SimulatedRuntime
 import Telemetry
 import Testing
 
-/// What is deleted stays deleted, and gives its room back.
+/// Deletes are permanent and free disk space.
 struct DeletionTests {
     private static let chunks = (1...8).map { TestChunk($0, plainBytes: 9000) }
 
@@ -15,7 +15,8 @@ struct DeletionTests {
         let unreferenced = [Self.chunks[1], Self.chunks[4]]
         machine.run { store in
             for chunk in Self.chunks { #expect(await store.put(chunk) == .stored) }
-            try await store.delete(unreferenced.map(\.name) + [ChunkName(incarnation: 9, counter: 9)])
+            try await store.delete(
+                unreferenced.map(\.name) + [ChunkName(incarnation: 9, counter: 9)])
             #expect(store.counters.chunksDeleted.value == 2)
             await Self.check(store, without: unreferenced)
             try await store.delete(unreferenced.map(\.name))
@@ -44,16 +45,16 @@ struct DeletionTests {
         #expect(status.chunks == UInt64(Self.chunks.count - names.count))
     }
 
-    @Test func `the room of deleted chunks comes back, and no other byte changes`() {
+    @Test func `the space of deleted chunks is reclaimed, and no other byte changes`() {
         let machine = StoreMachine()
         machine.run { store in
             for chunk in Self.chunks { #expect(await store.put(chunk) == .stored) }
-            await store.upkeepFinished()
+            await store.maintenanceFinished()
             let before = machine.node.disk.usedBytes
             try await store.delete(Self.chunks.prefix(6).map(\.name))
-            await store.upkeepFinished()
-            #expect(store.counters.bytesGivenBack.value == 6 * 12_288)
-            // The rows of the index and the tombstone take a little.
+            await store.maintenanceFinished()
+            #expect(store.counters.bytesReclaimed.value == 6 * 12_288)
+            // The index rows and the tombstone take some space.
             #expect(machine.node.disk.usedBytes + 60_000 < before)
             let usage = try #require(try await store.usages().first)
             #expect(usage.liveBytes == 2 * 12_288)
@@ -85,21 +86,21 @@ struct DeletionTests {
         }
     }
 
-    @Test func `a chunk stored again behind its tombstone stays, through every restart`() throws {
+    @Test func `a chunk stored again after its tombstone survives restarts`() throws {
         let machine = StoreMachine()
         let chunk = Self.chunks[0]
         machine.run { store in
             #expect(await store.put(chunk) == .stored)
             try await store.delete([chunk.name])
             #expect(await store.put(chunk) == .stored)
-            await store.upkeepFinished()
+            await store.maintenanceFinished()
             #expect(await store.holds(chunk))
         }
         try machine.loseIndex()
         machine.run { store in #expect(await store.holds(chunk)) }
     }
 
-    @Test func `an inventory shows every chunk once, in the order of names, page by page`() {
+    @Test func `an inventory pages through every chunk once, in name order`() {
         let machine = StoreMachine()
         machine.run { store in
             for chunk in Self.chunks.reversed() { #expect(await store.put(chunk) == .stored) }
@@ -121,13 +122,13 @@ struct DeletionTests {
         }
     }
 
-    @Test func `a check names the bad frames of a chunk, and all where its header is bad`() {
+    @Test func `a check lists the bad frames, or all frames if the header is corrupt`() {
         let machine = StoreMachine()
         let chunk = TestChunk(1, plainBytes: 3 * 65_536)
         machine.run { store in
             #expect(await store.put(chunk) == .stored)
-            let sound = await store.check(chunk.name)
-            #expect(sound == .sound(sealedBytes: UInt32(chunk.sealed.count)))
+            let intact = await store.check(chunk.name)
+            #expect(intact == .intact(sealedBytes: UInt32(chunk.sealed.count)))
             machine.node.disk.flipBits(1, in: machine.segments[0], at: 100_000)
             #expect(await store.check(chunk.name) == .bad(frames: [1]))
             machine.node.disk.flipBits(1, in: machine.segments[0], at: 9)
@@ -137,23 +138,23 @@ struct DeletionTests {
     }
 
     @Test
-    func `on a disk without any room chunks are deleted, and stored again in what that frees`() {
+    func `a completely full disk allows deletes, and then puts into the freed space`() {
         let machine = StoreMachine(
             capacityBytes: 2 << 20, segmentBytes: 512 << 10, reserveBytes: 128 << 10)
         let many = (1...200).map { TestChunk($0, plainBytes: 15_000) }
         machine.run { store in
-            await store.upkeepFinished()
+            await store.maintenanceFinished()
             var stored: [TestChunk] = []
             for chunk in many where await store.put(chunk) == .stored { stored.append(chunk) }
             #expect(stored.count < many.count)
             await store.close()
-            // Somebody else takes the reserve, to the last page.
+            // Another writer uses up the reserve.
             let disk = machine.node.disk
             disk.capacityBytes = disk.usedBytes
             let again = try await machine.open()
             #expect(await again.put(TestChunk(900)) == .full)
             try await again.delete(stored.prefix(stored.count / 2).map(\.name))
-            await again.upkeepFinished()
+            await again.maintenanceFinished()
             #expect(disk.freeBytes > 256 << 10)
             #expect(await again.put(TestChunk(900)) == .stored)
             await again.close()

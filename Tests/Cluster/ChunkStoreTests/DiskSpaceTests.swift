@@ -6,9 +6,9 @@ import SimulatedRuntime
 import Telemetry
 import Testing
 
-/// Segments, and what a disk without room does to them.
+/// Segment allocation, and full disks.
 struct DiskSpaceTests {
-    @Test func `a full segment is ended at its true size and the next is begun`() throws {
+    @Test func `a full segment is truncated to its content and a new one is started`() throws {
         let machine = StoreMachine(segmentBytes: 64 << 10)
         let chunks = (1...12).map { TestChunk($0, plainBytes: 15_000) }
         machine.run { store in
@@ -22,7 +22,7 @@ struct DiskSpaceTests {
     }
 
     @Test(arguments: [false, true])
-    func `what a segment had reserved is given back when it is closed, or at the next start`(
+    func `preallocated space is released on close or at the next start`(
         isKilled: Bool
     ) {
         let machine = StoreMachine()
@@ -36,7 +36,7 @@ struct DiskSpaceTests {
         machine.run { store in #expect(await store.holds(TestChunk(1))) }
     }
 
-    @Test func `without room beside the reserve chunks are refused, until there is`() {
+    @Test func `chunks are refused while only the reserve is free`() {
         let machine = StoreMachine(
             capacityBytes: 200 << 10, segmentBytes: 64 << 10, reserveBytes: 64 << 10)
         let chunks = (1...12).map { TestChunk($0, plainBytes: 15_000) }
@@ -51,7 +51,7 @@ struct DiskSpaceTests {
             #expect(machine.segments.count == (stored + 3) / 4, "a refusal leaves no file behind")
             for chunk in chunks.prefix(stored) {
                 #expect(await store.holds(chunk))
-                #expect(await store.put(chunk) == .stored, "what is there needs no room")
+                #expect(await store.put(chunk) == .stored, "an existing chunk needs no space")
             }
             machine.node.disk.capacityBytes = 1 << 20
             for chunk in chunks { #expect(await store.put(chunk) == .stored) }
@@ -63,7 +63,7 @@ struct DiskSpaceTests {
     }
 
     @Test(arguments: 1...12 as ClosedRange<UInt64>)
-    func `a chunk of a group stays when there is no room for the segment behind it`(seed: UInt64) {
+    func `a committed chunk survives when the next segment does not fit`(seed: UInt64) {
         let machine = StoreMachine(
             seed: seed, capacityBytes: 80 << 10, segmentBytes: 64 << 10)
         let chunks = (1...6).map { TestChunk($0, plainBytes: 15_000) }
@@ -84,7 +84,7 @@ struct DiskSpaceTests {
         }
     }
 
-    @Test func `a disk that somebody else filled refuses chunks and goes on serving them`() {
+    @Test func `a disk filled by another writer refuses puts and still serves reads`() {
         let machine = StoreMachine()
         machine.run { store in
             #expect(await store.put(TestChunk(1)) == .stored)

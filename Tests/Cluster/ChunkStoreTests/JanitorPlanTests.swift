@@ -5,7 +5,7 @@ import Testing
 
 struct JanitorPlanTests {
     private static let holders = [NodeID(1), NodeID(2), NodeID(3)]
-    private static let since = ChunkLife.Unreferenced(
+    private static let since = ChunkLifecycle.Unreferenced(
         index: LogIndex(1), time: Timestamp(milliseconds: 1))
 
     private func finding(
@@ -17,58 +17,59 @@ struct JanitorPlanTests {
     }
 
     private func present(
-        _ life: ChunkLife, holders: [NodeID] = Self.holders, repair: ChunkRepair? = nil
+        _ lifecycle: ChunkLifecycle, holders: [NodeID] = Self.holders, repair: ChunkRepair? = nil
     ) -> ChunkState {
-        .present(ChunkRow(life: life, sealedLength: 116, holders: holders, repair: repair))
+        .present(
+            ChunkRow(lifecycle: lifecycle, sealedLength: 116, holders: holders, repair: repair))
     }
 
-    /// The chunk's life, and what is made of a copy that its row names and of another.
-    private typealias Case = (ChunkLife, JanitorPlan.Finding, JanitorPlan.Finding)
+    /// A chunk's lifecycle, and the findings for a listed and an unlisted copy.
+    private typealias Case = (ChunkLifecycle, JanitorPlan.Finding, JanitorPlan.Finding)
 
     private static let cases: [Case] = [
-        (.referenced(1), .inOrder, .unnamed),
-        (.unreferenced(since), .inOrder, .unnamed),
-        (.condemned(since), .inOrder, .unnamed),
-        (.authorised([NodeID(1)]), .inOrder, .unnamed),
-        (.authorised([NodeID(2)]), .unnamed, .unnamed),
-        (.deleted(at: Timestamp(milliseconds: 1)), .unnamed, .unnamed),
+        (.referenced(1), .expected, .orphaned),
+        (.unreferenced(since), .expected, .orphaned),
+        (.markedForDeletion(since), .expected, .orphaned),
+        (.authorised([NodeID(1)]), .expected, .orphaned),
+        (.authorised([NodeID(2)]), .orphaned, .orphaned),
+        (.deleted(at: Timestamp(milliseconds: 1)), .orphaned, .orphaned),
     ]
 
     @Test(arguments: Self.cases)
-    func `what a store makes of its copy depends on the chunk's life and on whom its row names`(
-        life: ChunkLife, named: JanitorPlan.Finding, other: JanitorPlan.Finding
+    func `a finding depends on the chunk's lifecycle and on which nodes its row lists`(
+        lifecycle: ChunkLifecycle, named: JanitorPlan.Finding, other: JanitorPlan.Finding
     ) {
-        #expect(self.finding(self.present(life), on: 1) == named)
-        #expect(self.finding(self.present(life), on: 9) == other)
+        #expect(self.finding(self.present(lifecycle), on: 1) == named)
+        #expect(self.finding(self.present(lifecycle), on: 9) == other)
     }
 
-    @Test func `who owes a copy, or is to delete one, has heard of it already`() {
+    @Test func `a pending copy or deletion is not orphaned`() {
         var repair = ChunkRepair(since: Timestamp(milliseconds: 1))
-        repair.owing = [NodeID(8)]
-        repair.leaving = [NodeID(9)]
+        repair.pendingCopies = [NodeID(8)]
+        repair.pendingDeletions = [NodeID(9)]
         let row = self.present(.referenced(1), repair: repair)
-        #expect(self.finding(row, on: 8) == .inOrder)
-        #expect(self.finding(row, on: 9) == .inOrder)
+        #expect(self.finding(row, on: 8) == .expected)
+        #expect(self.finding(row, on: 9) == .expected)
     }
 
-    @Test func `a copy that no row names stays while a named one cannot be reached`() {
+    @Test func `an unlisted copy is kept while a holder is unreachable`() {
         #expect(self.finding(self.present(.referenced(1)), on: 9, down: [2]) == .surplus)
-        #expect(self.finding(self.present(.referenced(1)), on: 9, age: .seconds(1)) == .inOrder)
+        #expect(self.finding(self.present(.referenced(1)), on: 9, age: .seconds(1)) == .expected)
     }
 
-    @Test func `a copy of a chunk that has no other is told of at once`() {
+    @Test func `an unlisted last copy is reported at once`() {
         let row = self.present(.referenced(1), holders: [])
-        #expect(self.finding(row, on: 9, age: .zero) == .unnamed)
+        #expect(self.finding(row, on: 9, age: .zero) == .orphaned)
     }
 
-    @Test func `a chunk without a row is told of only when it is too old for an upload`() {
-        #expect(self.finding(.absent, on: 1, age: .seconds(99)) == .inOrder)
-        #expect(self.finding(.absent, on: 1, age: .seconds(100)) == .unnamed)
+    @Test func `a chunk without a row is orphaned only after the grace period`() {
+        #expect(self.finding(.absent, on: 1, age: .seconds(99)) == .expected)
+        #expect(self.finding(.absent, on: 1, age: .seconds(100)) == .orphaned)
         // A clock that was set back since the chunk was stored.
-        #expect(self.finding(.absent, on: 1, age: .seconds(-5)) == .inOrder)
+        #expect(self.finding(.absent, on: 1, age: .seconds(-5)) == .expected)
     }
 
-    @Test func `of a chunk that another group decides on, nothing is made`() {
+    @Test func `a chunk whose slot has moved is skipped`() {
         #expect(self.finding(.slotNotOwned, on: 1) == .elsewhere)
     }
 }

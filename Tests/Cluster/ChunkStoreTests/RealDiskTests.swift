@@ -8,7 +8,7 @@ import RocksStore
 import Telemetry
 import Testing
 
-/// The same store on the machine's own disk.
+/// The chunk store on a real disk.
 struct RealDiskTests {
     /// Runs `work` on a loop of a real environment, with a fresh directory.
     private func run(
@@ -65,7 +65,7 @@ struct RealDiskTests {
         }
     }
 
-    /// Every file below a directory with its size.
+    /// Returns every file under a directory with its size.
     private static func content(_ directory: String) throws -> [String: UInt64] {
         let files = FileManager.default
         var sizes: [String: UInt64] = [:]
@@ -76,7 +76,7 @@ struct RealDiskTests {
         return sizes
     }
 
-    @Test func `a verification finds a flipped byte on a real disk, and leaves all as it was`()
+    @Test func `verification finds a flipped byte on a real disk and changes nothing`()
         async throws
     {
         let chunks = (1...20).map { TestChunk($0, plainBytes: Int($0) * 9000) }
@@ -85,13 +85,13 @@ struct RealDiskTests {
             let store = try await self.open(directory, in: environment, factory)
             #expect(await store.putTogether(chunks).allSatisfy { $0 == .stored })
             try await store.delete(chunks.prefix(5).map(\.name))
-            await store.upkeepFinished()
+            await store.maintenanceFinished()
             await store.close()
             let before = try Self.content(directory)
-            let sound = try StoreVerification.run(
+            let intact = try StoreVerification.run(
                 directory, environment.files, openIndex: factory.openReadOnly)
-            #expect(sound.isSound && sound.live == 15 && sound.tombstones == 5)
-            #expect(sound.records == 15, "the others are holes")
+            #expect(intact.isIntact && intact.live == 15 && intact.tombstones == 5)
+            #expect(intact.records == 15, "the others are holes")
 
             let path = directory + "/segments/0000000000000001.segment"
             let file = try environment.files.open(path, .update)
@@ -101,7 +101,7 @@ struct RealDiskTests {
             file.close()
             let damaged = try StoreVerification.run(
                 directory, environment.files, openIndex: factory.openReadOnly)
-            #expect(!damaged.isSound && damaged.badChunks == 1)
+            #expect(!damaged.isIntact && damaged.badChunks == 1)
             #expect(try Self.content(directory) == before)
         }
     }

@@ -6,7 +6,7 @@ import SimulatedRuntime
 import Telemetry
 import Testing
 
-/// What a start finds, whatever ended the process before it.
+/// Recovery after crashes, power failures and damage.
 struct RecoveryTests {
     private static let chunks = (1...10).map { TestChunk($0, plainBytes: 3000 + Int($0) * 1700) }
 
@@ -14,7 +14,7 @@ struct RecoveryTests {
         StoreMachine(seed: seed, segmentBytes: 64 << 10)
     }
 
-    /// Three alone, the rest together.
+    /// Stores three chunks one by one, and the rest concurrently.
     private func work(_ machine: StoreMachine, _ stored: Notes<TestChunk>) {
         machine.run { store in
             for chunk in Self.chunks.prefix(3) where await store.put(chunk) == .stored {
@@ -28,13 +28,13 @@ struct RecoveryTests {
         }
     }
 
-    @Test(arguments: [SimulatedDeath.powerCut, .killed])
-    func `whatever was acknowledged is there after a death at any operation of the disk`(
-        death: SimulatedDeath
+    @Test(arguments: [CrashKind.powerCut, .killed])
+    func `acknowledged chunks survive a crash at any disk operation`(
+        death: CrashKind
     ) {
-        let sound = self.machine(seed: 1)
-        self.work(sound, Notes())
-        let operations = sound.node.disk.operationCount
+        let intact = self.machine(seed: 1)
+        self.work(intact, Notes())
+        let operations = intact.node.disk.operationCount
         #expect(operations > 40)
         var partial = 0
         for count in 0...operations {
@@ -46,7 +46,7 @@ struct RecoveryTests {
             if !acknowledged.isEmpty, acknowledged.count < Self.chunks.count { partial += 1 }
             machine.run { store in
                 await Self.check(store, acknowledged, "after \(count) operations")
-                // A retry is told the truth as well: what it hears is durable.
+                // An acknowledged retry is durable too.
                 for chunk in Self.chunks { #expect(await store.put(chunk) == .stored) }
             }
             machine.node.powerCut()
@@ -68,7 +68,7 @@ struct RecoveryTests {
             if case .found(_, let lengths) = answer, lengths.contains(0),
                 !acknowledged.contains(chunk.name)
             {
-                // Torn before it was durable: known as bad, and its bad frames never served.
+                // A torn record is known to be bad, and its bad frames are never served.
                 let rest = lengths.indices.filter { lengths[$0] != 0 }
                     .flatMap { chunk.sealed(frames: $0..<$0 + 1) }
                 let isRest = bytes == rest
@@ -88,14 +88,14 @@ struct RecoveryTests {
         #expect(status.sealedBytes == sealedBytes, "\(comment)")
     }
 
-    /// How often, of forty, a chunk is gone after a power cut whose put was acknowledged by the
-    /// process that came after a failed sync.
+    /// Counts, over forty runs, how often a power failure loses a chunk that was acknowledged after
+    /// an earlier process had a failed sync.
     private func losses(readingDevice: Bool) -> Int {
         (1...40 as ClosedRange<UInt64>).count { seed in
             let machine = self.machine(seed: seed)
             machine.simulator.allowsTermination = true
             var taking = machine
-            taking.settings.mustReadDevice = readingDevice
+            taking.settings.bypassesPageCache = readingDevice
             let chunk = Self.chunks[4]
             machine.run { store in
                 #expect(await store.put(Self.chunks[0]) == .stored)
@@ -116,11 +116,11 @@ struct RecoveryTests {
         }
     }
 
-    @Test func `after a failed sync only what the device gives back is called stored`() {
+    @Test func `after a failed sync only what the device returns is acknowledged`() {
         #expect(self.losses(readingDevice: true) == 0)
     }
 
-    @Test func `a lost index is made anew from the segments`() throws {
+    @Test func `a lost index is rebuilt from the segments`() throws {
         let machine = self.machine(seed: 1)
         self.work(machine, Notes())
         try machine.loseIndex()
@@ -139,11 +139,11 @@ struct RecoveryTests {
 
     struct Damage: Sendable, CustomTestStringConvertible {
         let testDescription: String
-        /// Where the bit lies in the record of the second chunk; nil for none.
+        /// The flipped bit's position in the second chunk's record, if any.
         let flippedByte: UInt64?
         let recovered: UInt64
         let torn: UInt64
-        /// A chunk whose header holds does not vanish: it is known, and its bad frame refused.
+        /// A chunk with a valid header stays indexed, and its bad frame is refused.
         var held: UInt64 { self.recovered + self.torn }
     }
 
@@ -181,13 +181,12 @@ struct RecoveryTests {
         }
     }
 
-    @Test func `records behind the index are entered, and a tombstone takes its chunk away`() throws
-    {
+    @Test func `recovery indexes new records and applies new tombstones`() throws {
         let machine = StoreMachine()
         machine.run { store in
             for number in 1...2 { #expect(await store.put(TestChunk(UInt64(number))) == .stored) }
         }
-        // A dead process had come so far, and its index not.
+        // A crashed process wrote these without updating its index.
         let late = TestChunk(3)
         let file = try machine.files.open(machine.segments[0], .update)
         let record = SegmentFormat.Record(
@@ -215,7 +214,7 @@ struct RecoveryTests {
         }
     }
 
-    @Test func `a segment that is gone takes only its own chunks along`() throws {
+    @Test func `a missing segment loses only its own chunks`() throws {
         let machine = self.machine(seed: 1)
         let chunks = (1...20).map { TestChunk($0, plainBytes: 10_000) }
         machine.run { store in
@@ -240,7 +239,7 @@ struct RecoveryTests {
     }
 
     @Test(arguments: ["lost", "cut short"])
-    func `an index that speaks of records nobody has is made anew`(what: String) throws {
+    func `an index that is ahead of its segments is rebuilt`(what: String) throws {
         let machine = StoreMachine()
         let chunks = (1...4).map { TestChunk($0) }
         machine.run { store in

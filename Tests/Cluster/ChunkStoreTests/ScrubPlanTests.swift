@@ -5,7 +5,7 @@ import Testing
 struct ScrubPlanTests {
     private static let names = (0..<200).map { ChunkName(incarnation: 3, counter: $0) }
 
-    /// How often each chunk is read where walks begin at these times.
+    /// Counts how often each chunk is scrubbed if scans start at these times.
     private func readings(at walks: [Int64], every period: Duration) -> [Int] {
         Self.names.map { name in
             zip(walks, walks.dropFirst()).count { since, now in
@@ -17,7 +17,7 @@ struct ScrubPlanTests {
     }
 
     @Test(arguments: [0, -5_000, 1_700_000_000_000] as [Int64])
-    func `every chunk is read once in each period, whenever walks begin`(start: Int64) {
+    func `every chunk is scrubbed once per period, whenever scans start`(start: Int64) {
         let even = (0...100).map { start + Int64($0) * 1_000 }
         #expect(self.readings(at: even, every: .seconds(100)) == Self.names.map { _ in 1 })
         let uneven = [0, 3, 40_000, 40_001, 99_999, 100_000].map { start + $0 }
@@ -31,7 +31,7 @@ struct ScrubPlanTests {
         #expect(quarters.allSatisfy { (25...80).contains($0) }, "\(quarters)")
     }
 
-    @Test func `a clock that was set back reads nothing`() {
+    @Test func `a clock that was set back scrubs nothing`() {
         #expect(self.readings(at: [90_000, 10_000], every: .seconds(100)).allSatisfy { $0 == 0 })
     }
 }

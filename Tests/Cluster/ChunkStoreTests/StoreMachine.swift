@@ -25,7 +25,7 @@ struct StoreMachine: Sendable {
 
     var files: any FileSystem { self.node.environment.files }
 
-    /// Opens the store in the machine's process, starting one where none runs.
+    /// Opens the store, starting the machine's process if necessary.
     func open() async throws(ChunkStoreError) -> ChunkStore {
         let environment = self.node.environment
         return try await ChunkStore.open(
@@ -34,7 +34,7 @@ struct StoreMachine: Sendable {
         ) { status, reason in await environment.terminate(status: status, reason: reason) }
     }
 
-    /// Runs `work` with the store open, and closes it; a process that died is started again first.
+    /// Opens the store, runs `work` and closes it. Restarts a crashed process first.
     @discardableResult
     func run(
         sourceLocation: SourceLocation = #_sourceLocation,
@@ -47,7 +47,7 @@ struct StoreMachine: Sendable {
                 try await work(store)
                 await store.close()
             } catch {
-                // A machine that dies under the call leaves faults behind, which nobody hears.
+                // Errors after a simulated crash are ignored.
                 guard self.node.isRunning else { return }
                 Issue.record("\(error)", sourceLocation: sourceLocation)
             }
@@ -64,7 +64,7 @@ struct StoreMachine: Sendable {
     func loseIndex() throws { try self.files.removeTree("/chunks/index") }
 }
 
-/// What tasks of a simulation found out. Touched on the simulator's thread only.
+/// Results collected by simulated tasks. Accessed only on the simulator's thread.
 final class Notes<Note>: @unchecked Sendable {
     private(set) var all: [Note] = []
     func add(_ note: Note) { self.all.append(note) }

@@ -10,14 +10,14 @@ import Wire
 struct StoreNodeTests {
     private let peer = NodeID(2)
 
-    private func head(_ answer: PeerAnswer) throws(FormatError) -> [UInt8] {
+    private func head(_ answer: PeerReply) throws(FormatError) -> [UInt8] {
         guard case .response(let response) = answer else {
             throw FormatError.invalid(field: "answer", offset: 0)
         }
         return response.head
     }
 
-    @Test func `a chunk travels in and out through calls`() {
+    @Test func `a chunk can be stored and read through calls`() {
         let machine = StoreMachine()
         machine.run { store in
             let node = StoreNode(store: store)
@@ -41,11 +41,11 @@ struct StoreNodeTests {
                 kind: StoreCallKind.copyChunk, head: CopyChunkRequest(name: chunk.name).encoded)
             let whole = CopyChunkAnswer.found(frames: chunk.request.frames, bad: [])
             let copied = await node.answer(copy, from: self.peer)
-            let isWhole =
+            let isIntact =
                 copied
                 == .response(
                     PeerResponse(head: whole.encoded, body: [chunk.sealed], isSealed: true))
-            #expect(isWhole)
+            #expect(isIntact)
 
             let status = await node.answer(
                 PeerRequest(kind: StoreCallKind.status, head: []), from: self.peer)
@@ -54,7 +54,7 @@ struct StoreNodeTests {
         }
     }
 
-    @Test func `a body of another length than stated is refused, and unknown calls are`() {
+    @Test func `a wrong body length and an unknown call are refused`() {
         let machine = StoreMachine()
         machine.run { store in
             let node = StoreNode(store: store)
@@ -74,7 +74,7 @@ struct StoreNodeTests {
         }
     }
 
-    @Test func `no head makes a store trap, and a changed one never stores under the name`() {
+    @Test func `a mutated request never traps and never stores under the original name`() {
         let machine = StoreMachine()
         machine.run { store in
             let node = StoreNode(store: store)
@@ -86,7 +86,8 @@ struct StoreNodeTests {
             for round in 0..<1500 {
                 var head = chunk.request.encoded
                 if round % 2 == 0 {
-                    // All but the slot (bytes 17 and 18), which the body cannot prove.
+                    // Mutate everything but the slot (bytes 17 and 18), which the body cannot
+                    // verify.
                     let position = generator.below(head.count - 2)
                     head[position < 17 ? position : position + 2] ^=
                         UInt8(1 + generator.below(255))

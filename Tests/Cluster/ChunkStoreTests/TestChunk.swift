@@ -3,7 +3,7 @@ import ChunkStore
 import Primitives
 import SimulatedRuntime
 
-/// A chunk as an edge would send it: bytes that stand for sealed frames, with their checksums.
+/// A chunk as an edge would send it: fake encrypted frames and their checksums.
 struct TestChunk: Sendable {
     let request: PutChunkRequest
     let sealed: [UInt8]
@@ -11,7 +11,7 @@ struct TestChunk: Sendable {
     var name: ChunkName { self.request.name }
     var frameCount: Int { self.request.frames.count }
 
-    /// - Parameter frameLengths: of the frames, sealed; nil for a chunk that is not compressed.
+    /// - Parameter frameLengths: The encrypted lengths, or `nil` for an uncompressed chunk.
     init(_ number: UInt64, plainBytes: Int = 1000, frameLengths: [Int]? = nil) {
         var generator = SeededGenerator(seed: number)
         let lengths =
@@ -29,7 +29,7 @@ struct TestChunk: Sendable {
             frames: FrameChecksums.of([sealed], lengths: lengths))
     }
 
-    /// As the transport delivers a body: in pieces that end anywhere.
+    /// The body split at arbitrary points, as the transport delivers it.
     var body: [[UInt8]] {
         var pieces: [[UInt8]] = []
         var rest = self.sealed[...]
@@ -44,7 +44,7 @@ struct TestChunk: Sendable {
         Array(self.sealed[self.request.frames.sealedRange(ofFrames: frames)])
     }
 
-    /// What a store says that has these frames of the chunk, but for those that have rotted.
+    /// Returns the expected answer to a read of these frames, given the corrupt ones.
     func found(frames: Range<Int>? = nil, bad: Set<Int> = []) -> ReadChunkAnswer {
         let lengths = (frames ?? 0..<self.frameCount).map {
             bad.contains($0) ? 0 : self.request.frames[$0].sealedBytes
@@ -62,13 +62,13 @@ extension ChunkStore {
         await self.read(ReadChunkRequest(name: chunk.name, frames: 0..<chunk.frameCount))
     }
 
-    /// Whether the whole chunk is there as it was sent.
+    /// Returns whether the store has the whole chunk intact.
     func holds(_ chunk: TestChunk) async -> Bool {
         let (answer, bytes) = await self.read(chunk)
         return answer == chunk.found() && bytes == chunk.sealed
     }
 
-    /// Hands chunks in one behind the other, without waiting between them.
+    /// Submits chunks in order without waiting between them.
     func putTogether(_ chunks: [TestChunk]) async -> [PutChunkAnswer] {
         await withTaskGroup(of: (Int, PutChunkAnswer).self) { group in
             for (position, chunk) in chunks.enumerated() {

@@ -7,7 +7,7 @@ import SimulatedRuntime
 import Telemetry
 import Testing
 
-/// What a check of a directory finds, and that it leaves no trace.
+/// Offline verification of a store's directory.
 struct VerificationTests {
     private static let chunks = (1...9).map { TestChunk($0, plainBytes: 3 * 65_536) }
 
@@ -16,7 +16,7 @@ struct VerificationTests {
         machine.run { store in
             for chunk in Self.chunks { #expect(await store.put(chunk) == .stored) }
             try await store.delete(Self.chunks[6...].map(\.name))
-            await store.upkeepFinished()
+            await store.maintenanceFinished()
         }
         return machine
     }
@@ -26,7 +26,7 @@ struct VerificationTests {
         return try StoreVerification.run("/chunks", machine.files, openIndex: factory.open)
     }
 
-    @Test func `a store that was closed in good order is sound`() throws {
+    @Test func `a cleanly closed store is intact`() throws {
         let machine = self.filled()
         let report = try Self.verify(machine)
         var expected = StoreReport()
@@ -35,18 +35,20 @@ struct VerificationTests {
         expected.live = 6
         expected.tombstones = 3
         #expect(report == expected)
-        #expect(report.isSound)
-        #expect(report.table.hasSuffix("sound\n"))
+        #expect(report.isIntact)
+        #expect(report.table.hasSuffix("intact\n"))
     }
 
-    @Test func `a flipped byte names its chunk and frame, and a flipped header its row`() throws {
+    @Test func `a corrupt frame is reported by chunk and frame, and a corrupt header by its row`()
+        throws
+    {
         let machine = self.filled()
         let recordBytes: UInt64 = 200_704
         #expect(SegmentFormat.recordBytes(frameCount: 3, sealedBytes: 196_656) == 200_704)
         machine.node.disk.flipBits(1, in: machine.segments[0], at: recordBytes + 70_000)
         machine.node.disk.flipBits(1, in: machine.segments[0], at: 2 * recordBytes + 9)
         let report = try Self.verify(machine)
-        #expect(!report.isSound)
+        #expect(!report.isIntact)
         #expect(report.badChunks == 2 && report.badFrames == 1)
         #expect(report.rowsSurplus == 1 && report.rowsMissing == 0)
         #expect(
@@ -64,17 +66,17 @@ struct VerificationTests {
                     + "{\"chunk\":\"7-3\",\"segment\":1,\"offset\":401408,\"frames\":[]}]}\n"))
     }
 
-    @Test func `without an index the segments are checked for themselves`() throws {
+    @Test func `segments are verified without an index`() throws {
         let machine = self.filled()
         machine.node.disk.flipBits(1, in: machine.segments[0], at: 70_000)
         try machine.loseIndex()
         let report = try Self.verify(machine)
-        #expect(!report.hasIndex && !report.isSound)
+        #expect(!report.hasIndex && !report.isIntact)
         #expect(report.bad.map(\.name) == [Self.chunks[0].name])
         #expect(report.live == 6 && report.badChunks == 1)
     }
 
-    @Test func `what a killed process left behind its index is no damage`() throws {
+    @Test func `unindexed records after a crash are not damage`() throws {
         let machine = StoreMachine()
         machine.run { store in
             for chunk in Self.chunks { #expect(await store.put(chunk) == .stored) }
@@ -83,7 +85,7 @@ struct VerificationTests {
         }
         machine.node.restart()
         let report = try Self.verify(machine)
-        #expect(report.isSound)
+        #expect(report.isIntact)
         #expect(report.live + report.notYetIndexed >= 8)
         #expect(report.rowsMissing == 0 && report.rowsSurplus == 0)
         machine.run { store in
@@ -91,8 +93,9 @@ struct VerificationTests {
         }
     }
 
-    @Test func `a row that no record has, and a record without a row, are counted`() throws {
+    @Test func `surplus and missing index rows are counted`() throws {
         let machine = self.filled()
+        // The index keeps a legacy name on disk.
         let families = ["chunks", "facts", "segments", "remains"].enumerated().map {
             Family(index: $0.offset, name: $0.element)
         }
@@ -108,10 +111,10 @@ struct VerificationTests {
         index.close()
         let report = try Self.verify(machine)
         #expect(report.rowsMissing == 1 && report.rowsSurplus == 1)
-        #expect(!report.isSound)
+        #expect(!report.isIntact)
     }
 
-    @Test func `a directory in use is refused, and one that is none`() {
+    @Test func `a locked directory and one without a store are refused`() {
         let machine = StoreMachine()
         machine.run { store in
             let files = machine.files

@@ -8,38 +8,38 @@ import Telemetry
 import Testing
 import Wire
 
-/// A node without the meta role, which asks the voters what time it is.
+/// A node without the meta role polls the voters' clocks.
 struct ClockFollowerTests {
-    @Test func `what time it is is known after one look`() throws {
+    @Test func `cluster time is known after one poll`() throws {
         let world = FollowerWorld(voters: 5)
-        #expect(!world.clock.isFitForEdges, "nobody has been asked yet")
-        try world.run { await $0.look() }
+        #expect(!world.clock.isSynchronized, "nobody has been asked yet")
+        try world.run { await $0.poll() }
         #expect(world.clock.knownClocks == 5)
         #expect(world.clock.verdict.offset == .zero)
-        #expect(world.clock.isFitForEdges)
+        #expect(world.clock.isSynchronized)
         #expect(world.voters.asked.sorted() == (1...5).map { NodeID($0) })
     }
 
     @Test(
         arguments: [
-            // The median counts: neither who is ahead nor who is behind.
+            // Only the median counts, not the outliers.
             ([3_600_000, -3_600_000, 0, 20, 20], -20, true),
-            // The own clock is an hour behind everybody's, or ahead.
+            // The local clock is an hour slow or fast.
             ([3_600_000, 3_600_000, 3_600_000, 3_600_000, 3_600_000], -3_600_000, false),
             ([-3_600_000, -3_600_000, -3_600_000, -3_600_000, -3_600_000], 3_600_000, false),
-            // The limit of edges is within.
+            // The limit itself is allowed.
             ([5_000, 5_000, 5_000, 5_000, 5_000], -5_000, true),
             ([5_001, 5_001, 5_001, 5_001, 5_001], -5_001, false),
         ] as [([Int64], Int64, Bool)])
-    func `a clock is fit by the median of the voters alone`(
+    func `synchronization is judged by the voters' median alone`(
         ahead: [Int64], offset: Int64, isFit: Bool
     ) throws {
         let world = FollowerWorld(voters: ahead.count)
         for (place, span) in ahead.enumerated() { world.voters.set(place + 1, .ahead(span)) }
-        try world.run { await $0.look() }
+        try world.run { await $0.poll() }
         #expect(world.clock.verdict.offset == .milliseconds(offset))
-        #expect(world.clock.isFitForEdges == isFit)
-        // Spans of hours are measured within half a second of the median, whatever the clock shows.
+        #expect(world.clock.isSynchronized == isFit)
+        // Bounded time is within 500 ms of the median, whatever the local clock shows.
         let median = world.environment.wallClock + .milliseconds(-offset)
         let distance = world.clock.time.milliseconds - median.milliseconds
         #expect(abs(distance) <= 500)
@@ -48,78 +48,78 @@ struct ClockFollowerTests {
     @Test(arguments: [
         VoterConduct.silent, .refusing, .gone, .answering([]), .answering([2, 0]),
         .answering([1, 0, 0]), .answering([9] + [UInt8](repeating: 0, count: 8)),
-        // A time that no calendar has, and an answer too late to say anything.
+        // An absurd time, and an answer that is too slow to use.
         .answering([1] + [UInt8](repeating: 0xff, count: 8)), .slow(there: 300, back: 300),
     ])
-    func `who says nothing that can be believed is left out`(conduct: VoterConduct) throws {
+    func `implausible readings are ignored`(conduct: VoterConduct) throws {
         let world = FollowerWorld(voters: 5)
         for voter in [1, 2] { world.voters.set(voter, conduct) }
-        let took = try world.run { await $0.look() }
+        let took = try world.run { await $0.poll() }
         #expect(world.clock.knownClocks == 3)
-        #expect(world.clock.isFitForEdges)
-        #expect(took <= .seconds(1), "a look waits for nobody longer than a call takes")
+        #expect(world.clock.isSynchronized)
+        #expect(took <= .seconds(1), "a poll takes no longer than one call")
 
-        // Two of five are no majority, and what most say is not known any more.
+        // Two of five are not a majority, so cluster time is unknown.
         let other = FollowerWorld(voters: 5)
         for voter in [1, 2, 3] { other.voters.set(voter, conduct) }
-        try other.run { await $0.look() }
+        try other.run { await $0.poll() }
         #expect(other.clock.knownClocks == 2)
-        #expect(other.clock.verdict.offset == nil && !other.clock.isFitForEdges)
+        #expect(other.clock.verdict.offset == nil && !other.clock.isSynchronized)
     }
 
-    @Test func `half of the way there and back is taken off`() throws {
+    @Test func `a reading is corrected by half the round trip`() throws {
         let world = FollowerWorld(voters: 3)
         for voter in 1...3 { world.voters.set(voter, .slow(there: 150, back: 150)) }
-        try world.run { await $0.look() }
+        try world.run { await $0.poll() }
         #expect(world.clock.verdict.offset == .zero)
-        // Where one way takes all of the time, the error is half of it and no more.
+        // With a fully asymmetric delay, the error is half the round trip.
         for voter in 1...3 { world.voters.set(voter, .slow(there: 300, back: 0)) }
-        try world.run { await $0.look() }
+        try world.run { await $0.poll() }
         #expect(world.clock.verdict.offset == .milliseconds(-150))
     }
 
-    @Test func `a clock that jumps is seen within a period, and one's own at once`() throws {
+    @Test func `a remote clock jump is detected within a period, and a local one at once`() throws {
         let world = FollowerWorld(voters: 3)
         world.follow()
         world.pass(.seconds(1))
-        #expect(world.clock.isFitForEdges)
+        #expect(world.clock.isSynchronized)
 
         world.machine.jumpWallClock(by: .seconds(60))
-        #expect(world.clock.verdict.offset == .seconds(60) && !world.clock.isFitForEdges)
+        #expect(world.clock.verdict.offset == .seconds(60) && !world.clock.isSynchronized)
         world.machine.correctWallClock()
-        #expect(world.clock.isFitForEdges)
+        #expect(world.clock.isSynchronized)
 
         for voter in 1...3 { world.voters.set(voter, .ahead(-7_000)) }
         world.pass(ClockFollower.period)
-        #expect(world.clock.verdict.offset == .seconds(7) && !world.clock.isFitForEdges)
+        #expect(world.clock.verdict.offset == .seconds(7) && !world.clock.isSynchronized)
     }
 
-    @Test func `voters that cannot be reached are believed for ten minutes`() throws {
+    @Test func `readings of unreachable voters are used for ten minutes`() throws {
         let world = FollowerWorld(voters: 3)
         world.follow()
         world.pass(.seconds(1))
         for voter in 1...3 { world.voters.set(voter, .gone) }
         world.pass(ClockOffsets.readingLifetime - .seconds(4))
-        #expect(world.clock.isFitForEdges)
+        #expect(world.clock.isSynchronized)
         world.pass(.seconds(8))
-        #expect(world.clock.verdict.offset == nil && !world.clock.isFitForEdges)
+        #expect(world.clock.verdict.offset == nil && !world.clock.isSynchronized)
         for voter in 1...3 { world.voters.set(voter, .ahead(0)) }
         world.pass(ClockFollower.period)
-        #expect(world.clock.isFitForEdges)
+        #expect(world.clock.isSynchronized)
     }
 
-    @Test func `who votes no more is not asked, and what it said is forgotten`() throws {
+    @Test func `a former voter is not polled, and its reading is dropped`() throws {
         let world = FollowerWorld(voters: 3)
         for voter in 1...3 { world.voters.set(voter, .ahead(60_000)) }
-        try world.run { await $0.look() }
-        #expect(!world.clock.isFitForEdges)
+        try world.run { await $0.poll() }
+        #expect(!world.clock.isSynchronized)
         world.voters.replace(by: [NodeID(4), NodeID(5), NodeID(6)])
-        try world.run { await $0.look() }
+        try world.run { await $0.poll() }
         #expect(world.voters.asked.suffix(3).sorted() == [NodeID(4), NodeID(5), NodeID(6)])
         #expect(world.clock.verdict.offset == .zero)
     }
 
-    @Test func `the answer's bytes are fixed`() throws {
+    @Test func `the answer's encoding is stable`() throws {
         let answer = ClockAnswer(wall: Timestamp(milliseconds: 0x0102_0304))
         #expect(answer.encoded == [1, 4, 3, 2, 1, 0, 0, 0, 0])
         #expect(try ClockAnswer(decoding: answer.encoded) == answer)
@@ -131,20 +131,20 @@ struct ClockFollowerTests {
     }
 }
 
-/// What a voter does when it is asked for its clock.
+/// How a voter responds to a clock request.
 enum VoterConduct: Sendable {
-    /// Milliseconds that its clock shows above the asker's right time.
+    /// Its offset from true time, in milliseconds.
     case ahead(Int64)
-    /// Milliseconds that the question and the answer are under way.
+    /// The delays of request and response, in milliseconds.
     case slow(there: Int, back: Int)
     case answering([UInt8])
     case refusing
     case gone
-    /// Until the deadline.
+    /// Does not answer before the deadline.
     case silent
 }
 
-/// Voters that are played.
+/// Fake voters.
 private final class PlayedVoters: Peers {
     private struct State {
         var voters: [NodeID]
@@ -198,7 +198,7 @@ private final class PlayedVoters: Peers {
         }
     }
 
-    /// The right time, which jumps of the asker's clock do not change.
+    /// True time, unaffected by jumps of the follower's clock.
     private func answer(ahead span: Duration) -> PeerResponse {
         let wall = self.start.wall + (self.environment.now - self.start.now) + span
         return PeerResponse(head: ClockAnswer(wall: wall).encoded)
@@ -211,7 +211,7 @@ private final class PlayedVoters: Peers {
     }
 }
 
-/// One follower before played voters.
+/// One follower with fake voters.
 private final class FollowerWorld {
     let simulator = Simulator(seed: 1)
     let machine: SimulatedNode
@@ -235,7 +235,7 @@ private final class FollowerWorld {
 
     deinit { self.simulator.discard() }
 
-    /// Runs `work` to its end; says how long it took.
+    /// Runs `work` and returns how long it took.
     @discardableResult
     func run(
         _ work: @escaping @Sendable (ClockFollower) async -> Void
@@ -254,7 +254,7 @@ private final class FollowerWorld {
 
     func pass(_ span: Duration) { _ = self.simulator.run(for: span, until: { false }) }
 
-    /// Has it follow from now on, whenever time passes.
+    /// Starts polling in the background.
     func follow() {
         let follower = self.follower
         self.environment.simulatedLoops[0].spawn { await follower.run() }

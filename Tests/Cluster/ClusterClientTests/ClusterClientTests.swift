@@ -23,7 +23,7 @@ import Wire
         operation.command is OpenSession
     }
 
-    @Test func `a start ends with an incarnation, the layout and the table`() throws {
+    @Test func `starting obtains an incarnation, the layout and the group table`() throws {
         let world = try PlayedWorld()
         try world.start()
         #expect(world.client.incarnation == 1)
@@ -33,7 +33,7 @@ import Wire
         #expect(names.map(\.counter) == [0, 1] && names.map(\.incarnation) == [1, 1])
     }
 
-    @Test func `newer tables are asked for by one question a period`() throws {
+    @Test func `tables are refreshed with one query per period`() throws {
         let world = try PlayedWorld()
         try world.start()
         let before = world.client.counters.queries.value
@@ -59,11 +59,11 @@ import Wire
         #expect(world.client.incarnation == 1)
     }
 
-    @Test func `a start finds a leader that came while this process was away`() throws {
+    @Test func `starting finds a leader that joined while this process was down`() throws {
         let world = try PlayedWorld(knowing: [NodeID(2), NodeID(3)])
         try world.start()
         #expect(world.client.incarnation == 1)
-        #expect(world.client.nodes.map(\.id) == PlayedCluster.nodes)
+        #expect(world.client.nodes.map(\.id) == FakeCluster.nodes)
     }
 
     @Test func `a start that is cancelled ends`() throws {
@@ -80,7 +80,7 @@ import Wire
         #expect(failure.withLock { $0 } == .unavailable("stopped while starting"))
     }
 
-    @Test func `a hint of the leader is followed at once`() throws {
+    @Test func `a leader hint is followed at once`() throws {
         let world = try PlayedWorld()
         try world.start()
         world.cluster.state.withLock { $0.leaders[Self.data] = NodeID(3) }
@@ -90,7 +90,7 @@ import Wire
         #expect(took < .milliseconds(5), "without a pause")
     }
 
-    @Test func `two nodes that name each other are not asked without a pause`() throws {
+    @Test func `circular leader hints cause a backoff`() throws {
         let world = try PlayedWorld()
         try world.start()
         world.cluster.state.withLock { state in
@@ -112,7 +112,7 @@ import Wire
         world.cluster.bend(Self.data, [.failsAfterRunning(Self.lost), .fails(Self.lost)])
         #expect(try world.createBucket().value == .success(.bucketCreated))
         let attempts = world.cluster.attempts(self.isCreate)
-        // Two that failed, one that heard who leads, and the one that was decided.
+        // Two failed attempts, one redirect and the successful one.
         #expect(attempts.count == 4)
         #expect(Set(attempts.map(\.command?.identity?.sequence)).count == 1)
         #expect(try world.createBucket("later").value == .success(.bucketCreated))
@@ -130,7 +130,7 @@ import Wire
         .refused(code: 0x0001, message: "no such role"),
         .refused(code: MetaCallRefusal.unknownKind, message: "unknown"),
     ])
-    func `a command that certainly did not run is unavailable`(error: CallError) throws {
+    func `a command that certainly did not run throws unavailable`(error: CallError) throws {
         let world = try PlayedWorld()
         try world.start()
         #expect(try world.createBucket("warm").value == .success(.bucketCreated))
@@ -146,13 +146,13 @@ import Wire
         .malformed(.truncated(offset: 0)),
         .refused(code: MetaCallRefusal.outcomeUnknown, message: "gave up"),
     ])
-    func `a command that may have run is unknown, however certain the last attempt was`(
+    func `an outcome stays unknown if any attempt may have run`(
         error: CallError
     ) throws {
         let world = try PlayedWorld()
         try world.start()
         #expect(try world.createBucket("warm").value == .success(.bucketCreated))
-        let certain = PlayedCluster.Fate.fails(.unreachable(NodeID(1)))
+        let certain = FakeCluster.Fate.fails(.unreachable(NodeID(1)))
         world.cluster.bend(
             Self.data, [certain, .fails(error)] + Array(repeating: certain, count: 1_000))
         let (result, took) = try world.createBucket(within: .seconds(3))
@@ -161,7 +161,7 @@ import Wire
         #expect(world.client.counters.outcomesUnknown.value == 1)
     }
 
-    @Test func `an answer that cannot be read leaves the outcome unknown`() throws {
+    @Test func `a malformed answer leaves the outcome unknown`() throws {
         for bytes in [[], [9, 9], ProposeAnswer.applied(at: LogIndex(1), results: []).encoded] {
             let world = try PlayedWorld()
             try world.start()
@@ -174,12 +174,12 @@ import Wire
         }
     }
 
-    @Test func `refusals of a group leave a command certainly not done`() throws {
+    @Test func `a refused command is known not to have run`() throws {
         let world = try PlayedWorld()
         try world.start()
         #expect(try world.createBucket("warm").value == .success(.bucketCreated))
         let refusals: [GroupRefusal] = [
-            .overloaded, .noSuchGroup, .tooLate, .notLeader(hint: nil),
+            .overloaded, .noSuchGroup, .timedOut, .notLeader(hint: nil),
             .notLeader(hint: NodeID(77)),
         ]
         for refusal in refusals {
@@ -208,7 +208,7 @@ import Wire
         #expect(tookLate <= .milliseconds(501))
     }
 
-    @Test func `a deadline that has passed asks nobody`() throws {
+    @Test func `no call is made after the deadline`() throws {
         let world = try PlayedWorld()
         try world.start()
         let (result, _) = try world.createBucket(within: .zero)
@@ -233,12 +233,12 @@ import Wire
         task.cancel()
         _ = world.simulator.run(for: .milliseconds(1))
         #expect(
-            outcome.withLock { $0 } == .failure(.outcomeUnknown("the request was given up")))
+            outcome.withLock { $0 } == .failure(.outcomeUnknown("the request was cancelled")))
     }
 
     // MARK: Sessions
 
-    @Test func `many first commands share one opening of a session`() throws {
+    @Test func `concurrent first commands open one session`() throws {
         let world = try PlayedWorld()
         try world.start()
         let operations = try (0..<20).map { try PlayedWorld.create("bucket-\($0)") }
@@ -260,7 +260,7 @@ import Wire
         #expect(Set(sequences).count == 20)
     }
 
-    @Test func `an opening that failed is tried again by the next command`() throws {
+    @Test func `the next command retries a failed session opening`() throws {
         let world = try PlayedWorld()
         try world.start()
         world.cluster.bend(Self.data, Array(repeating: .fails(Self.lost), count: 1_000))
@@ -272,7 +272,7 @@ import Wire
         #expect(try world.createBucket().value == .success(.bucketCreated))
     }
 
-    @Test func `a session that is gone is opened anew where no attempt is in doubt`() throws {
+    @Test func `a lost session is reopened if no attempt is in doubt`() throws {
         let world = try PlayedWorld()
         try world.start()
         #expect(try world.createBucket("warm").value == .success(.bucketCreated))
@@ -285,7 +285,7 @@ import Wire
         #expect(sequences.count == 3 && sequences[2] > sequences[1])
     }
 
-    @Test func `a session that is gone behind a doubtful attempt leaves the outcome unknown`()
+    @Test func `a lost session after a doubtful attempt leaves the outcome unknown`()
         throws
     {
         let world = try PlayedWorld()
@@ -301,7 +301,7 @@ import Wire
     }
 
     @Test(arguments: 0..<20 as Range<UInt64>)
-    func `commands in flight while sessions are lost and openings meet are applied at most once`(
+    func `commands are applied at most once while sessions are lost and reopened`(
         seed: UInt64
     ) throws {
         let world = try PlayedWorld(seed: seed)
@@ -320,8 +320,8 @@ import Wire
                 return await group.reduce(into: []) { $0.append($1) }
             }
         }.value
-        // Each name is created by one command alone: any other answer is another command's result,
-        // or a second application.
+        // Each name is created by one command, so any other answer means a mixed-up result or a
+        // duplicate.
         for result in results {
             switch result {
             case .success(.bucketCreated), .failure(.outcomeUnknown): break
@@ -363,7 +363,7 @@ import Wire
         #expect(world.client.group(owning: name.slot) == GroupID(2))
     }
 
-    @Test func `a slot on its way between groups is waited for until the deadline`() throws {
+    @Test func `a moving slot is waited for until the deadline`() throws {
         let world = try PlayedWorld()
         try world.start()
         world.cluster.releaseSlots()
@@ -372,7 +372,7 @@ import Wire
         #expect(took <= .seconds(2))
     }
 
-    @Test func `a table that cannot be had holds nobody past the deadline`() throws {
+    @Test func `an unavailable table does not block past the deadline`() throws {
         let world = try PlayedWorld()
         try world.start()
         world.cluster.moveSlots()
@@ -382,7 +382,7 @@ import Wire
         #expect(took <= .milliseconds(1_001))
     }
 
-    @Test func `a node is believed gone until it is heard again`() throws {
+    @Test func `a node counts as gone until it reconnects`() throws {
         let client = try PlayedWorld().client
         #expect(client.isLive(NodeID(2)))
         client.peerChanged(.lost(NodeID(2)))
@@ -395,7 +395,7 @@ import Wire
 }
 
 extension Result<CommandResult, ClusterError> {
-    /// The group gave a result.
+    /// Whether the group returned a result.
     fileprivate var isDecided: Bool {
         if case .success = self { true } else { false }
     }

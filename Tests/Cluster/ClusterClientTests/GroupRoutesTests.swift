@@ -17,21 +17,21 @@ import Testing
         }
     }
 
-    @Test func `blind attempts begin at home and go around`() {
+    @Test func `without a leader, attempts start locally and go round robin`() {
         var routes = GroupRoutes(metaNodes: Self.nodes, local: NodeID(2))
         #expect(self.targets(&routes, 7) == [2, 1, 3, 2, 1, 3, 2])
         var stranger = GroupRoutes(metaNodes: Self.nodes, local: NodeID(9))
         #expect(self.targets(&stranger, 4) == [1, 2, 3, 1])
     }
 
-    @Test func `who answered as the leader is asked again, for that group alone`() {
+    @Test func `the leader is remembered per group`() {
         var routes = GroupRoutes(metaNodes: Self.nodes, local: NodeID(1))
         routes.answered(NodeID(3), for: Self.group)
         #expect(routes.target(of: Self.group, at: Self.now) == NodeID(3))
         #expect(routes.target(of: GroupID(2), at: Self.now) == NodeID(1))
     }
 
-    @Test func `a hint is followed, unless it names its giver or nobody who votes`() {
+    @Test func `a hint is followed unless it names its sender or a non-voter`() {
         var routes = GroupRoutes(metaNodes: Self.nodes, local: NodeID(1))
         let leadsToThird = routes.refused(NodeID(1), for: Self.group, hint: NodeID(3), at: Self.now)
         #expect(leadsToThird)
@@ -48,7 +48,7 @@ import Testing
         #expect(routes.target(of: Self.group, at: Self.now) == NodeID(3))
     }
 
-    @Test func `only the leader's own failure makes it forgotten`() {
+    @Test func `only its own failure makes a leader forgotten`() {
         var routes = GroupRoutes(metaNodes: Self.nodes, local: NodeID(1))
         routes.answered(NodeID(3), for: Self.group)
         routes.failed(NodeID(2), for: Self.group)
@@ -58,7 +58,7 @@ import Testing
         #expect(routes.target(of: Self.group, at: Self.now) == NodeID(1))
     }
 
-    @Test func `a silent node is left alone for a while, whoever points to it`() {
+    @Test func `a node that timed out is avoided for a while, despite hints`() {
         var routes = GroupRoutes(metaNodes: Self.nodes, local: NodeID(1))
         routes.answered(NodeID(2), for: Self.group)
         routes.wasSilent(NodeID(2), for: Self.group, at: Self.now)
@@ -77,7 +77,7 @@ import Testing
     }
 
     @Test
-    func `where all are silent somebody is asked all the same, and who answers is heard again`() {
+    func `if all nodes timed out one is still called, and an answer clears its timeout`() {
         var routes = GroupRoutes(metaNodes: Self.nodes, local: NodeID(1))
         for node in Self.nodes { routes.wasSilent(node, for: Self.group, at: Self.now) }
         #expect(Self.nodes.contains(routes.target(of: Self.group, at: Self.now)))
@@ -106,7 +106,7 @@ import Testing
 
     private struct Full: Error {}
 
-    @Test func `one opens, and who comes meanwhile waits`() throws {
+    @Test func `one caller opens the session while the others wait`() throws {
         var window = CommandWindow()
         #expect(window.begin(in: Self.session) == .mustOpen)
         #expect(window.begin(in: Self.session) == .mustWait)
@@ -160,14 +160,14 @@ import Testing
         }
     }
 
-    @Test func `a second opening's answer does not begin a window in use again`() throws {
+    @Test func `a duplicate opening does not reset a window in use`() throws {
         var window = self.opened()
         let first = try self.begin(&window)
         window.opened(firstSequence: 100)
         #expect(try self.begin(&window).sequence == first.sequence + 1)
     }
 
-    @Test func `word of a lost session does not close the next one`() throws {
+    @Test func `the loss of an old session does not close the next one`() throws {
         var window = self.opened()
         let (first, second) = (try self.begin(&window), try self.begin(&window))
         window.sessionLost(with: first)
@@ -179,8 +179,7 @@ import Testing
         #expect(try self.begin(&window).firstUnacknowledged == third.sequence)
     }
 
-    @Test func `a number is never given twice, even where the session was not lost at all`() throws
-    {
+    @Test func `a number is never reused, even if the session was not really lost`() throws {
         var window = self.opened()
         let first = try self.begin(&window)
         window.sessionLost(with: first)

@@ -9,7 +9,7 @@ import Testing
 import Wire
 
 @Suite struct MetaCallFormatTests {
-    /// A message, its bytes for ever, and how it is read.
+    /// A message, its golden bytes and its decoder.
     struct Sample: Sendable, CustomStringConvertible {
         let name: String
         let bytes: [UInt8]
@@ -40,7 +40,8 @@ import Wire
     private static let keyText = "20000000" + String(repeating: "ab", count: 32)
     private static let policy = LinkPolicy(
         id: LinkID(1), keyID: LinkKeyID(2), methods: .read, path: .exact(Array("photos/a".utf8)),
-        notBeforeSeconds: 3, expirySeconds: 4, epochs: LinkEpochs(bucket: Epoch(5), creator: Epoch(6))
+        notBeforeSeconds: 3, expirySeconds: 4,
+        epochs: LinkEpochs(bucket: Epoch(5), creator: Epoch(6))
     )
 
     private static func unwrap<Value>(_ value: Value?) -> Value {
@@ -64,7 +65,7 @@ import Wire
         Sample("no hint", GroupRefusal.notLeader(hint: nil), "0100"),
         Sample("overloaded", GroupRefusal.overloaded, "02"),
         Sample("no such group", GroupRefusal.noSuchGroup, "03"),
-        Sample("too late", GroupRefusal.tooLate, "04"),
+        Sample("too late", GroupRefusal.timedOut, "04"),
         Sample(
             "query",
             QueryRequest(group: GroupID(1), freshness: .local, query: .groupTable),
@@ -76,9 +77,9 @@ import Wire
             "follow", FollowRequest(group: GroupID(1), after: LogIndex(4)),
             "01" + "01000000" + "0400000000000000"),
         Sample(
-            "news", FollowAnswer.news(.reset(LogIndex(4))),
-            "01" + Hex.encode(InvalidationNews.reset(LogIndex(4)).encoded)),
-        Sample("no news", FollowAnswer.nothing, "02"),
+            "invalidations", FollowAnswer.invalidations(.reset(LogIndex(4))),
+            "01" + Hex.encode(InvalidationUpdate.reset(LogIndex(4)).encoded)),
+        Sample("nothing new", FollowAnswer.nothing, "02"),
         Sample("follow refused", FollowAnswer.refused(.noSuchGroup), "03" + "03"),
         Sample(
             "read index request", ReadIndexRequest(group: GroupID(1)), "01" + "01000000"),
@@ -96,19 +97,19 @@ import Wire
             SigningKeyAnswer.found(Self.accessKey, SigV4SigningKey(derived: keyBytes)),
             "01" + Self.accessKeyText + Self.keyText),
         Sample("signing key absent", SigningKeyAnswer.absent, "02"),
-        Sample("signing key refused", SigningKeyAnswer.refused(.tooLate), "0304"),
+        Sample("signing key refused", SigningKeyAnswer.refused(.timedOut), "0304"),
         Sample("signing key elsewhere", SigningKeyAnswer.slotNotOwned, "04"),
         Sample(
             "signature proof request",
-            SigV2ProofRequest(
+            SigV2CheckRequest(
                 group: GroupID(1), accessKey: Self.key, text: [7], signature: [8, 9]),
             "01" + "01000000" + "04000000414b4944" + "0100000007" + "020000000809"),
         Sample(
-            "signature holds", SigV2ProofAnswer.holds(Self.accessKey), "01" + Self.accessKeyText),
-        Sample("signature differs", SigV2ProofAnswer.differs, "02"),
-        Sample("signature of no key", SigV2ProofAnswer.absent, "03"),
-        Sample("signature elsewhere", SigV2ProofAnswer.slotNotOwned, "04"),
-        Sample("signature refused", SigV2ProofAnswer.refused(.tooLate), "0504"),
+            "signature holds", SigV2CheckAnswer.valid(Self.accessKey), "01" + Self.accessKeyText),
+        Sample("signature differs", SigV2CheckAnswer.invalid, "02"),
+        Sample("signature of no key", SigV2CheckAnswer.absent, "03"),
+        Sample("signature elsewhere", SigV2CheckAnswer.slotNotOwned, "04"),
+        Sample("signature refused", SigV2CheckAnswer.refused(.timedOut), "0504"),
         Sample(
             "bucket key request", BucketKeyRequest(group: GroupID(1), bucket: Self.bucket),
             "01" + "01000000" + Self.name),
@@ -118,12 +119,12 @@ import Wire
         Sample("no such bucket", BucketKeyAnswer.noSuchBucket, "02"),
         Sample("bucket elsewhere", BucketKeyAnswer.slotNotOwned, "03"),
         Sample("bucket key refused", BucketKeyAnswer.refused(.overloaded), "0402"),
-        Sample("make bucket key", MakeBucketKeyRequest(bucket: Self.bucket), "01" + Self.name),
+        Sample("make bucket key", GenerateBucketKeyRequest(bucket: Self.bucket), "01" + Self.name),
         Sample("wrapped key", WrappedKey(bytes: [1, 2, 3]), "01" + "03000000010203"),
         Sample(
-            "made bucket key", MakeBucketKeyAnswer.made(WrappedKey(bytes: [7])),
+            "made bucket key", GenerateBucketKeyAnswer.made(WrappedKey(bytes: [7])),
             "01" + "01" + "0100000007"),
-        Sample("bucket key not made", MakeBucketKeyAnswer.refused(.tooLate), "0204"),
+        Sample("bucket key not made", GenerateBucketKeyAnswer.refused(.timedOut), "0204"),
         Sample(
             "held master keys", HeldMasterKeys(ids: Self.masterKeys),
             "01" + "01000000" + String(repeating: "05", count: 16)),
@@ -132,7 +133,7 @@ import Wire
             "01" + Self.counted(Self.policy.encoded())),
         Sample("signed", SignLinkAnswer.signed(query: "a=b"), "01" + "03000000613d62"),
         Sample("no link key", SignLinkAnswer.noKey, "02"),
-        Sample("unsound", SignLinkAnswer.unsound, "03"),
+        Sample("unsound", SignLinkAnswer.invalidPolicy, "03"),
     ]
 
     private static let masterKeys = [
@@ -150,13 +151,13 @@ import Wire
     }
 
     @Test(arguments: Self.samples)
-    func `a message has its bytes for ever and comes out as it went in`(sample: Sample) throws {
+    func `a message has a stable encoding and round-trips`(sample: Sample) throws {
         #expect(Hex.encode(sample.bytes) == sample.golden)
         #expect(try sample.isSame(sample.bytes))
     }
 
     @Test(arguments: Self.samples)
-    func `a message that is cut short or goes on is refused`(sample: Sample) {
+    func `a truncated or overlong message is refused`(sample: Sample) {
         for length in 0..<sample.bytes.count {
             #expect(throws: FormatError.self) {
                 try sample.read(Array(sample.bytes.prefix(length)))
@@ -166,7 +167,7 @@ import Wire
     }
 
     @Test(arguments: Self.samples)
-    func `no bytes trap, and what is read writes itself the same`(sample: Sample) {
+    func `decoding never traps, and what it accepts encodes identically`(sample: Sample) {
         var generator = SeededGenerator(seed: StableHash.of(sample.name.utf8))
         for round in 0..<2_000 {
             var bytes = sample.bytes
@@ -187,7 +188,7 @@ import Wire
         }
     }
 
-    @Test func `a version of the future is refused`() {
+    @Test func `an unknown version is refused`() {
         for sample in Self.samples
         where sample.name.hasSuffix("request") || sample.name == "propose" {
             #expect(throws: FormatError.unknownVersion(2)) {
@@ -197,15 +198,15 @@ import Wire
     }
 
     @Test func `more commands than a proposal holds are refused`() {
-        let most = ProposeRequest.maxCommands
+        let limit = ProposeRequest.maxCommands
         let request = ProposeRequest(
-            group: GroupID(1), commands: Array(repeating: [], count: most + 1))
-        #expect(throws: FormatError.tooLarge(field: "commands", size: most + 1, limit: most)) {
+            group: GroupID(1), commands: Array(repeating: [], count: limit + 1))
+        #expect(throws: FormatError.tooLarge(field: "commands", size: limit + 1, limit: limit)) {
             try ProposeRequest(decoding: request.encoded)
         }
     }
 
-    @Test func `a key of another length than 32 bytes is refused`() {
+    @Test func `a key that is not 32 bytes long is refused`() {
         for count in [0, 31, 33] {
             var writer = ByteWriter()
             writer.write(UInt8(1))
@@ -225,7 +226,7 @@ import Wire
         #expect(response.head.count <= PeerLimits.headLimitBytes)
         #expect(response.fittedMessage == message)
         if !response.body.isEmpty {
-            // The transport does not keep where a piece ends.
+            // The transport does not preserve buffer boundaries.
             response.body = [Array(message.prefix(10)), [], Array(message.dropFirst(10))]
             #expect(response.fittedMessage == message)
         }

@@ -9,7 +9,7 @@ import SimulatedRuntime
 import Telemetry
 import Testing
 
-/// Clocks that lie, in a world of five: what the time of the logs does, and who leads.
+/// Log time and leadership in a five-node cluster with skewed clocks.
 struct ClockStoryTests {
     private static func leader(_ group: GroupID, in world: MetaWorld) async throws
         -> SimulatedNode?
@@ -38,14 +38,14 @@ struct ClockStoryTests {
         return try #require(times.max())
     }
 
-    /// The names of buckets whose slots the group owns, by number.
+    /// Returns the nth bucket name whose slot the group owns.
     private static func name(_ number: Int) throws -> BucketName {
         let names = (0...).lazy.compactMap { BucketName("bucket-\($0)") }
             .filter { $0.slot.rawValue < 8192 }
         return try #require(names.dropFirst(number).first { _ in true })
     }
 
-    /// Writes something through a node, and looks at what time the log says it was.
+    /// Writes through a node and checks the entry's timestamp.
     private static func write(
         _ number: Int, in world: MetaWorld, through machine: SimulatedNode, right: SimulatedNode
     ) async throws {
@@ -103,19 +103,19 @@ struct ClockStoryTests {
                 let verdict = client.clock.verdict
                 let isRight = machine === others[2] || machine === right
                 #expect(verdict.mustNotLead == !isRight)
-                #expect(verdict.isUnfitForEdges == !isRight)
+                #expect(verdict.exceedsEdgeLimit == !isRight)
             }
         }
     }
 
-    @Test func `where only wrong clocks are left, one of them leads by the median all the same`()
+    @Test func `if only skewed nodes can lead, the leader still uses the median time`()
         throws
     {
         let world = try MetaWorld(seed: 5, nodes: 3)
         try world.tell {
             let right = world.machines[2]
             try await Self.write(1, in: world, through: right, right: right)
-            // Long enough for everybody to have heard from everybody.
+            // Long enough for all nodes to exchange heartbeats.
             try await world.simulator.loop.sleep(for: .seconds(1))
             world.machines[0].jumpWallClock(by: .seconds(3_600))
             world.machines[1].jumpWallClock(by: .seconds(-3_600))

@@ -5,15 +5,15 @@ import Primitives
 import Testing
 
 @Suite struct DiskSpaceRuleTests {
-    /// Mark 100, so floor 25; well again at 125 beyond the ballast of 50.
+    /// Threshold 100, floor 25, ballast 50; recovery needs 125 plus the ballast.
     private static let settings: DiskSpaceSettings = {
         var settings = DiskSpaceSettings()
         settings.ballastBytes = 50
-        settings.markBytes = 100
+        settings.lowSpaceBytes = 100
         return settings
     }()
 
-    @Test func `a disk fills, lives on its ballast, and recovers`() {
+    @Test func `a disk fills, releases its ballast, and recovers`() {
         var rule = DiskSpaceRule(Self.settings, holdsBallast: true)
         #expect(rule.measured(freeBytes: 100) == nil)
         #expect(rule.space == .ample)
@@ -21,7 +21,7 @@ import Testing
         #expect(rule.space == .low, "said before the ballast is gone")
         #expect(rule.recoveryBytes == 175)
         rule.ballastReleased()
-        // What the ballast gave is no recovery.
+        // The ballast's own space does not count as recovery.
         #expect(rule.measured(freeBytes: 149) == nil)
         #expect(rule.space == .low)
         #expect(rule.measured(freeBytes: 174) == nil)
@@ -33,9 +33,9 @@ import Testing
         #expect(rule.space == .ample)
     }
 
-    @Test func `below the floor nothing is taken, and a little more than the floor ends that`() {
+    @Test func `a disk is exhausted below the floor and recovers with hysteresis`() {
         var rule = DiskSpaceRule(Self.settings, holdsBallast: true)
-        // With a ballast to give there is hope.
+        // It is not exhausted while it has a ballast to release.
         #expect(rule.measured(freeBytes: 3) == .releaseBallast)
         #expect(rule.space == .low)
         rule.ballastReleased()
@@ -52,7 +52,7 @@ import Testing
         #expect(rule.space == .low)
     }
 
-    @Test func `a node without a ballast takes nothing that grows before it has one`() {
+    @Test func `a node refuses growth until it has a ballast`() {
         var rule = DiskSpaceRule(Self.settings, holdsBallast: false)
         #expect(rule.space == .low)
         #expect(rule.measured(freeBytes: 174) == nil)
@@ -64,7 +64,7 @@ import Testing
         #expect(rule.space == .ample)
     }
 
-    @Test func `where no ballast can be made the mark alone rules`() {
+    @Test func `if no ballast can be created, only the threshold applies`() {
         var rule = DiskSpaceRule(Self.settings, holdsBallast: false)
         #expect(rule.measured(freeBytes: 200) == .makeBallast)
         rule.ballastFailed()
@@ -77,24 +77,24 @@ import Testing
         #expect(rule.space == .ample)
     }
 
-    @Test func `a ballast that cannot be given back is tried again`() {
+    @Test func `a failed release of the ballast is retried`() {
         var rule = DiskSpaceRule(Self.settings, holdsBallast: true)
         #expect(rule.measured(freeBytes: 10) == .releaseBallast)
         #expect(rule.measured(freeBytes: 10) == .releaseBallast)
         #expect(rule.space == .low)
     }
 
-    @Test func `the raw values are what other releases read`() {
+    @Test func `the raw values are stable`() {
         #expect(DiskSpace.ample.rawValue == 1)
         #expect(DiskSpace.low.rawValue == 2)
         #expect(DiskSpace.exhausted.rawValue == 3)
     }
 
-    /// What is given away before somebody has it again must find room, however full the disk is.
-    @Test func `what a full disk keeps is enough for the last rows of all moves of slots`() {
+    /// The rows of released slots must fit on the target, however full its disk is.
+    @Test func `the reserve fits the final rows of all slot moves`() {
         let (moves, disk) = (SlotMoveSettings(), DiskSpaceSettings())
         let kept =
-            disk.markBytes - DiskSpaceRule(disk, holdsBallast: true).floorBytes
+            disk.lowSpaceBytes - DiskSpaceRule(disk, holdsBallast: true).floorBytes
             + disk.ballastBytes
         // Once in the log and once in the state.
         let rows = 2 * CatalogLimits.slotMoves * (moves.gapBytes + moves.maxPieceBytes)

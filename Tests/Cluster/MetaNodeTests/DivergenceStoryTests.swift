@@ -10,7 +10,7 @@ import SimulatedRuntime
 import Telemetry
 import Testing
 
-/// A replica whose state is not what the log makes of it.
+/// Replicas whose state has diverged from their log.
 struct DivergenceStoryTests {
     private static let group = GroupID(1)
 
@@ -41,8 +41,7 @@ struct DivergenceStoryTests {
         return statuses.contains { $0.group == Self.group && $0.status.role == .leader }
     }
 
-    /// Takes a row out of one replica's state, so that the next entry that reads it comes to
-    /// something else there.
+    /// Deletes a row from one replica, so that the next entry that reads it diverges.
     private static func tamper(_ machine: SimulatedNode, in world: MetaWorld) async throws {
         let name = Array(try Self.name(1).text.utf8)
         let removed = try await world.ask(machine) { process -> Int? in
@@ -64,7 +63,7 @@ struct DivergenceStoryTests {
     }
 
     @Test(arguments: [true, false])
-    func `a replica whose state differs is found within a heartbeat and answers nobody`(
+    func `a diverged replica is detected within a heartbeat and stops answering`(
         leads: Bool
     ) throws {
         let world = try MetaWorld(seed: 31, nodes: 5)
@@ -78,7 +77,7 @@ struct DivergenceStoryTests {
             let leading = try #require(leader)
             let wrong = try leads ? leading : #require(world.machines.first { $0 !== leading })
             try await Self.tamper(wrong, in: world)
-            // Refused everywhere as taken, but for where the row is gone.
+            // Refused as a duplicate, except on the replica that lacks the row.
             _ = try await Self.create(1, in: world, through: world.machines[0])
             let meta = try #require(world.process(wrong)?.meta)
             try await world.wait("it is fenced", for: .milliseconds(400)) {
@@ -94,7 +93,7 @@ struct DivergenceStoryTests {
             try await world.wait("it has heard everybody", for: .milliseconds(400)) {
                 meta.counters.divergences.value == 4
             }
-            // It leads no more, and whoever asks it goes on to another.
+            // It no longer leads, and clients move on to another node.
             try await world.waitAsync("another leads") {
                 try await !Self.leads(wrong, in: world)
             }
@@ -111,17 +110,18 @@ struct DivergenceStoryTests {
                 Issue.record("the wrong replica answered, or nobody: \(answer as Any)")
                 return
             }
-            // Its state comes anew, and then it is a replica as any other.
+            // After a snapshot it is a normal replica again.
             try await world.waitAsync("it agrees with everybody") {
-                let standings = try await world.ask(wrong) { await $0.meta.auditStandings() } ?? []
-                let own = try #require(standings.first { $0.group == Self.group })
+                let allMetadata =
+                    try await world.ask(wrong) { await $0.meta.divergenceStatuses() } ?? []
+                let own = try #require(allMetadata.first { $0.group == Self.group })
                 return !own.isFenced && own.differing == []
             }
             #expect(world.process(wrong)?.meta.counters.snapshots.installed.value == 1)
         }
     }
 
-    @Test func `replicas at rest are compared too, and a start forgets nothing`() throws {
+    @Test func `idle replicas are compared too, also after a restart`() throws {
         let world = try MetaWorld(seed: 32, nodes: 3)
         try world.tell {
             for number in 1...3 {
@@ -132,10 +132,12 @@ struct DivergenceStoryTests {
             try await world.allJoin()
             try await world.simulator.loop.sleep(for: .seconds(2))
             for machine in world.machines {
-                let standings = try await world.ask(machine) { await $0.meta.auditStandings() }
-                for standing in standings ?? [] {
-                    #expect(!standing.isFenced)
-                    #expect(standing.differing == [])
+                let allMetadata = try await world.ask(machine) {
+                    await $0.meta.divergenceStatuses()
+                }
+                for metadata in allMetadata ?? [] {
+                    #expect(!metadata.isFenced)
+                    #expect(metadata.differing == [])
                 }
                 #expect(world.process(machine)?.meta.counters.divergences.value == 0)
             }

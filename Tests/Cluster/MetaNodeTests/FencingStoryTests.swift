@@ -11,7 +11,7 @@ import Telemetry
 import Testing
 import Wire
 
-/// What a majority's contradiction does to a replica, by claims that come as heartbeats bring them.
+/// Fencing, triggered by injected heartbeat digests.
 struct FencingStoryTests {
     private static let group = GroupID(1)
 
@@ -38,7 +38,7 @@ struct FencingStoryTests {
         await meta.groupStatuses().first { $0.group == Self.group }?.status
     }
 
-    /// The replica that does not lead, and has applied all that was created.
+    /// A follower that has applied everything.
     private static func follower(in world: MetaWorld) async throws -> SimulatedNode {
         for machine in world.machines {
             let status = try await world.ask(machine) { await Self.status(of: $0.meta) } ?? nil
@@ -58,7 +58,7 @@ struct FencingStoryTests {
         }
     }
 
-    /// All others say of what the replica has applied that it is something else.
+    /// Makes all peers claim a different digest.
     private static func contradict(
         _ process: MetaWorld.Process, by others: [NodeID], at index: LogIndex,
         _ digest: ReplicaDigest
@@ -70,7 +70,7 @@ struct FencingStoryTests {
         }
     }
 
-    @Test func `a fenced replica tells nobody what it holds`() throws {
+    @Test func `a fenced replica serves no reads`() throws {
         let world = try MetaWorld(seed: 41, nodes: 3)
         try world.tell {
             try await Self.create(1..<4, in: world, through: world.machines[0])
@@ -88,35 +88,35 @@ struct FencingStoryTests {
                             deadline: process.environment.now + .seconds(5))
                     } catch { return nil }
                 }
-                // Now and then a row is not found in memory.
+                // A row may occasionally miss the cache.
                 let answeredBefore = (0..<20).contains { _ in
-                    meta.answerNow(.bucket(name), in: Self.group) != nil
+                    meta.answerFromMemory(.bucket(name), in: Self.group) != nil
                 }
                 var followedBefore = false
-                if case .news = await follow() { followedBefore = true }
+                if case .invalidations = await follow() { followedBefore = true }
                 Self.contradict(
                     process, by: others, at: end.index, ReplicaDigest(state: 1, log: end.chain))
-                // The claims are read before this is answered.
-                _ = await meta.auditStandings()
+                // The claims are processed before this returns.
+                _ = await meta.divergenceStatuses()
                 let followed = await follow()
                 return [
                     answeredBefore, followedBefore, meta.counters.fences.value == 1,
                     followed == .refused(.notLeader(hint: nil)),
-                    meta.answerNow(.bucket(name), in: Self.group) == nil,
+                    meta.answerFromMemory(.bucket(name), in: Self.group) == nil,
                 ]
             }
             #expect(heard == [Bool](repeating: true, count: 5))
-            // What the others truly claim puts it right.
+            // The peers' real digests lift the fence.
             let meta = try #require(world.process(wrong)?.meta)
             try await world.waitAsync("it answers again") {
                 try await world.ask(wrong) { _ in
-                    await meta.auditStandings().allSatisfy { !$0.isFenced }
+                    await meta.divergenceStatuses().allSatisfy { !$0.isFenced }
                 } ?? false
             }
         }
     }
 
-    @Test func `fencing leaves alone who waits for the group to stand still`() throws {
+    @Test func `fencing does not disturb a pending halt`() throws {
         let world = try MetaWorld(seed: 42, nodes: 3)
         try world.tell {
             try await Self.create(1..<4, in: world, through: world.machines[0])
@@ -127,7 +127,7 @@ struct FencingStoryTests {
             let outcome = try await world.ask(wrong) { process -> [Bool] in
                 let loop = process.environment.loops[0]
                 do {
-                    // A write is under way: the group does not stand still yet.
+                    // A write is in flight, so the group is not quiescent yet.
                     while let status = await Self.status(of: process.meta),
                         status.last.index == status.persisted
                     { try await loop.sleep(for: .microseconds(20)) }
@@ -150,7 +150,7 @@ struct FencingStoryTests {
         }
     }
 
-    @Test func `a replica whose log a majority contradicts begins anew and recovers`() throws {
+    @Test func `a replica whose log a majority contradicts is rebuilt and recovers`() throws {
         let world = try MetaWorld(seed: 43, nodes: 3)
         try world.tell {
             try await Self.create(1..<8, in: world, through: world.machines[0])
@@ -169,7 +169,7 @@ struct FencingStoryTests {
             let (former, now) = (try #require(before), try #require(after))
             #expect(now.term >= former.term)
             #expect(now.last.position >= former.last.position)
-            #expect(await meta.auditStandings().allSatisfy { !$0.isFenced })
+            #expect(await meta.divergenceStatuses().allSatisfy { !$0.isFenced })
             try await Self.create(8..<10, in: world, through: wrong)
         }
     }

@@ -43,7 +43,7 @@ import Wire
     private static let claim = StateClaim(
         group: GroupID(7), applied: LogIndex(8), digest: ReplicaDigest(state: 9, log: 10))
 
-    @Test func `an envelope has these bytes for ever`() {
+    @Test func `an envelope's encoding is stable`() {
         let envelope = RaftEnvelope(items: [Self.heartbeat(7, heldByAll: 0x0102)])
         #expect(
             Hex.encode(envelope.encoded)
@@ -62,7 +62,7 @@ import Wire
         #expect(RaftEnvelope.heartbeatsKind == 0x0102)
     }
 
-    @Test func `an envelope comes out as it went in`() throws {
+    @Test func `an envelope round-trips`() throws {
         let items = [
             Self.heartbeat(0, heldByAll: 9),
             RaftEnvelope.Item(group: GroupID(1), message: Self.append, heldByAll: .zero),
@@ -84,7 +84,7 @@ import Wire
         }
     }
 
-    @Test func `bytes that are no envelope are refused and never trap`() {
+    @Test func `malformed envelopes are refused and never trap`() {
         let sound = RaftEnvelope(
             items: [
                 Self.heartbeat(1),
@@ -126,7 +126,7 @@ import Wire
         ) { try RaftEnvelope(decoding: writer.bytes) }
     }
 
-    @Test func `what goes to one node keeps its order over envelopes of bounded size`() {
+    @Test func `messages to one node keep their order across envelopes of bounded size`() {
         var generator = SeededGenerator(seed: 5)
         for _ in 0..<10 {
             let items = (0..<Int.random(in: 0...200, using: &generator)).map { number in
@@ -139,21 +139,21 @@ import Wire
             #expect(runs.allSatisfy { !$0.isEmpty && $0.count <= RaftEnvelope.maxMessages })
             for run in runs {
                 let bytes = RaftEnvelope(items: run).encoded.count
-                // The group, the mark of what all hold, and the head stand beside the messages.
+                // Allow for each item's group and index, and for the envelope's header.
                 #expect(bytes <= RaftEnvelope.runBytes + 12 * run.count + 11)
             }
         }
         #expect(RaftEnvelope.runs(of: []).isEmpty)
     }
 
-    @Test func `a large message travels alone, within what the transport takes`() {
-        let large = Self.append(bytes: Entry.maximumPayloadBytes / 8)
+    @Test func `a large message travels alone, within the transport's limit`() {
+        let large = Self.append(bytes: Entry.maxPayloadBytes / 8)
         let runs = RaftEnvelope.runs(of: [Self.heartbeat(1), large, large, Self.heartbeat(2)])
         #expect(runs.map(\.count) == [1, 1, 1, 1])
         #expect(RaftEnvelope(items: [large]).encoded.count <= PeerLimits.messageLimitBytes)
     }
 
-    @Test func `many small messages fill envelopes to their count`() throws {
+    @Test func `small messages fill envelopes up to the count limit`() throws {
         let items = (0..<10_000).map { Self.heartbeat($0) }
         let runs = RaftEnvelope.runs(of: items)
         #expect(runs.flatMap { $0 } == items)
@@ -162,7 +162,7 @@ import Wire
         }
     }
 
-    @Test func `a message's reckoned size is at least its size`() {
+    @Test func `a message's estimated size is an upper bound`() {
         for item in [Self.heartbeat(1), Self.append(bytes: 0), Self.append(bytes: 1000)] {
             #expect(item.message.encoded.count <= item.message.sizeBytes)
         }
@@ -170,7 +170,7 @@ import Wire
 }
 
 extension SeededGenerator {
-    /// The bytes with something wrong: cut, flipped, a run replaced, or random altogether.
+    /// Returns the bytes truncated, flipped, partly replaced or entirely random.
     fileprivate mutating func mutated(_ bytes: [UInt8]) -> [UInt8] {
         var out = bytes
         switch UInt8.random(in: 0..<4, using: &self) {

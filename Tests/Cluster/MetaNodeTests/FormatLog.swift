@@ -4,12 +4,12 @@ import OrderedStorage
 import Primitives
 import Testing
 
-/// A group's log in a store of memory, written as a node writes it.
+/// A group's log in an in-memory store, written as a node writes it.
 struct FormatLog {
     static let group = GroupID(3)
 
     let store = MemoryStore(families: RaftLogTables.options.families, isLogged: true)
-    private(set) var standing = RaftLogTables.Standing.initial
+    private(set) var metadata = RaftLogTables.Metadata.initial
     private(set) var last = LogAnchor.zero
 
     var tables: RaftLogTables { RaftLogTables(store: self.store) }
@@ -31,7 +31,7 @@ struct FormatLog {
         var batch = WriteBatch()
         let write = LogWrite(
             entries: entries, hardState: hardState, messages: [], token: WriteToken(number: 1))
-        RaftLogTables.add(write, of: Self.group, &self.standing, to: &batch)
+        RaftLogTables.add(write, of: Self.group, &self.metadata, to: &batch)
         try self.store.write(batch, .synced)
         self.last = entries.last?.anchor ?? self.last
     }
@@ -39,13 +39,13 @@ struct FormatLog {
     mutating func truncate(through anchor: LogAnchor) throws {
         var batch = WriteBatch()
         RaftLogTables.addTruncation(
-            through: anchor, of: Self.group, &self.standing, to: &batch)
+            through: anchor, of: Self.group, &self.metadata, to: &batch)
         try self.store.write(batch, .synced)
     }
 
     mutating func reset(_ reset: RaftLogTables.Reset) throws {
         var batch = WriteBatch()
-        RaftLogTables.addReset(reset, of: Self.group, &self.standing, to: &batch)
+        RaftLogTables.addReset(reset, of: Self.group, &self.metadata, to: &batch)
         try self.store.write(batch, .synced)
     }
 
@@ -80,9 +80,9 @@ struct FormatLog {
         try self.tables.restore(Self.group, applied: LogIndex(applied), stateError: stateError)
     }
 
-    func restore(applied: UInt64 = 0) throws -> (RaftLogTables.Standing, RestoredLog) {
+    func restore(applied: UInt64 = 0) throws -> (RaftLogTables.Metadata, RestoredLog) {
         let restored = try self.restored(applied: applied)
-        return (restored.standing, restored.log)
+        return (restored.metadata, restored.log)
     }
 
     func drop(_ indexes: UInt64...) throws {
@@ -93,10 +93,10 @@ struct FormatLog {
         }
     }
 
-    /// What was found, where the log is not what was written.
+    /// Returns the finding if the log is damaged.
     func damage(applied: UInt64 = 0) throws -> ReplicaFinding? {
         let finding = try self.restored(applied: applied).finding
-        return finding.isOrdinary ? nil : finding
+        return finding.isHealthy ? nil : finding
     }
 
     func load(

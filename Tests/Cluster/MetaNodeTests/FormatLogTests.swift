@@ -5,7 +5,7 @@ import Primitives
 import Testing
 
 @Suite struct FormatLogTests {
-    @Test func `the rows of a log have these bytes for ever`() throws {
+    @Test func `the encoding of a log's rows is stable`() throws {
         var log = FormatLog()
         let first = Entry(
             term: Term(2), index: LogIndex(1), kind: .noop, payload: [],
@@ -16,7 +16,7 @@ import Testing
             [first, second],
             HardState(
                 term: Term(5), vote: NodeID(2), commit: LogIndex(3),
-                remembered: LogPosition(term: Term(5), index: LogIndex(7))))
+                recoveryTarget: LogPosition(term: Term(5), index: LogIndex(7))))
         #expect(
             RaftLogTables.key(FormatLog.group, LogIndex(2)) == [0, 0, 0, 3, 0, 0, 0, 0, 0, 0, 0, 2])
         #expect(
@@ -39,18 +39,18 @@ import Testing
                 + "0000000000000000" + "00" + "00" + "d6674b5d")
     }
 
-    @Test func `a log that was never written begins at the beginning`() throws {
-        let (standing, log) = try FormatLog().restore()
-        #expect(standing == .initial)
+    @Test func `a log that was never written is empty`() throws {
+        let (metadata, log) = try FormatLog().restore()
+        #expect(metadata == .initial)
         #expect(log == .empty)
     }
 
     @Test(arguments: [0, 1, 4, 5] as [UInt64])
-    func `a sound log comes back whole, without what is applied`(applied: UInt64) throws {
+    func `an intact log is restored without its applied entries`(applied: UInt64) throws {
         let (log, entries) = try FormatLog.holding(5, commit: 2)
-        let (standing, restored) = try log.restore(applied: applied)
-        #expect(standing == log.standing)
-        #expect(standing.last == entries[4].anchor)
+        let (metadata, restored) = try log.restore(applied: applied)
+        #expect(metadata == log.metadata)
+        #expect(metadata.last == entries[4].anchor)
         #expect(restored.truncated == .zero)
         #expect(restored.before == (applied == 0 ? .zero : entries[Int(applied) - 1].anchor))
         #expect(restored.entries == Array(entries.dropFirst(Int(applied))))
@@ -84,7 +84,7 @@ import Testing
         }
     }
 
-    @Test func `a row that is cut short or goes on behind its end is damage`() throws {
+    @Test func `a truncated or overlong row is damage`() throws {
         let (log, _) = try FormatLog.holding(5)
         let (entryRow, hardRow) = (try log.row(3), try log.hardRow)
         let entryKey = RaftLogTables.key(FormatLog.group, LogIndex(3))
@@ -106,13 +106,13 @@ import Testing
         #expect(try log.damage() != nil)
     }
 
-    @Test func `an entry under another's key is damage`() throws {
+    @Test func `an entry under the wrong key is damage`() throws {
         let (log, _) = try FormatLog.holding(5)
         let other = try log.row(4)
         try log.change {
             $0.put(RaftLogTables.log, RaftLogTables.key(FormatLog.group, LogIndex(3)), other)
         }
-        #expect(try log.damage() == Self.lost(from: 3, .strange))
+        #expect(try log.damage() == Self.lost(from: 3, .chainMismatch))
     }
 
     private static func lost(
@@ -124,22 +124,22 @@ import Testing
             end: LogPosition(term: Term(1), index: LogIndex(count)))
     }
 
-    @Test func `an entry of another history is damage, though it has its place and its term`()
+    @Test func `an entry from another history is damage despite a matching index and term`()
         throws
     {
         var (log, entries) = try FormatLog.holding(2)
         let stranger = FormatLog.entries(1, after: entries[0].anchor, term: 1, payload: [1])
         let next = FormatLog.entries(1, after: stranger[0].anchor, term: 1)
         try log.write(next)
-        #expect(try log.damage() == Self.lost(from: 3, .strange, of: 3))
+        #expect(try log.damage() == Self.lost(from: 3, .chainMismatch, of: 3))
     }
 
-    @Test func `another group's rows are not this group's`() throws {
+    @Test func `the rows of different groups are independent`() throws {
         let (log, _) = try FormatLog.holding(5)
         for group in [GroupID(2), GroupID(4)] {
             let restored = try log.tables.restore(group, applied: .zero)
             #expect(restored.finding == .new)
-            #expect(restored.standing == .initial)
+            #expect(restored.metadata == .initial)
             #expect(restored.log == .empty)
         }
     }
@@ -150,34 +150,34 @@ import Testing
         var (log, entries) = try FormatLog.holding(9)
         let replacement = FormatLog.entries(2, after: entries[3].anchor, term: 2)
         try log.write(replacement, HardState(term: Term(2), vote: nil, commit: .zero))
-        let (standing, restored) = try log.restore()
+        let (metadata, restored) = try log.restore()
         #expect(restored.entries == Array(entries.prefix(4)) + replacement)
-        #expect(standing.last == replacement.last?.anchor)
+        #expect(metadata.last == replacement.last?.anchor)
         for index in 7...9 {
             let key = RaftLogTables.key(FormatLog.group, LogIndex(UInt64(index)))
             #expect(try log.store.get(RaftLogTables.log, key) == nil)
         }
     }
 
-    @Test func `a truncated log begins behind its anchor, and may be empty`() throws {
+    @Test func `a truncated log starts after its anchor, and may be empty`() throws {
         var (log, entries) = try FormatLog.holding(5)
         try log.truncate(through: entries[1].anchor)
-        var (standing, restored) = try log.restore(applied: 2)
+        var (metadata, restored) = try log.restore(applied: 2)
         #expect(
             restored
                 == RestoredLog(
                     truncated: entries[1].anchor, before: entries[1].anchor,
                     entries: Array(entries.dropFirst(2))))
         try log.truncate(through: entries[4].anchor)
-        (standing, restored) = try log.restore(applied: 5)
+        (metadata, restored) = try log.restore(applied: 5)
         #expect(
             restored
                 == RestoredLog(
                     truncated: entries[4].anchor, before: entries[4].anchor, entries: []))
-        #expect(standing == log.standing)
+        #expect(metadata == log.metadata)
         let cursor = log.store.scan(RaftLogTables.log, .all)
         #expect(try cursor.next() == nil)
-        // And it goes on from there.
+        // Appending continues from there.
         let more = FormatLog.entries(1, after: entries[4].anchor, term: 1)
         try log.write(more)
         #expect(try log.restore(applied: 5).1.entries == more)
@@ -186,43 +186,43 @@ import Testing
     @Test func `a truncation that comes late changes nothing`() throws {
         var (log, entries) = try FormatLog.holding(5)
         try log.truncate(through: entries[3].anchor)
-        let standing = log.standing
+        let metadata = log.metadata
         try log.truncate(through: entries[1].anchor)
-        #expect(log.standing == standing)
+        #expect(log.metadata == metadata)
     }
 
     // MARK: Replicas that begin anew
 
-    @Test func `a reset drops the log, begins behind the anchor, and names the next state`() throws
+    @Test func `a reset drops the log, starts after the anchor, and selects the next state`() throws
     {
         var (log, entries) = try FormatLog.holding(5, commit: 4)
         let anchor = FormatLog.entries(4, after: entries[4].anchor, term: 3)[3].anchor
         let replica = RaftReplica(
-            configuration: RaftConfiguration(node: NodeID(1), voters: [NodeID(1)], seed: 1),
+            settings: RaftSettings(node: NodeID(1), voters: [NodeID(1)], seed: 1),
             hardState: .initial, log: .empty, applied: .zero)
         let restart = try #require(replica.restart(installing: anchor))
         try log.reset(RaftLogTables.Reset(restart))
-        let (standing, restored) = try log.restore(applied: 9)
-        #expect(standing == log.standing)
-        #expect(standing.stateGeneration == 1)
-        #expect(standing.hardState == restart.hardState)
-        #expect(standing.hardState.commit == anchor.index)
+        let (metadata, restored) = try log.restore(applied: 9)
+        #expect(metadata == log.metadata)
+        #expect(metadata.stateGeneration == 1)
+        #expect(metadata.hardState == restart.hardState)
+        #expect(metadata.hardState.commit == anchor.index)
         #expect(restored == restart.log)
         #expect(try log.damage(applied: 8) != nil, "the old state does not go with the new log")
-        #expect(try log.tables.standings() == [FormatLog.group: standing])
+        #expect(try log.tables.allMetadata() == [FormatLog.group: metadata])
     }
 
     @Test func `a removed replica leaves its term and its vote, and nothing else`() throws {
         var (log, _) = try FormatLog.holding(5, commit: 4)
-        let vote = log.standing.hardState
+        let vote = log.metadata.hardState
         let last = log.last.position
         try log.reset(RaftLogTables.Reset(removing: vote, endingAt: last))
-        #expect(log.standing.hardState.remembered == last)
-        let (standing, restored) = try log.restore()
-        #expect(standing.isRemoved && standing.stateGeneration == 1)
+        #expect(log.metadata.hardState.recoveryTarget == last)
+        let (metadata, restored) = try log.restore()
+        #expect(metadata.isRemoved && metadata.stateGeneration == 1)
         #expect(
-            standing.hardState
-                == HardState(term: vote.term, vote: vote.vote, commit: .zero, remembered: last))
+            metadata.hardState
+                == HardState(term: vote.term, vote: vote.vote, commit: .zero, recoveryTarget: last))
         #expect(restored == .empty)
     }
 
@@ -233,7 +233,7 @@ import Testing
         return (previous, entries)
     }
 
-    @Test func `a load answers from the first entry through the last one asked for`() throws {
+    @Test func `a load returns exactly the requested range`() throws {
         let (log, entries) = try FormatLog.holding(6)
         for from in 1...6 {
             for through in from...6 {
@@ -247,7 +247,7 @@ import Testing
     }
 
     @Test(arguments: [(0, 1), (1, 1), (35, 1), (36, 2), (70, 2), (71, 3), (1 << 20, 6)])
-    func `a load ends when its bytes are enough, with one entry at least`(
+    func `a load stops at its byte limit, but returns at least one entry`(
         limitBytes: Int, count: Int
     ) throws {
         // Each entry counts 35 bytes.
@@ -271,7 +271,7 @@ import Testing
         }
     }
 
-    @Test func `a load that misses entries which were never truncated proves damage`() throws {
+    @Test func `missing entries that were never truncated are damage`() throws {
         let (log, _) = try FormatLog.holding(6)
         try log.change {
             $0.delete(RaftLogTables.log, RaftLogTables.key(FormatLog.group, LogIndex(3)))

@@ -9,7 +9,7 @@ import SimulatedRuntime
 import Telemetry
 import Testing
 
-/// Buckets stand for any state here: who creates one twice hears that it has it already.
+/// Buckets serve as sample state: creating one twice reports that it exists.
 struct GroupStoryTests {
     private static let group = GroupID(1)
 
@@ -88,7 +88,7 @@ struct GroupStoryTests {
     // MARK: Stories
 
     @Test(arguments: [1, 3, 5])
-    func `groups begin, decide and answer through every node`(nodes: Int) throws {
+    func `groups bootstrap, and serve commands and queries through every node`(nodes: Int) throws {
         let world = try MetaWorld(nodes: nodes)
         try world.tell {
             for (number, name) in Self.names(5).enumerated() {
@@ -112,12 +112,12 @@ struct GroupStoryTests {
                 }
             }
             let before = rounds()
-            // Whoever asks a follower is sent on to the leader.
+            // A follower redirects to the leader.
             for asker in world.machines {
                 let answer = try await world.ask(asker) { process -> CatalogAnswer? in
                     do throws(ClusterError) {
                         return try await process.client.query(
-                            .bucket(name), freshness: .led,
+                            .bucket(name), freshness: .leaderLocal,
                             deadline: process.environment.now + .seconds(15))
                     } catch { return nil }
                 }
@@ -131,7 +131,7 @@ struct GroupStoryTests {
     }
 
     @Test(arguments: 1...4 as ClosedRange<UInt64>)
-    func `a leader's death costs less than a second and nothing acknowledged`(
+    func `a leader's crash costs less than a second and nothing acknowledged`(
         seed: UInt64
     ) throws {
         let world = try MetaWorld(seed: seed)
@@ -153,7 +153,7 @@ struct GroupStoryTests {
     }
 
     @Test(arguments: 1...4 as ClosedRange<UInt64>)
-    func `a power cut of all nodes takes nothing that was acknowledged`(seed: UInt64) throws {
+    func `a power failure on all nodes loses nothing acknowledged`(seed: UInt64) throws {
         let world = try MetaWorld(seed: seed)
         try world.tell {
             let names = Self.names(30)
@@ -171,7 +171,7 @@ struct GroupStoryTests {
         }
     }
 
-    @Test func `a full disk ends a node, which goes on when there is room again`() throws {
+    @Test func `a full disk stops a node, which can restart once space is freed`() throws {
         let world = try MetaWorld(seed: 8)
         world.simulator.allowsTermination = true
         try world.tell {
@@ -194,7 +194,7 @@ struct GroupStoryTests {
         }
     }
 
-    @Test func `a leader that is cut off decides nothing, and the others do`() throws {
+    @Test func `a partitioned leader commits nothing, and the others continue`() throws {
         let world = try MetaWorld(seed: 5)
         try world.tell {
             let names = Self.names(3)
@@ -212,7 +212,7 @@ struct GroupStoryTests {
         }
     }
 
-    @Test func `leadership returns to where it is preferred once that node keeps up again`()
+    @Test func `leadership returns to the preferred node once it has caught up`()
         throws
     {
         let world = try MetaWorld(seed: 8, preferredLeaders: [Self.group: NodeID(2)])
@@ -233,7 +233,7 @@ struct GroupStoryTests {
         }
     }
 
-    @Test func `commands that come together share entries`() throws {
+    @Test func `concurrent commands share entries`() throws {
         let world = try MetaWorld(seed: 6)
         try world.tell {
             let names = Self.names(100)
@@ -267,7 +267,7 @@ struct GroupStoryTests {
         }
     }
 
-    @Test func `logs are cut only below what every voter holds`() throws {
+    @Test func `logs are truncated only below what every voter holds`() throws {
         let world = try MetaWorld(seed: 7)
         try world.tell {
             let names = Self.names(120)
@@ -285,7 +285,7 @@ struct GroupStoryTests {
                 _ = try await Self.create(name, in: world, through: leader)
             }
             #expect(counters.truncations.value > 0)
-            // What was cut is in the states, and a restart needs no more than is left.
+            // The truncated entries are in the states, so a restart does not need them.
             for machine in world.machines { machine.powerCut() }
             for machine in world.machines { world.restart(machine) }
             try await world.allJoin()
@@ -295,7 +295,7 @@ struct GroupStoryTests {
         }
     }
 
-    @Test func `a replica leaves a node while the group goes on, and comes back empty`() throws {
+    @Test func `a replica is removed while the group continues, and is re-added empty`() throws {
         let world = try MetaWorld(seed: 11, preferredLeaders: [Self.group: NodeID(1)])
         try world.tell {
             let names = Self.names(3)
@@ -327,9 +327,9 @@ struct GroupStoryTests {
         }
     }
 
-    /// The machine is the leader, or a follower that restarts over it.
+    /// The machine is either the leader or a follower that restarts midway.
     @Test(arguments: [(0, false), (2, false), (2, true)])
-    func `a state that is given up comes anew from the leader, while the log stays`(
+    func `a rejected state is fetched from the leader, and the log is kept`(
         number: Int, restarts: Bool
     ) throws {
         let world = try MetaWorld(seed: 13, preferredLeaders: [Self.group: NodeID(1)])
@@ -347,7 +347,7 @@ struct GroupStoryTests {
                 machine.crash()
                 world.restart(machine)
             }
-            // The log goes on meanwhile, the refused state's among the majority.
+            // The log keeps growing, with the affected replica in the majority.
             let third = world.machines[number == 2 ? 1 : 2]
             third.crash()
             for name in names[30..<35] {
@@ -369,7 +369,7 @@ struct GroupStoryTests {
         }
     }
 
-    @Test func `a state that no row names is removed at the start`() throws {
+    @Test func `an obsolete state is removed at startup`() throws {
         let world = try MetaWorld(seed: 12)
         try world.tell {
             let machine = world.machines[0]

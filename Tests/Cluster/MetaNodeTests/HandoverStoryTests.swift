@@ -9,7 +9,7 @@ import SimulatedRuntime
 import Telemetry
 import Testing
 
-/// Who is asked to take over, in a world of three whose third node is to lead.
+/// Leadership transfers among three nodes, of which the third is preferred.
 struct HandoverStoryTests {
     private static let group = GroupID(1)
 
@@ -54,7 +54,7 @@ struct HandoverStoryTests {
         }
     }
 
-    @Test func `a voter whose state is being fetched is handed nothing before it has it`() throws {
+    @Test func `a voter does not become leader while it is fetching its state`() throws {
         let world = try MetaWorld(
             seed: 51, nodes: 3, preferredLeaders: [Self.group: NodeID(3)]
         ) { log in
@@ -70,13 +70,13 @@ struct HandoverStoryTests {
             }
             let leader = try await Self.waitForLeader(in: world) { $0 !== preferred }
             let meta = try #require(world.process(preferred)?.meta)
-            // A preferred voter that keeps up is waited for ten seconds.
+            // A preferred voter must keep up for ten seconds first.
             let end = world.simulator.now + .seconds(13)
             var handovers = 0
             while world.simulator.now < end {
                 let status = try #require(try await Self.status(of: leader, in: world))
                 #expect(status.role == .leader)
-                handovers += status.handingOverTo == nil ? 0 : 1
+                handovers += status.transferTarget == nil ? 0 : 1
                 try await world.simulator.loop.sleep(for: .milliseconds(100))
             }
             #expect(handovers == 0)

@@ -5,7 +5,7 @@ import Placement
 import Primitives
 import Testing
 
-/// Which stores group 0's leader would have in the next layout. Nodes are numbered from 1.
+/// The stores of the next layout. Nodes are numbered from 1.
 struct LayoutPlanTests {
     private static func record(_ id: UInt32, _ state: NodeState = .active) -> NodeRecord {
         NodeRecord(
@@ -20,7 +20,7 @@ struct LayoutPlanTests {
             partitionBits: 4)
     }
 
-    /// The states of the nodes in the next layout; nil where there is none.
+    /// Returns the node states of the next layout, or `nil` if nothing changes.
     private static func plan(
         _ before: [NodeState], _ records: [NodeState], heard: [UInt32] = [], silent: [UInt32] = []
     ) throws -> [NodeState]? {
@@ -42,7 +42,7 @@ struct LayoutPlanTests {
         #expect(try Self.plan(Self.five, Self.five) == nil)
     }
 
-    @Test func `a store that joined is given its share once it is heard`() throws {
+    @Test func `a new store gets its share once it has been seen`() throws {
         #expect(try Self.plan(Self.five, Self.six) == nil)
         #expect(try Self.plan(Self.five, Self.six, heard: [6]) == Self.six)
     }
@@ -54,7 +54,7 @@ struct LayoutPlanTests {
         #expect(try Self.plan(Self.five, removed, heard: [5]) == removed)
     }
 
-    @Test func `a silent store is done without until it is heard again`() throws {
+    @Test func `an unreachable store loses its share until it returns`() throws {
         let without: [NodeState] = Self.five.dropLast() + [.silent]
         #expect(try Self.plan(Self.five, Self.five, silent: [5]) == without)
         #expect(try Self.plan(without, Self.five) == nil)
@@ -62,7 +62,7 @@ struct LayoutPlanTests {
         #expect(try Self.plan(without, Self.five, heard: [5]) == Self.five)
     }
 
-    @Test func `where too few stores are heard, the silent ones keep what they have`() throws {
+    @Test func `unreachable stores keep their shares if too few others remain`() throws {
         let three = [NodeState](repeating: .active, count: 3)
         #expect(try Self.plan(three, three, silent: [3]) == nil)
         #expect(try Self.plan(Self.six, Self.six, silent: [4, 5, 6]) == nil)
@@ -71,8 +71,7 @@ struct LayoutPlanTests {
                 == Self.six.dropLast(2) + [.silent, .silent])
     }
 
-    /// The weights of stores in the next layout, whose disks have these sizes in GiB; nil where there is
-    /// none.
+    /// Returns the next layout's weights for these disk sizes in GiB, or `nil` if nothing changes.
     private static func weights(
         after layout: Layout, _ sizes: [UInt64?], states: [NodeState]? = nil
     ) -> [UInt32]? {
@@ -88,39 +87,41 @@ struct LayoutPlanTests {
         let layout = try Self.layout(Self.five)
         #expect(Self.weights(after: layout, [500, 500, 500, 500, 500]) == nil)
         #expect(Self.weights(after: layout, [500, 500, 500, 500, 530]) == nil, "hardly larger")
-        let wish = [500, 500, 500, 500, 1_000] as [UInt64]
-        #expect(Self.weights(after: layout, wish) == [500, 500, 500, 500, 1_000])
+        let desired = [500, 500, 500, 500, 1_000] as [UInt64]
+        #expect(Self.weights(after: layout, desired) == [500, 500, 500, 500, 1_000])
         let next = try LayoutPlan.layout(
             after: layout,
             for: try #require(
                 LayoutPlan.nodes(
                     after: layout, for: (1...5).map { Self.record($0) },
-                    diskBytes: Self.disks(wish.enumerated().map { (UInt32($0 + 1), $1) }),
+                    diskBytes: Self.disks(desired.enumerated().map { (UInt32($0 + 1), $1) }),
                     silent: [])))
         let copies = next.copies.map(\.partitionCount)
         #expect(copies == [8, 5, 16, 8, 11], "of 16 in each zone, one of which it shares")
-        #expect(Self.weights(after: next, wish) == nil)
+        #expect(Self.weights(after: next, desired) == nil)
     }
 
-    @Test func `a store that does not say how large its disk is keeps its share`() throws {
+    @Test func `a store of unknown disk size keeps its share`() throws {
         let layout = try Self.layout(Self.five)
         #expect(Self.weights(after: layout, [500, 500, nil, 500, 500]) == nil)
         #expect(Self.weights(after: layout, [nil, nil, nil, nil, nil]) == nil)
         #expect(
             Self.weights(after: layout, [500, 500, nil, 500, 500, 250])
                 == [500, 500, 500, 500, 500, 250])
-        // One that joins is waited for until it says so.
+        // A new store waits until it has reported its size.
         #expect(Self.weights(after: layout, [500, 500, 500, 500, 500, nil]) == nil)
     }
 
-    @Test func `a layout of two stores is not asked for`() throws {
+    @Test func `no layout with two stores is planned`() throws {
         #expect(try Self.plan([.active], [.active, .active], heard: [2]) == nil)
         #expect(
             try Self.plan([.active], [.active, .active, .active], heard: [2, 3])
                 == [.active, .active, .active])
     }
 
-    @Test func `of three stores one that is gone is missed until another comes`() throws {
+    @Test func `if one of three stores is lost, its copies stay pending until another joins`()
+        throws
+    {
         let three = [NodeState](repeating: .active, count: 3)
         let two: [NodeState] = [.active, .active, .removed]
         #expect(try Self.plan(three, two) == two)
@@ -128,14 +129,14 @@ struct LayoutPlanTests {
         let left = two.enumerated().map { Self.record(UInt32($0 + 1), $1).descriptor }
         let between = try LayoutPlan.layout(after: before, for: left)
         #expect(between.version == LayoutVersion(2) && between.assignment == before.assignment)
-        // The next is not waited for, however much is owed.
+        // The next change does not wait, however many copies are pending.
         let next = left + [Self.record(4).descriptor]
         #expect(LayoutPlan.isUrgent(next, after: between))
         let after = try LayoutPlan.layout(after: between, for: next)
         #expect(Set(after.homeSets.joined()) == Set([1, 2, 4].map { NodeID($0) }))
     }
 
-    @Test func `nothing is waited for where copies are lost`() throws {
+    @Test func `a change after a loss of copies is urgent`() throws {
         let layout = try Self.layout(Self.five)
         func isUrgent(_ state: NodeState) -> Bool {
             LayoutPlan.isUrgent(

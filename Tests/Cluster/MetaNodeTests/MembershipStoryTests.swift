@@ -9,10 +9,10 @@ import SimulatedRuntime
 import Testing
 import Wire
 
-/// Nodes that come and go while groups decide.
+/// Membership changes under load.
 struct MembershipStoryTests {
     @Test(arguments: 1...4 as ClosedRange<UInt64>)
-    func `a node that joins learns the logs and votes, and one that is drained votes no more`(
+    func `a new node catches up and votes, and a drained one stops voting`(
         seed: UInt64
     ) throws {
         let world = try MetaWorld(seed: seed, nodes: 4, voters: 3)
@@ -21,15 +21,15 @@ struct MembershipStoryTests {
             #expect(world.process(world.machines[3])?.meta.states.groups == [])
             // Nodes 1 to 3 vote; node 4 is known, active, and takes node 1's place.
             try await world.set(.draining, of: NodeID(1), asking: second)
-            let wish = [NodeID(2), NodeID(3), NodeID(4)]
-            try await world.waitForVoters(wish)
+            let desired = [NodeID(2), NodeID(3), NodeID(4)]
+            try await world.waitForVoters(desired)
             try await world.set(.removed, of: NodeID(1), asking: second)
-            try await world.waitForVoters(wish)
+            try await world.waitForVoters(desired)
         }
     }
 
     @Test(arguments: 1...4 as ClosedRange<UInt64>)
-    func `a change goes on when leaders die in the middle of it`(seed: UInt64) throws {
+    func `a membership change survives leader crashes`(seed: UInt64) throws {
         let world = try MetaWorld(seed: seed, nodes: 5, voters: 3)
         try world.tell {
             try await world.set(.draining, of: NodeID(1), asking: world.machines[1])
@@ -43,22 +43,24 @@ struct MembershipStoryTests {
                     for: .milliseconds(Int64(generator.next() % 800)))
                 world.restart(machine)
             }
-            // Five able nodes may all have come to vote before the first of them is drained.
+            // All five nodes may become voters before the first one is drained.
             let three = [NodeID(2), NodeID(3), NodeID(4)]
             try await world.waitForVoters(three, three + [NodeID(5)])
         }
     }
 }
 
-/// Replicas that their groups do without.
+/// Replicas that their groups have removed.
 struct FormerReplicaTests {
-    @Test func `a replica goes once most of the new voters hold that they do without it`() throws {
+    @Test func `a replica is deleted once a majority of the new voters confirms its removal`()
+        throws
+    {
         let world = try MetaWorld(seed: 5, nodes: 4, voters: 3)
         try world.tell {
             let former = world.machines[0]
             try await world.set(.draining, of: NodeID(1), asking: world.machines[1])
             try await world.waitForVoters([NodeID(2), NodeID(3), NodeID(4)])
-            // Everybody has heard of it, and none but one can say so.
+            // All voters know of the change, but only one can answer.
             try await world.simulator.loop.sleep(for: .seconds(10))
             let silent = [world.machines[2], world.machines[3]]
             for machine in silent { machine.crash() }
@@ -71,7 +73,7 @@ struct FormerReplicaTests {
         }
     }
 
-    @Test func `a voter that was away while its group went on without it learns so and goes`()
+    @Test func `a voter that was removed while it was down finds out and leaves`()
         throws
     {
         let world = try MetaWorld(seed: 6, nodes: 4, voters: 3)
@@ -92,7 +94,7 @@ struct FormerReplicaTests {
 }
 
 extension FormerReplicaTests {
-    @Test func `the question whether a replica may go has these bytes for ever`() throws {
+    @Test func `the encoding of the request to leave is stable`() throws {
         #expect(Hex.encode(MayLeaveRequest(group: GroupID(3)).encoded) == "01" + "03000000")
         #expect(Hex.encode(MayLeaveAnswer(members: nil).encoded) == "02" + "00")
         let members = Configuration(voters: [NodeID(2)])
@@ -101,24 +103,24 @@ extension FormerReplicaTests {
         #expect(try MayLeaveAnswer(decoding: answer.encoded) == answer)
     }
 
-    @Test func `only a majority of the voters of one configuration proves that a replica may go`() {
-        func areProof(_ answers: [UInt32: [UInt32]]) -> Bool {
-            MayLeaveAnswer.areProof(
+    @Test func `only a majority of one configuration allows a replica to leave`() {
+        func allowRemoval(_ answers: [UInt32: [UInt32]]) -> Bool {
+            MayLeaveAnswer.allowRemoval(
                 Dictionary(
                     uniqueKeysWithValues: answers.map { voter, voters in
                         (NodeID(voter), Configuration(voters: voters.map { NodeID($0) }))
                     }))
         }
-        #expect(!areProof([:]))
-        #expect(!areProof([2: [2, 3, 4]]))
-        #expect(areProof([2: [2, 3, 4], 4: [2, 3, 4]]))
-        // Each knows of a change that the other has missed, or this one may have come back since.
-        #expect(!areProof([2: [2, 3, 4], 4: [3, 4, 5]]))
-        #expect(!areProof([2: [2, 3, 4], 5: [2, 3, 4], 6: [2, 3, 4]]))
-        #expect(areProof([2: [2, 3, 4], 4: [3, 4, 5], 5: [3, 4, 5]]))
+        #expect(!allowRemoval([:]))
+        #expect(!allowRemoval([2: [2, 3, 4]]))
+        #expect(allowRemoval([2: [2, 3, 4], 4: [2, 3, 4]]))
+        // Each voter knows of a change that the other missed, so this node may have rejoined.
+        #expect(!allowRemoval([2: [2, 3, 4], 4: [3, 4, 5]]))
+        #expect(!allowRemoval([2: [2, 3, 4], 5: [2, 3, 4], 6: [2, 3, 4]]))
+        #expect(allowRemoval([2: [2, 3, 4], 4: [3, 4, 5], 5: [3, 4, 5]]))
     }
 
-    @Test func `a node that hears of nobody wakes up though its clock changes its rate`() throws {
+    @Test func `an isolated node still wakes up when its clock changes rate`() throws {
         let world = try MetaWorld(seed: 7, nodes: 4, voters: 3)
         try world.tell {
             let former = world.machines[0]
@@ -128,7 +130,7 @@ extension FormerReplicaTests {
                 try await world.simulator.loop.sleep(for: .milliseconds(3_050))
                 former.setClockDrift(partsPerMillion: rate)
             }
-            // It goes by its own clock that it asks whether its replicas may go.
+            // Its own clock decides when it asks to leave.
             try await world.wait("the replicas go", for: .seconds(150)) {
                 world.process(former)?.meta.states.groups == []
             }
@@ -136,9 +138,9 @@ extension FormerReplicaTests {
     }
 }
 
-/// Who may say which nodes there are.
+/// Authorization of membership changes.
 struct MembershipRightsTests {
-    @Test func `a node's certificate removes nobody`() throws {
+    @Test func `a node's certificate cannot remove nodes`() throws {
         let world = try MetaWorld(seed: 3)
         try world.tell {
             let record = try #require(world.bootstrap.nodes.last).with(.removed)
@@ -167,7 +169,7 @@ struct MembershipRightsTests {
 extension MetaWorld {
     fileprivate struct Unknown: Error { let node: NodeID }
 
-    /// Has group 0 say how a node stands.
+    /// Sets a node's state in group 0.
     fileprivate func set(
         _ state: NodeState, of node: NodeID, asking machine: SimulatedNode
     ) async throws {
@@ -178,8 +180,7 @@ extension MetaWorld {
         #expect(result == .nodeRegistered)
     }
 
-    /// Waits until whoever leads a group says that these, or those, vote in it, and no others, for all
-    /// groups.
+    /// Waits until every group's leader reports exactly one of the given sets of voters.
     fileprivate func waitForVoters(_ voters: [NodeID]...) async throws {
         let wishes = voters.map { Configuration(voters: $0) }
         let end = self.simulator.now + .seconds(120)

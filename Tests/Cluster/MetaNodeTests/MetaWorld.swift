@@ -30,9 +30,9 @@ final class MetaWorld: Sendable {
     let simulator: Simulator
     let machines: [SimulatedNode]
     let nodes: [NodeID]
-    /// Who votes at first.
+    /// The founding voters.
     let voters: [NodeID]
-    /// Whether groups change by group 0's table; otherwise they stay as they began.
+    /// Whether membership follows group 0's table, or stays fixed.
     private let followsTable: Bool
     let bootstrap: Bootstrap
     let cluster: ClusterID
@@ -64,7 +64,7 @@ final class MetaWorld: Sendable {
         self.processes = Mutex([Process?](repeating: nil, count: count))
     }
 
-    /// Only some of the slots are owned, so that a world begins quickly.
+    /// Only some slots are owned, so that a world starts quickly.
     private static func bootstrap(
         _ cluster: ClusterID, _ nodes: [NodeID], voters: [NodeID]
     ) throws -> Bootstrap {
@@ -90,7 +90,7 @@ final class MetaWorld: Sendable {
 
     // MARK: Processes
 
-    /// Starts the role on a machine's running process; when it is open, `process` knows it.
+    /// Starts the role on a machine's running process. `process` returns it once it is open.
     func start(_ machine: SimulatedNode) {
         let environment = machine.environment
         environment.simulatedLoops[0].spawn {
@@ -112,10 +112,10 @@ final class MetaWorld: Sendable {
         let calls = MetaCalls()
         let security = ClearChannelSecurity(
             identity: .node(node, cluster: self.cluster), requiresNode: true)
-        let switchboard = PeerConnections(
+        let connections = PeerConnections(
             environment: environment, loop: loop,
-            identity: PeerIdentityCard(node: node, cluster: self.cluster, security: security),
-            answerer: calls, events: { calls.peerChanged($0) })
+            identity: PeerCredentials(node: node, cluster: self.cluster, security: security),
+            responder: calls, events: { calls.peerChanged($0) })
         var settings = MetaSettings(
             node: node, directory: "/meta", groups: Self.groups, voters: self.voters,
             preferredLeaders: self.preferredLeaders,
@@ -127,12 +127,12 @@ final class MetaWorld: Sendable {
         self.tuneLog(&settings.log)
         let client = ClusterClient(
             ClusterClientSettings(metaNodes: self.nodes), node: node, environment: environment,
-            loop: loop, peers: switchboard)
+            loop: loop, peers: connections)
         settings.disk.ballastBytes = 64 << 10
-        settings.disk.markBytes = 256 << 10
+        settings.disk.lowSpaceBytes = 256 << 10
         let meta = try await MetaNode.open(
             settings, in: environment, loop: loop, stores: SimulatedStoreFactory(machine),
-            peers: switchboard, secrets: MetaSecrets(MasterKeyRing(self.masterKey)),
+            peers: connections, secrets: MetaSecrets(MasterKeyRing(self.masterKey)),
             end: { await environment.terminate(status: $0, reason: $1) },
             cluster: client,
             layout: { client.layout },
@@ -144,9 +144,9 @@ final class MetaWorld: Sendable {
                 sink: { environment.log($0) }))
         calls.serve(meta, client)
         do throws(StreamError) {
-            try switchboard.listen(on: SocketAddress(host: machine.host, port: Self.port))
+            try connections.listen(on: SocketAddress(host: machine.host, port: Self.port))
         } catch { throw .store("\(error)") }
-        switchboard.setAddresses(self.addresses)
+        connections.setAddresses(self.addresses)
         meta.start()
         return Process(environment: environment, meta: meta, client: client)
     }
@@ -163,7 +163,7 @@ final class MetaWorld: Sendable {
         self.start(machine)
     }
 
-    /// The open role on a machine; nil while it is down or opening.
+    /// Returns a machine's role, or `nil` while it is down or opening.
     func process(_ machine: SimulatedNode) -> Process? {
         self.processes.withLock { $0[machine.index] }.flatMap { process in
             process.environment.isAlive ? process : nil
@@ -172,7 +172,7 @@ final class MetaWorld: Sendable {
 
     // MARK: Stories
 
-    /// Starts every machine, tells the story once all have joined, and compares the states at rest.
+    /// Starts every machine, runs the scenario once all have joined, and compares the final states.
     func tell(_ story: @escaping @Sendable () async throws -> Void) throws {
         for machine in self.machines { self.start(machine) }
         self.simulator.spawn("story") {
@@ -217,7 +217,7 @@ final class MetaWorld: Sendable {
         }
     }
 
-    /// Does something in a machine's process; nil when the process died over it.
+    /// Runs work in a machine's process. Returns `nil` if the process crashes meanwhile.
     func ask<Value: Sendable>(
         _ machine: SimulatedNode, _ work: @escaping @Sendable (Process) async -> Value
     ) async throws -> Value? {
@@ -234,7 +234,7 @@ final class MetaWorld: Sendable {
         return box.value.withLock { $0 }
     }
 
-    /// Has the operator, at a machine, ask group 0 for something.
+    /// Submits a command to group 0 as the operator.
     func administer(
         _ operation: CatalogOperation, from machine: SimulatedNode
     ) async throws -> CommandResult? {
@@ -243,21 +243,21 @@ final class MetaWorld: Sendable {
             let loop = environment.loops[0]
             let security = ClearChannelSecurity(
                 identity: .node(node, cluster: self.cluster), requiresNode: true)
-            let switchboard = PeerConnections(
+            let connections = PeerConnections(
                 environment: environment, loop: loop,
-                identity: PeerIdentityCard(node: node, cluster: self.cluster, security: security),
-                answerer: MetaCalls())
-            switchboard.setAddresses(self.addresses)
+                identity: PeerCredentials(node: node, cluster: self.cluster, security: security),
+                responder: MetaCalls())
+            connections.setAddresses(self.addresses)
             let client = ClusterClient(
                 ClusterClientSettings(metaNodes: self.nodes), node: node,
-                environment: environment, loop: loop, peers: switchboard)
+                environment: environment, loop: loop, peers: connections)
             let deadline = environment.now + .seconds(30)
             let result: CommandResult?
             do throws(ClusterError) {
                 result = try await client.propose(
                     operation, in: .system, deadline: deadline)
             } catch { result = nil }
-            await switchboard.shutDown(by: environment.now + .seconds(1))
+            await connections.shutDown(by: environment.now + .seconds(1))
             return result
         } ?? nil
     }
@@ -267,7 +267,7 @@ final class MetaWorld: Sendable {
         init(_ value: consuming Mutex<Value?>) { self.value = value }
     }
 
-    /// Waits until every replica has applied the same, then holds every row against the others.
+    /// Waits until all replicas have applied the same index, then compares all rows.
     private func expectAgreement() throws {
         for group in Self.groups {
             var rows: [[String]] = []
@@ -288,8 +288,7 @@ final class MetaWorld: Sendable {
         }
     }
 
-    /// The machines whose replicas of a group are kept up: the members by the newest configuration
-    /// that any of them has applied.
+    /// Returns the group's members according to the newest applied configuration.
     private func expected(in group: GroupID) throws -> [Int] {
         var newest: (index: LogIndex, members: [NodeID]) = (.zero, self.voters)
         for machine in self.machines {
@@ -316,15 +315,15 @@ final class MetaWorld: Sendable {
     }
 }
 
-/// Gives a process's calls to its role.
-private final class MetaCalls: PeerAnswerer {
+/// Routes a process's calls to its role.
+private final class MetaCalls: PeerResponder {
     private let roles = Mutex<(meta: MetaNode, client: ClusterClient)?>(nil)
 
     func serve(_ meta: MetaNode, _ client: ClusterClient) {
         self.roles.withLock { $0 = (meta, client) }
     }
 
-    func answer(_ request: PeerRequest, from peer: NodeID) async -> PeerAnswer {
+    func respond(to request: PeerRequest, from peer: NodeID) async -> PeerReply {
         guard let meta = self.roles.withLock({ $0?.meta }) else {
             return .refused(code: 1, message: "not open")
         }

@@ -7,11 +7,11 @@ import Primitives
 import Testing
 import Wire
 
-/// What the leader of a group makes of where its chunks are.
+/// The placement of a group's chunks.
 struct PlacementPlanTests {
     private static let start = Timestamp(milliseconds: 1_000_000)
 
-    /// A group of one replica with chunks that manifests name, of which nobody knows who holds them.
+    /// A single-replica group with referenced chunks whose holders are unknown.
     private final class Group {
         let store = MemoryStore(families: CatalogFamilies.all)
         let slot = Slot(rawValue: 5)
@@ -60,17 +60,17 @@ struct PlacementPlanTests {
     private static var settings: PlacementSettings {
         var settings = PlacementSettings()
         settings.chunksPerCommand = 8
-        settings.rowsPerLook = 20
+        settings.rowsPerStep = 20
         return settings
     }
 
-    /// Looks and proposes until nothing is left to be done; how many commands placed chunks.
+    /// Plans and applies until done. Returns the number of placement commands.
     private func follow(_ layout: Layout, in group: Group) throws -> Int {
-        var walk: PlacementPlan.Walk?
+        var scan: PlacementPlan.Scan?
         var commands = 0
         for _ in 0..<100 {
             let plan = try PlacementPlan(
-                of: CatalogView(group.store), by: layout, after: walk,
+                of: CatalogView(group.store), by: layout, after: scan,
                 at: Self.start + .seconds(60), Self.settings)
             for operation in plan.operations {
                 if let place = operation.command as? PlaceChunks {
@@ -79,7 +79,7 @@ struct PlacementPlanTests {
                 }
                 try group.apply(operation)
             }
-            walk = plan.walk
+            scan = plan.scan
             if !plan.isBusy { return commands }
         }
         Issue.record("it never ends")
@@ -95,12 +95,12 @@ struct PlacementPlanTests {
         }
     }
 
-    @Test func `a walk reaches every chunk, in commands of bounded size, and ends`() throws {
+    @Test func `a scan reaches every chunk in commands of bounded size, and ends`() throws {
         let group = try Group(chunks: 0..<50)
         let layout = try Self.layout(1)
         #expect(try self.follow(layout, in: group) >= 7)
         var ledger = try group.ledger
-        #expect(ledger.layout == LayoutVersion(1) && ledger.walkWantedFrom == nil)
+        #expect(ledger.layout == LayoutVersion(1) && ledger.scanNeededFrom == nil)
         #expect(ledger.count.chunksWithoutCopy == 50)
         try self.confirmAll(group, 0..<50)
         _ = try self.follow(layout, in: group)
@@ -121,13 +121,13 @@ struct PlacementPlanTests {
             before.homes(of: group.key(counter).name) != next.homes(of: group.key(counter).name)
         }
         let count = try group.ledger.count
-        #expect(!moved.isEmpty && count.copiesOwed >= UInt64(moved.count))
-        // What a silent node has counts for nothing, and nobody is told to delete it.
+        #expect(!moved.isEmpty && count.copiesPending >= UInt64(moved.count))
+        // An unreachable node's copies don't count, and are not deleted.
         let list = ListDeletions(node: NodeID(5), after: nil, limit: 100, isDiskFull: false)
         #expect(
             try CatalogView(group.store).answer(.deletions(list))
                 == .deletions(DeletionPage(chunks: [], next: nil)))
-        // A process that knows the older layout leaves it all alone.
+        // A process with the older layout changes nothing.
         #expect(try self.follow(before, in: group) == 0)
         #expect(try group.ledger.count == count)
     }

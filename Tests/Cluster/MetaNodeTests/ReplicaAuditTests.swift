@@ -21,9 +21,9 @@ struct ReplicaAuditTests {
     }
 
     struct Case: Sendable {
-        /// What the voters 2 to 5 claim of index 3; nil: they say nothing.
+        /// The claims of voters 2 to 5 at index 3; `nil` for none.
         let claims: [ReplicaDigest?]
-        let standing: ReplicaAudit.Standing
+        let metadata: ReplicaAudit.Verdict
         let differing: [NodeID]
     }
 
@@ -33,30 +33,30 @@ struct ReplicaAuditTests {
     private static let third = LogIndex(3)
 
     @Test(arguments: [
-        Case(claims: [nil, nil, nil, nil], standing: .inOrder, differing: []),
-        Case(claims: [same, same, same, same], standing: .inOrder, differing: []),
-        // Another is wrong, or two are: they find out themselves.
-        Case(claims: [state, same, same, same], standing: .inOrder, differing: [NodeID(2)]),
+        Case(claims: [nil, nil, nil, nil], metadata: .consistent, differing: []),
+        Case(claims: [same, same, same, same], metadata: .consistent, differing: []),
+        // One or two peers have diverged, and detect that themselves.
+        Case(claims: [state, same, same, same], metadata: .consistent, differing: [NodeID(2)]),
         Case(
-            claims: [state, log, same, same], standing: .inOrder,
+            claims: [state, log, same, same], metadata: .consistent,
             differing: [NodeID(2), NodeID(3)]),
         // Two against one are not yet a majority of five.
         Case(
-            claims: [state, state, nil, nil], standing: .inOrder,
+            claims: [state, state, nil, nil], metadata: .consistent,
             differing: [NodeID(2), NodeID(3)]),
-        // A majority is, whatever the fifth says.
+        // A majority decides, whatever the fifth claims.
         Case(
-            claims: [state, state, state, same], standing: .wrongState(at: third),
+            claims: [state, state, state, same], metadata: .wrongState(at: third),
             differing: [NodeID(2), NodeID(3), NodeID(4)]),
         Case(
-            claims: [state, state, state, state], standing: .wrongState(at: third),
+            claims: [state, state, state, state], metadata: .wrongState(at: third),
             differing: [NodeID(2), NodeID(3), NodeID(4), NodeID(5)]),
         Case(
-            claims: [log, log, log, same], standing: .wrongLog(at: third),
+            claims: [log, log, log, same], metadata: .wrongLog(at: third),
             differing: [NodeID(2), NodeID(3), NodeID(4)]),
-        // Where both are said, the log is not proven wrong.
+        // Mixed findings don't prove the log wrong.
         Case(
-            claims: [log, state, state, same], standing: .wrongState(at: third),
+            claims: [log, state, state, same], metadata: .wrongState(at: third),
             differing: [NodeID(2), NodeID(3), NodeID(4)]),
     ])
     func `a majority that differs proves a replica wrong`(example: Case) {
@@ -65,17 +65,17 @@ struct ReplicaAuditTests {
             guard let claim else { continue }
             _ = audit.claimed(claim, at: LogIndex(3), by: Self.voters[place + 1])
         }
-        #expect(audit.standing(among: Self.voters) == example.standing)
+        #expect(audit.verdict(among: Self.voters) == example.metadata)
         #expect(audit.differing == example.differing)
     }
 
-    @Test func `a claim about what is not applied yet waits until it is`() {
+    @Test func `a claim about an unapplied entry waits until it is applied`() {
         var audit = Self.audit(through: 2)
         let firstAnswer = audit.claimed(Self.digest(4), at: LogIndex(4), by: NodeID(2))
         #expect(!firstAnswer)
         let secondAnswer = audit.claimed(Self.digest(4, state: 1), at: LogIndex(4), by: NodeID(3))
         #expect(!secondAnswer)
-        // A later claim does not take the place of one that is still to be compared.
+        // A later claim does not replace a waiting one.
         let thirdAnswer = audit.claimed(Self.digest(5), at: LogIndex(5), by: NodeID(3))
         #expect(!thirdAnswer)
         let fourthAnswer = audit.applied(Self.digest(3), at: LogIndex(3))
@@ -86,7 +86,7 @@ struct ReplicaAuditTests {
         #expect(audit.finding(of: NodeID(3)) == .otherState(at: LogIndex(4)))
     }
 
-    @Test func `a difference is news once, and so is its end`() {
+    @Test func `a difference is reported once, and so is its end`() {
         var audit = Self.audit(through: 3)
         let firstAnswer = audit.claimed(Self.same, at: Self.third, by: NodeID(2))
         #expect(!firstAnswer)
@@ -99,7 +99,7 @@ struct ReplicaAuditTests {
         #expect(audit.differing == [])
     }
 
-    @Test func `only so much is remembered, and nothing of another state`() {
+    @Test func `only recent digests of the current state are kept`() {
         let length = UInt64(ReplicaAudit.digestsRemembered)
         var audit = Self.audit(through: length + 10)
         let other = ReplicaDigest(state: 1, log: 1)

@@ -4,8 +4,7 @@ import OrderedStorage
 import Primitives
 import Testing
 
-/// What a start makes of a damaged replica. The log has five entries of term 1 unless a test says
-/// otherwise.
+/// Recovery of a damaged replica. By default the log has five entries of term 1.
 @Suite struct RestoreTests {
     private static func position(_ index: UInt64) -> LogPosition {
         LogPosition(term: Term(1), index: LogIndex(index))
@@ -15,7 +14,7 @@ import Testing
         LogBreak(index: LogIndex(index), cause: .missing)
     }
 
-    /// What is lost, what is applied, what is found, and which entries the replica goes on with.
+    /// The lost entries, the applied index, the expected finding and the entries that are kept.
     struct Case: Sendable, CustomTestStringConvertible {
         let dropped: [UInt64]
         let applied: UInt64
@@ -33,8 +32,8 @@ import Testing
     }
 
     static let cases: [Case] = [
-        Case(dropped: [], applied: 0, finding: .whole, verdict: .sound, kept: 1...5),
-        Case(dropped: [], applied: 5, finding: .whole, verdict: .sound, kept: nil),
+        Case(dropped: [], applied: 0, finding: .intact, verdict: .healthy, kept: 1...5),
+        Case(dropped: [], applied: 5, finding: .intact, verdict: .healthy, kept: nil),
         // The end is gone.
         Case(
             dropped: [5], applied: 0, finding: Self.lost(from: 5, held: 4), verdict: .recovering,
@@ -42,36 +41,36 @@ import Testing
         Case(
             dropped: [4, 5], applied: 3, finding: Self.lost(from: 4, held: 3),
             verdict: .recovering, kept: nil),
-        // A hole: what stands behind it cannot be joined to anything.
+        // A gap makes the entries after it unusable.
         Case(
             dropped: [3], applied: 1, finding: Self.lost(from: 3, held: 2), verdict: .recovering,
             kept: 2...2),
         Case(
             dropped: [1], applied: 0, finding: Self.lost(from: 1, held: 0), verdict: .recovering,
             kept: nil),
-        // What is lost was applied, and the last applied entry is proven by the one behind it.
+        // The lost entries were applied, and the next entry confirms the last applied one.
         Case(
             dropped: [1, 2], applied: 3,
-            finding: .historyLost(Self.missing(1), applied: LogIndex(3)), verdict: .sound,
+            finding: .historyLost(Self.missing(1), applied: LogIndex(3)), verdict: .healthy,
             kept: 4...5),
-        // Or it is the last entry, which the row names.
+        // Or the metadata confirms it as the last entry.
         Case(
             dropped: [4, 5], applied: 5,
-            finding: .historyLost(Self.missing(4), applied: LogIndex(5)), verdict: .sound,
+            finding: .historyLost(Self.missing(4), applied: LogIndex(5)), verdict: .healthy,
             kept: nil),
-        // Both sides of what is applied.
+        // Losses before and after the applied index.
         Case(
             dropped: [1, 5], applied: 3, finding: Self.lost(from: 5, held: 4),
             verdict: .recovering, kept: 4...4),
-        // Nothing proves the last applied entry.
+        // Nothing confirms the last applied entry.
         Case(
             dropped: [3], applied: 3,
             finding: .stateAheadOfLog(Self.missing(3), applied: LogIndex(3)),
-            verdict: .beginsAnew, kept: nil),
+            verdict: .rebuilding, kept: nil),
         Case(
             dropped: [2, 4], applied: 3,
             finding: .stateAheadOfLog(Self.missing(2), applied: LogIndex(3)),
-            verdict: .beginsAnew, kept: nil),
+            verdict: .rebuilding, kept: nil),
         Case(
             dropped: [], applied: 6,
             finding: .rowOlderThanState(end: Self.position(5), applied: LogIndex(6)),
@@ -79,7 +78,7 @@ import Testing
     ]
 
     @Test(arguments: Self.cases)
-    func `what is lost decides what becomes of the replica`(_ test: Case) throws {
+    func `the lost entries determine the verdict`(_ test: Case) throws {
         let (log, entries) = try FormatLog.holding(5, commit: 5)
         for index in test.dropped { try log.drop(index) }
         let restored = try log.restored(applied: test.applied)
@@ -89,13 +88,13 @@ import Testing
         #expect(restored.log.entries == kept ?? [])
         guard test.verdict != .dead else { return }
 
-        // Whoever lost an entry that it may have acknowledged remembers how far it had come.
-        let remembers = test.verdict == .recovering || test.verdict == .beginsAnew
-        #expect(restored.standing.hardState.remembered == (remembers ? Self.position(5) : nil))
-        #expect(restored.standing.hardState.term == Term(1))
-        #expect(restored.standing.hardState.vote == NodeID(1))
-        #expect(restored.standing.stateGeneration == (test.verdict == .beginsAnew ? 1 : 0))
-        let applied = test.verdict == .beginsAnew ? 0 : test.applied
+        // A replica that may have acknowledged a lost entry remembers where its log ended.
+        let remembers = test.verdict == .recovering || test.verdict == .rebuilding
+        #expect(restored.metadata.hardState.recoveryTarget == (remembers ? Self.position(5) : nil))
+        #expect(restored.metadata.hardState.term == Term(1))
+        #expect(restored.metadata.hardState.vote == NodeID(1))
+        #expect(restored.metadata.stateGeneration == (test.verdict == .rebuilding ? 1 : 0))
+        let applied = test.verdict == .rebuilding ? 0 : test.applied
         #expect(restored.log.before.index == LogIndex(applied))
         try self.expectLasting(restored, applied: applied, in: log)
     }
@@ -106,52 +105,52 @@ import Testing
     ) throws {
         try log.store.write(restored.repairs, .synced)
         let again = try log.restored(applied: applied)
-        #expect(again.finding == .whole)
+        #expect(again.finding == .intact)
         #expect(again.repairs.isEmpty)
-        #expect(again.standing == restored.standing)
+        #expect(again.metadata == restored.metadata)
         #expect(again.log == restored.log)
         _ = RaftReplica(
-            configuration: RaftConfiguration(node: NodeID(1), voters: [NodeID(1)], seed: 1),
-            hardState: again.standing.hardState, log: again.log, applied: LogIndex(applied))
+            settings: RaftSettings(node: NodeID(1), voters: [NodeID(1)], seed: 1),
+            hardState: again.metadata.hardState, log: again.log, applied: LogIndex(applied))
     }
 
-    @Test func `what was remembered stays until it is reached, whatever is lost next`() throws {
+    @Test func `the remembered end survives further losses until it is reached`() throws {
         let (log, _) = try FormatLog.holding(5)
         try log.drop(4)
         let first = try log.restored()
         try log.store.write(first.repairs, .synced)
         try log.drop(2)
         let second = try log.restored()
-        #expect(second.standing.last.position == Self.position(1))
-        #expect(second.standing.hardState.remembered == Self.position(5))
+        #expect(second.metadata.last.position == Self.position(1))
+        #expect(second.metadata.hardState.recoveryTarget == Self.position(5))
         try self.expectLasting(second, applied: 0, in: log)
     }
 
-    @Test func `a log that begins behind its state is no use to it`() throws {
+    @Test func `a state that ends before its log starts is rebuilt`() throws {
         var (log, entries) = try FormatLog.holding(5)
         try log.truncate(through: entries[2].anchor)
         #expect(try log.damage(applied: 3) == nil)
         let restored = try log.restored(applied: 2)
         #expect(
             restored.finding == .stateBehindLog(applied: LogIndex(2), begins: Self.position(3)))
-        #expect(restored.standing.hardState.remembered == Self.position(5))
-        #expect(restored.standing.truncated == .zero)
+        #expect(restored.metadata.hardState.recoveryTarget == Self.position(5))
+        #expect(restored.metadata.truncated == .zero)
         try self.expectLasting(restored, applied: 0, in: log)
     }
 
-    @Test func `a state that cannot be read is made again from a log that reaches back`() throws {
+    @Test func `an unreadable state is rebuilt from a complete log`() throws {
         var (log, entries) = try FormatLog.holding(5)
         let complete = try log.restored(stateError: "bad block")
-        #expect(complete.finding.verdict == .sound)
+        #expect(complete.finding.verdict == .healthy)
         #expect(complete.log.entries == entries)
-        #expect(complete.standing.stateGeneration == 1)
-        #expect(complete.standing.hardState.remembered == nil)
+        #expect(complete.metadata.stateGeneration == 1)
+        #expect(complete.metadata.hardState.recoveryTarget == nil)
 
         try log.truncate(through: entries[0].anchor)
         let truncated = try log.restored(stateError: "bad block")
         #expect(truncated.finding == .stateUnreadable("bad block", isLogComplete: false))
-        #expect(truncated.finding.verdict == .beginsAnew)
-        #expect(truncated.standing.hardState.remembered == Self.position(5))
+        #expect(truncated.finding.verdict == .rebuilding)
+        #expect(truncated.metadata.hardState.recoveryTarget == Self.position(5))
         try self.expectLasting(truncated, applied: 0, in: log)
     }
 
@@ -173,7 +172,7 @@ import Testing
         #expect(finding.verdict == .dead)
     }
 
-    @Test func `a row that is older than the log beside it is not believed`() throws {
+    @Test func `metadata older than its log makes the replica dead`() throws {
         var (log, entries) = try FormatLog.holding(5)
         let old = try log.hardRow
         let key = RaftLogTables.key(FormatLog.group)
@@ -190,12 +189,12 @@ import Testing
         #expect(try log.damage() == .rowOlderThanLog(end: Self.position(5)))
     }
 
-    @Test func `what is told names the entries and what happens now`() {
+    @Test func `the message names the entries and the consequence`() {
         let finding = Self.lost(from: 4, held: 3)
         #expect(
             finding.description
-                == "entry 4 is missing; entries are good through 1/3 and had reached 1/5: the "
-                + "leader sends the rest again, and until then this replica does not lead, and "
-                + "votes only for who holds as much")
+                == "entry 4 is missing; the log is valid through 1/3 but ended at 1/5: until the "
+                + "leader has resent the rest, this replica will not lead, and will vote only for "
+                + "candidates whose log reaches that far")
     }
 }

@@ -20,7 +20,7 @@ import Testing
         #expect(attempts.wait(for: ada, at: "1", now: self.at(1)) == nil)
         attempts.failed(for: ada, at: "1", now: self.at(1))
         #expect(attempts.wait(for: ada, at: "1", now: self.at(1)) == .seconds(2))
-        // Somebody else's mistakes don't slow a user at home.
+        // Failures elsewhere don't delay a user's own address.
         #expect(attempts.wait(for: ada, at: "2", now: self.at(1)) == nil)
         attempts.succeeded(for: ada, at: "1")
         #expect(attempts.wait(for: ada, at: "1", now: self.at(1)) == nil)
@@ -38,12 +38,12 @@ import Testing
         #expect(attempts.wait(for: ada, at: "new", now: self.at(3_700)) == nil)
     }
 
-    @Test func `guesses that come at once are counted before their answers are known`() throws {
+    @Test func `concurrent guesses are counted before their results are known`() throws {
         let ada = try #require(Self.ada)
         var attempts = SignInAttempts()
         let waits = (0..<20).map { _ in attempts.begin(for: ada, at: "1", now: self.at(0)) }
         #expect(waits.filter { $0 == nil }.count == 5)
-        // The first was right, or no answer came.
+        // The first was correct, or got no answer.
         attempts.forgive(ada, at: "1")
         #expect(attempts.begin(for: ada, at: "1", now: self.at(0)) == nil)
         #expect(attempts.begin(for: ada, at: "1", now: self.at(0)) != nil)

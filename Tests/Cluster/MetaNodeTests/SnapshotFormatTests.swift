@@ -15,7 +15,7 @@ import Wire
     private static let piece = SnapshotPieceRequest(
         group: GroupID(3), snapshot: SnapshotID(7), file: 1, offset: 1 << 20, count: 4096)
 
-    @Test func `the calls for a state have these bytes for ever`() {
+    @Test func `the encoding of the snapshot calls is stable`() {
         #expect(SnapshotFormat.manifestKind == 0x0130)
         #expect(SnapshotFormat.pieceKind == 0x0131)
         #expect(SnapshotFormat.wantedKind == 0x0132)
@@ -43,7 +43,7 @@ import Wire
                 + "01000000")
     }
 
-    @Test func `what is sent comes out as it went in`() throws {
+    @Test func `the messages round-trip`() throws {
         #expect(try SnapshotManifest(decoding: Self.manifest.encoded) == Self.manifest)
         #expect(try SnapshotPieceRequest(decoding: Self.piece.encoded) == Self.piece)
         #expect(Self.manifest.sizeBytes == 70_016)
@@ -63,7 +63,7 @@ import Wire
     }
 
     @Test(arguments: [0, UInt32(SnapshotFormat.maxPieceBytes) + 1, .max])
-    func `a piece is asked for within its bounds`(count: UInt32) {
+    func `a piece request must be within bounds`(count: UInt32) {
         let request = SnapshotPieceRequest(
             group: GroupID(3), snapshot: SnapshotID(7), file: 0, offset: 0, count: count)
         #expect(throws: FormatError.self) {
@@ -71,7 +71,7 @@ import Wire
         }
     }
 
-    @Test func `what anybody may send never traps`() {
+    @Test func `arbitrary input never traps`() {
         var generator = SeededGenerator(seed: 5)
         let originals = [Self.manifest.encoded, Self.piece.encoded]
         for round in 0..<4_000 {

@@ -8,8 +8,7 @@ import SimulatedRuntime
 import Telemetry
 import Testing
 
-/// How long copies of states are held ready: the third of three nodes was away, and needs one of each
-/// group.
+/// Snapshot leases. The third of three nodes was down and needs a snapshot of each group.
 struct SnapshotLeaseTests {
     private static let group = GroupID(1)
 
@@ -23,7 +22,7 @@ struct SnapshotLeaseTests {
         }
     }
 
-    @Test func `a copy is made once though its receiver is busy with another group's for long`()
+    @Test func `a snapshot is created once even if its receiver is long busy with another`()
         throws
     {
         let world = try Self.makeWorld(bytesPerSecond: 2 << 10)
@@ -37,7 +36,7 @@ struct SnapshotLeaseTests {
         }
     }
 
-    @Test func `a copy that its holder's disk has damaged is given up for another`() throws {
+    @Test func `a snapshot that is corrupt on the sender's disk is replaced`() throws {
         let world = try Self.makeWorld(bytesPerSecond: 64 << 10)
         try world.tell {
             let (first, third) = (world.machines[0], world.machines[2])
@@ -66,7 +65,7 @@ struct SnapshotLeaseTests {
         }
     }
 
-    /// Writes so much to both groups, while a machine is away, that their logs end.
+    /// Writes enough to both groups to truncate their logs while a machine is down.
     private static func outrun(_ machine: SimulatedNode, _ world: MetaWorld) async throws {
         let first = world.machines[0]
         let record = try #require(world.bootstrap.nodes.last)
@@ -101,7 +100,7 @@ struct SnapshotLeaseTests {
         (1...1_280).compactMap { BucketName("bucket-\($0)") }
             .filter { $0.slot.rawValue < 8192 }.prefix(20))
 
-    /// In the order of the groups.
+    /// One value per group, in order.
     private static func statuses(
         of machine: SimulatedNode, _ world: MetaWorld
     ) async throws -> [RaftStatus] {

@@ -10,26 +10,26 @@ import Synchronization
 import Telemetry
 import Testing
 
-/// Three nodes; the third is away while buckets are made and the others' logs end. It comes back,
-/// and somebody may die over what follows. Whatever was acknowledged must be there in the end, on
-/// every node, and the group must go on.
+/// The third of three nodes is down while buckets are created and the logs are truncated. It
+/// returns, and a node may crash during the transfer. In the end every node must have everything
+/// acknowledged, and the group must be available.
 struct SnapshotStory {
     enum Victim: Sendable { case receiver, sender }
 
     struct Death: Sendable {
         let victim: Victim
-        let kind: SimulatedDeath
-        /// Operations of the victim's disk since the third node came back.
+        let kind: CrashKind
+        /// The victim's disk operations since the third node returned.
         let operations: Int
 
-        init(of victim: Victim, _ kind: SimulatedDeath, afterOperations operations: Int) {
+        init(of victim: Victim, _ kind: CrashKind, afterOperations operations: Int) {
             self.victim = victim
             self.kind = kind
             self.operations = operations
         }
     }
 
-    /// What came of it.
+    /// The result of a run.
     struct Ending: Sendable {
         var operations = 0
         var time: Duration = .zero
@@ -49,7 +49,7 @@ struct SnapshotStory {
     private let world: MetaWorld
     private let death: Death?
     private let counting: Victim
-    /// The receiver dies once when so many pieces have come.
+    /// The receiver crashes once after this many pieces.
     private let diesAfterPieces: UInt64?
 
     init(
@@ -100,7 +100,7 @@ struct SnapshotStory {
         try await self.waitUntilCaughtUp(victim, teller)
         let (endOperations, end) = (victim.disk.operationCount, self.world.simulator.now)
         victim.disk.crashPoint = nil
-        // The group goes on, and everything that was acknowledged is there.
+        // The group is available, and has everything acknowledged.
         try await self.world.allJoin()
         for name in names[Self.awayCount...] {
             try #require(await self.create(name, through: self.receiver))
@@ -109,7 +109,7 @@ struct SnapshotStory {
         for name in names where try await !self.has(name, through: self.receiver) {
             missing.append("\(name) is gone")
         }
-        // Former states and copies held ready go by themselves.
+        // Old states and snapshots are removed automatically.
         try await self.world.simulator.loop.sleep(for: .seconds(8))
         let directories = try await self.directories()
         if directories.contains(where: { $0.hasPrefix("outgoing") || $0.hasPrefix("incoming") }) {
@@ -124,7 +124,7 @@ struct SnapshotStory {
         }
     }
 
-    /// Whoever dies is started again; ends when the third node has applied what the others have.
+    /// Restarts crashed nodes until the third node has caught up.
     private func waitUntilCaughtUp(_ victim: SimulatedNode, _ teller: Teller) async throws {
         let limit = self.world.simulator.now + .seconds(120)
         var installed: UInt64 = 0

@@ -6,11 +6,12 @@ import MetaNode
 import Primitives
 import SimulatedRuntime
 import Telemetry
+import TestSupport
 import Testing
 
-/// A node is away for longer than the others' logs reach, and comes back by a snapshot.
+/// A node that has missed truncated entries catches up from a snapshot.
 struct SnapshotStoryTests {
-    @Test func `a node that was away for longer than the logs reach is given a snapshot`() throws {
+    @Test func `a node that missed truncated entries gets a snapshot`() throws {
         let ending = try SnapshotStory(seed: 1, nil).tell()
         #expect(ending.installed == 1)
         #expect(ending.piecesReceived > 10)
@@ -18,7 +19,7 @@ struct SnapshotStoryTests {
         #expect(ending.directories == ["0-0", "1-1"])
     }
 
-    @Test func `a fetch that a death ends goes on where it was`() throws {
+    @Test func `a fetch resumes after a crash`() throws {
         let ending = try SnapshotStory(
             seed: 1, nil, bytesPerSecond: 64 << 10, diesAfterPieces: 5
         ).tell()
@@ -33,9 +34,9 @@ struct SnapshotStoryTests {
         #expect(slow.time > .seconds(seconds * 0.9))
     }
 
-    // A process for each walk, because what worlds leave in memory ends with it.
+    // Each sweep gets its own process, which frees the memory that simulations leak.
 
-    @Test func `a death of the receiver at any step loses nothing`() async {
+    @Test func `a crash of the receiver at any step loses nothing`() async {
         await #expect(processExitsWith: .success) { try Self.walk(.receiver, .killed) }
     }
 
@@ -43,19 +44,15 @@ struct SnapshotStoryTests {
         await #expect(processExitsWith: .success) { try Self.walk(.receiver, .powerCut) }
     }
 
-    @Test func `a death of the sender at any step loses nothing`() async {
+    @Test func `a crash of the sender at any step loses nothing`() async {
         await #expect(processExitsWith: .success) { try Self.walk(.sender, .killed) }
     }
 
-    #if DEBUG
-    private static let maxSamples = 12
-    #else
-    private static let maxSamples = 60
-    #endif
+    private static let maxSamples = Tier.pick(12, long: 60)
 
-    /// Tells the story with a death before operations of the victim's disk at equal distances.
-    /// `holdfast-simulate --story snapshot --every-step` has whole nodes die before every step.
-    private static func walk(_ victim: SnapshotStory.Victim, _ kind: SimulatedDeath) throws {
+    /// Runs the scenario with crashes at evenly spaced disk operations. For every step on whole
+    /// nodes, use `holdfast-simulate --scenario snapshot --every-step`.
+    private static func walk(_ victim: SnapshotStory.Victim, _ kind: CrashKind) throws {
         let undisturbed = try SnapshotStory(seed: 1, nil, counting: victim).tell()
         let samples = min(Self.maxSamples, undisturbed.operations)
         var installed = 0

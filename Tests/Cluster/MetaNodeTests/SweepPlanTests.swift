@@ -6,7 +6,7 @@ import Primitives
 import Testing
 import Wire
 
-/// What a leader makes of its group's queues.
+/// The commands that a leader derives from its group's queues.
 @Suite struct SweepPlanTests {
     private static let slot = Slot(rawValue: 5)
     private static let start = Timestamp(milliseconds: 1_000_000)
@@ -37,22 +37,22 @@ import Wire
     private func steps(
         _ view: CatalogView, at clock: Duration, removed: [NodeID] = []
     ) throws -> [SweepStep] {
-        let question = SweepQuestion(
+        let criteria = SweepCriteria(
             clock: Self.start + clock, grace: .seconds(100), uploadTimeout: .seconds(100),
             limit: 10, manifestLimit: 10, removed: removed)
         return SweepPlan.steps(
-            for: try SweepPage(of: view, question), grace: question.grace,
+            for: try SweepPage(of: view, criteria), grace: criteria.grace,
             homes: { _ in Self.homes })
     }
 
-    private static let orphan = CatalogOperation.condemnChunks(
-        CondemnChunks(holder: NodeID(4), chunks: [Self.key(1)]))
+    private static let orphan = CatalogOperation.markChunksForDeletion(
+        MarkChunksForDeletion(holder: NodeID(4), chunks: [Self.key(1)]))
     private static let authorise = CatalogOperation.authoriseDeletions(
         AuthoriseDeletions(
             grace: .seconds(100), chunks: [.init(key: Self.key(1), homes: Self.homes)]))
 
-    /// Log time stands where the last entry put it; what waits is seen by the leader's clock.
-    @Test func `in a group that nobody writes to, a grace ends all the same`() throws {
+    /// Log time stands still without writes, so the leader's clock decides what is due.
+    @Test func `a grace period ends even in a group without writes`() throws {
         let view = try Self.view([Self.orphan])
         #expect(try self.steps(view, at: .seconds(100)) == [])
         let steps = try self.steps(view, at: .seconds(101))
@@ -60,7 +60,7 @@ import Wire
         #expect(steps.map(\.operation) == [Self.authorise])
     }
 
-    @Test func `what a node that is gone for good will never confirm is confirmed for it`() throws {
+    @Test func `deletions are confirmed on behalf of a removed node`() throws {
         let soon = CatalogOperation.authoriseDeletions(
             AuthoriseDeletions(grace: .zero, chunks: [.init(key: Self.key(1), homes: Self.homes)]))
         let view = try Self.view([Self.orphan, soon])
@@ -72,7 +72,7 @@ import Wire
             ])
     }
 
-    @Test func `tombstones are forgotten after a day`() throws {
+    @Test func `tombstones are purged after a day`() throws {
         let soon = CatalogOperation.authoriseDeletions(
             AuthoriseDeletions(grace: .zero, chunks: [.init(key: Self.key(1), homes: [NodeID(4)])]))
         let confirm = CatalogOperation.confirmDeletions(

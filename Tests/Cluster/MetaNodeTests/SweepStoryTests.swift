@@ -11,7 +11,7 @@ import Telemetry
 import Testing
 import Wire
 
-/// How the leader of a group brings chunks to their end; the test plays the edges and the stores.
+/// Garbage collection of chunks. The test acts as the edges and the stores.
 struct SweepStoryTests {
     private static let group = GroupID(1)
     private static let chunk = ChunkName(incarnation: 900, counter: 1)
@@ -73,31 +73,31 @@ struct SweepStoryTests {
         } ?? nil
     }
 
-    /// What the group says of the chunk; nil where it has no row.
-    private static func life(
+    /// Returns the chunk's lifecycle, or `nil` if it has no row.
+    private static func lifecycle(
         of key: ChunkKey, in world: MetaWorld, through machine: SimulatedNode
-    ) async throws -> ChunkLife? {
+    ) async throws -> ChunkLifecycle? {
         let answer = try await Self.query(.chunkStates([key]), in: world, through: machine)
         guard let states = answer?.found(by: ChunkStatesQuery.self),
             case .present(let row) = states.first
         else {
             return nil
         }
-        return row.life
+        return row.lifecycle
     }
 
     private static func wait(
-        until holds: (ChunkLife?) -> Bool, of key: ChunkKey, in world: MetaWorld,
+        until holds: (ChunkLifecycle?) -> Bool, of key: ChunkKey, in world: MetaWorld,
         through machine: SimulatedNode
     ) async throws {
         for _ in 0..<200 {
-            if holds(try await Self.life(of: key, in: world, through: machine)) { return }
+            if holds(try await Self.lifecycle(of: key, in: world, through: machine)) { return }
             try await world.simulator.loop.sleep(for: .milliseconds(100))
         }
         throw MetaWorld.Tired(what: "the chunk's next stage")
     }
 
-    /// Stores an object of one chunk and overwrites it; the key of the chunk that nobody names.
+    /// Stores an object of one chunk and overwrites it. Returns the unreferenced chunk's key.
     private static func makeGarbage(
         in world: MetaWorld, through machine: SimulatedNode
     ) async throws -> ChunkKey {
@@ -152,14 +152,15 @@ struct SweepStoryTests {
     // MARK: Stories
 
     @Test(arguments: 1...3 as ClosedRange<UInt64>)
-    func `the leader condemns, waits, authorises, and the homes confirm`(seed: UInt64) throws {
+    func `the leader marks, waits and authorises, and the homes confirm`(seed: UInt64) throws {
         let world = try MetaWorld(seed: seed, sweep: Self.settings)
         try world.tell {
             let machine = world.machines[0]
             let key = try await Self.makeGarbage(in: world, through: machine)
             let garbage = world.simulator.now
             try await Self.wait(
-                until: { if case .condemned = $0 { true } else { false } }, of: key, in: world,
+                until: { if case .markedForDeletion = $0 { true } else { false } }, of: key,
+                in: world,
                 through: machine)
             #expect(world.simulator.now - garbage >= .seconds(2))
             try await Self.wait(
@@ -183,14 +184,15 @@ struct SweepStoryTests {
     }
 
     @Test(arguments: 1...3 as ClosedRange<UInt64>)
-    func `the next leader goes on where the last one died`(seed: UInt64) throws {
+    func `a new leader continues the sweep`(seed: UInt64) throws {
         let world = try MetaWorld(seed: seed, sweep: Self.settings)
         try world.tell {
             let key = try await Self.makeGarbage(in: world, through: world.machines[0])
             let leader = try await Self.leader(in: world)
             let other = try #require(world.machines.first { $0 !== leader })
             try await Self.wait(
-                until: { if case .condemned = $0 { true } else { false } }, of: key, in: world,
+                until: { if case .markedForDeletion = $0 { true } else { false } }, of: key,
+                in: world,
                 through: other)
             leader.crash()
             try await Self.wait(
@@ -201,7 +203,7 @@ struct SweepStoryTests {
         }
     }
 
-    @Test func `a store without room makes the leader wait less`() throws {
+    @Test func `a full store shortens the grace period`() throws {
         var settings = Self.settings
         settings.grace = .seconds(3_600)
         settings.graceWhenFull = .seconds(2)
@@ -210,9 +212,10 @@ struct SweepStoryTests {
             let machine = world.machines[0]
             let key = try await Self.makeGarbage(in: world, through: machine)
             try await world.simulator.loop.sleep(for: .seconds(5))
-            guard case .unreferenced = try await Self.life(of: key, in: world, through: machine)
+            guard
+                case .unreferenced = try await Self.lifecycle(of: key, in: world, through: machine)
             else {
-                Issue.record("condemned too early")
+                Issue.record("marked too early")
                 return
             }
             let list = ListDeletions(
@@ -224,7 +227,7 @@ struct SweepStoryTests {
         }
     }
 
-    /// Makes a count wrong, as no call may: through the leader's own mouth.
+    /// Corrupts a reference count by proposing directly on the leader, which no call could.
     private static func miscount(
         _ key: ChunkKey, by delta: Int64, in world: MetaWorld
     ) async throws {
@@ -246,7 +249,7 @@ struct SweepStoryTests {
     }
 
     @Test(arguments: [3, -1] as [Int64])
-    func `an audit puts a wrong count right, in time to save the chunk`(delta: Int64) throws {
+    func `an audit corrects a wrong count in time to save the chunk`(delta: Int64) throws {
         var settings = Self.settings
         settings.auditPeriod = .seconds(1)
         let world = try MetaWorld(sweep: settings)
@@ -256,10 +259,10 @@ struct SweepStoryTests {
             try await Self.miscount(key, by: delta, in: world)
             try await Self.wait(
                 until: { $0 == .referenced(1) }, of: key, in: world, through: machine)
-            // Longer than the grace: nothing comes of the wrong count any more.
+            // Wait out the grace period: the wrong count no longer has any effect.
             try await world.simulator.loop.sleep(for: .seconds(6))
             #expect(
-                try await Self.life(of: key, in: world, through: machine) == .referenced(1))
+                try await Self.lifecycle(of: key, in: world, through: machine) == .referenced(1))
             var corrected: UInt64 = 0
             for machine in world.machines {
                 corrected += world.process(machine)?.meta.dutyReports.audit.corrected.value ?? 0
@@ -268,7 +271,7 @@ struct SweepStoryTests {
         }
     }
 
-    @Test func `no node may have deleted what is not its own, and none may say so for another`()
+    @Test func `a node can neither order deletions nor confirm them for another`()
         throws
     {
         let world = try MetaWorld(sweep: Self.settings)
@@ -276,8 +279,8 @@ struct SweepStoryTests {
             let key = ChunkKey(slot: try Self.bucket().slot, name: Self.chunk)
             let other = world.nodes[1]
             let foreign: [CatalogOperation] = [
-                .condemnChunks(CondemnChunks(chunks: [key])),
-                .condemnChunks(CondemnChunks(holder: other, chunks: [key])),
+                .markChunksForDeletion(MarkChunksForDeletion(chunks: [key])),
+                .markChunksForDeletion(MarkChunksForDeletion(holder: other, chunks: [key])),
                 .authoriseDeletions(
                     AuthoriseDeletions(grace: .zero, chunks: [.init(key: key, homes: [other])])),
                 .confirmDeletions(ConfirmDeletions(node: other, chunks: [key])),
@@ -287,7 +290,7 @@ struct SweepStoryTests {
                         asOf: LogIndex(1), chunks: [.init(key: key, delta: -1, sealedLength: 1)])),
             ]
             for operation in foreign {
-                // Through each machine: one of them is the leader's own.
+                // Try every machine, since one of them is the leader.
                 for machine in world.machines where machine.index != 1 {
                     let answer = try await Self.propose(
                         operation, in: world, through: machine, within: .seconds(1))
@@ -297,7 +300,7 @@ struct SweepStoryTests {
                     }
                 }
             }
-            #expect(try await Self.life(of: key, in: world, through: world.machines[0]) == nil)
+            #expect(try await Self.lifecycle(of: key, in: world, through: world.machines[0]) == nil)
         }
     }
 }

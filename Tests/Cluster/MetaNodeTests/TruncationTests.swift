@@ -3,7 +3,7 @@ import MetaNode
 import Primitives
 import Testing
 
-/// How much of a log is kept.
+/// Raft log retention.
 struct TruncationTests {
     private func last(
         durable: UInt64, heldByAll: UInt64, sizeBound: UInt64 = 0, pin: UInt64? = nil
@@ -11,17 +11,17 @@ struct TruncationTests {
         let bounds = TruncationBounds(
             heldByAll: LogIndex(heldByAll), entriesKept: 10, entriesKeptForSlow: 1_000,
             sizeBound: LogIndex(sizeBound), pin: pin.map { LogIndex($0) })
-        return bounds.lastNeedless(durable: LogIndex(durable)).rawValue
+        return bounds.lastTruncatable(durable: LogIndex(durable)).rawValue
     }
 
-    @Test func `what every voter holds may end, but for a few entries`() {
+    @Test func `all but a few of the entries that every voter holds are truncated`() {
         #expect(self.last(durable: 500, heldByAll: 400) == 390)
         #expect(self.last(durable: 300, heldByAll: 400) == 290)
         #expect(self.last(durable: 500, heldByAll: 8) == 0)
         #expect(self.last(durable: 5, heldByAll: 5) == 0)
     }
 
-    @Test func `for a voter that is away no more is kept than the bounds allow`() {
+    @Test func `entries for an absent voter are kept only within the bounds`() {
         #expect(self.last(durable: 1_000, heldByAll: 0) == 0)
         #expect(self.last(durable: 1_500, heldByAll: 0) == 500)
         #expect(self.last(durable: 800, heldByAll: 0, sizeBound: 700) == 700)
@@ -29,13 +29,13 @@ struct TruncationTests {
         #expect(self.last(durable: 1_500, heldByAll: 1_500) == 1_490)
     }
 
-    @Test func `behind a snapshot that somebody fetches everything stays`() {
+    @Test func `entries after a held snapshot are kept`() {
         #expect(self.last(durable: 5_000, heldByAll: 0, sizeBound: 4_900, pin: 2_000) == 2_000)
         #expect(self.last(durable: 5_000, heldByAll: 5_000, pin: 2_000) == 2_000)
         #expect(self.last(durable: 1_500, heldByAll: 0, pin: 1_200) == 500)
     }
 
-    @Test func `a copy is waited for while the log behind it is no longer than itself`() {
+    @Test func `a snapshot is kept while the log after it is no larger than the snapshot`() {
         var sizes = LogSizes()
         var last = LogAnchor.zero
         for _ in 0..<20 {
@@ -49,14 +49,14 @@ struct TruncationTests {
             sizes.mayWait(
                 forCopyOf: copyBytes, endingAt: LogIndex(index), keptAnyway: keptAnyway)
         }
-        // An entry counts as 100 bytes, and ten stand behind the tenth.
+        // Each entry counts as 100 bytes, and ten follow the tenth.
         #expect(mayWait(copyBytes: 1_000, endingAt: 10))
         #expect(!mayWait(copyBytes: 999, endingAt: 9))
         #expect(mayWait(copyBytes: 0, endingAt: 10, keptAnyway: 1_000))
         #expect(mayWait(copyBytes: 0, endingAt: 20))
     }
 
-    @Test func `sizes are right, whatever is appended, replaced and ended`() {
+    @Test func `sizes stay correct through appends, replacements and truncations`() {
         var generator = SeededGenerator(seed: 3)
         var sizes = LogSizes()
         var entries: [Entry] = []

@@ -65,12 +65,12 @@ struct VoterPlanTests {
             // Three nodes grow to five, not to four.
             ([1, 2, 3], "abca", [], [], nil),
             ([1, 2, 3], "abcab", [], [], [1, 2, 3, 4, 5]),
-            // Nobody else is there.
+            // No other node exists.
             ([1], "a", [1], [], nil),
-            // All go, and others are there.
+            // All voters leave, and spares exist.
             ([1, 2, 3], "abcabc", [1, 2, 3], [], [4, 5, 6]),
         ] as [([UInt32], String, [UInt32], [UInt32], [UInt32]?)])
-    func `voters go where nodes go, and others take their place`(
+    func `voters that leave are replaced`(
         voters: [UInt32], zones: String, draining: [UInt32], removed: [UInt32],
         expected: [UInt32]?
     ) {
@@ -80,15 +80,16 @@ struct VoterPlanTests {
 
     @Test(
         arguments: [
-            // Two are silent: with two spares, with one, with none, and with one that is silent too.
+            // Two are silent: with two spares, with one, with none, and with one that is silent
+            // too.
             ([1, 2, 3, 4, 5], "aabbcca", [2, 5], [1, 3, 4, 6, 7]),
             ([1, 2, 3, 4, 5], "aabbcc", [2, 5], [1, 3, 4, 5, 6]),
             ([1, 2, 3, 4, 5], "aabbc", [2, 5], nil),
             ([1, 2, 3, 4, 5], "aabbcc", [2, 6], nil),
-            // Who is not heard does not begin to vote: three do not grow to four.
+            // An unreachable node does not become a voter, and three don't grow to four.
             ([1, 2, 3], "abcab", [5], nil),
         ] as [([UInt32], String, [UInt32], [UInt32]?)])
-    func `a silent voter gives its place to a node that is heard, and to no other`(
+    func `an unreachable voter is replaced only by a reachable node`(
         voters: [UInt32], zones: String, silent: [UInt32], expected: [UInt32]?
     ) {
         let plan = Self.plan(
@@ -96,12 +97,12 @@ struct VoterPlanTests {
         #expect(plan?.voters == expected)
     }
 
-    @Test func `where nobody else is heard, those who are to go stay`() {
+    @Test func `leaving voters stay if no other node is reachable`() {
         let nodes = Self.nodes("abca", draining: [1, 2, 3])
         #expect(Self.plan(Self.table([1, 2, 3], leader: 1), nodes, silent: [4]) == nil)
     }
 
-    @Test func `leaderships of a node that goes are spread`() {
+    @Test func `a leaving node's leaderships are spread over the others`() {
         let nodes = Self.nodes("aabbc", draining: [1])
         let plan = Self.plan(Self.table([1, 2, 3, 4, 5], leader: 1), nodes)
         #expect(plan?.leaders == [2, 3, 4])

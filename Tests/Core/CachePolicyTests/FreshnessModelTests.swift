@@ -3,11 +3,11 @@ import Testing
 
 struct FreshnessModelTests {
     @Test(arguments: 1...40 as ClosedRange<UInt64>)
-    func `no edge ever answers with what was over before it was asked`(seed: UInt64) {
+    func `no edge ever returns a value that was stale when the read began`(seed: UInt64) {
         var world = FreshnessWorld(seed: seed)
         for _ in 0..<8_000 { world.step() }
         #expect(world.contradictions == [])
-        // A world in which nothing happens would prove nothing.
+        // The run proves nothing unless it reaches these paths.
         #expect(world.counts.linearizable > 10)
         #expect(world.counts.bounded > 5)
         #expect(world.counts.absent > 0)

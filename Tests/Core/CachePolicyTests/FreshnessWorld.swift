@@ -1,18 +1,18 @@
 import CachePolicy
 import Primitives
 
-/// Two groups that know every index of their logs, three replicas of each that lag and restart, and
-/// two edges with caches that follow them over a network that delays, repeats, overtakes and loses.
+/// A model of two groups, each with three replicas that lag and restart, and two edges whose caches
+/// follow them over a network that delays, duplicates, reorders and loses messages.
 ///
-/// Time is a count of steps, and each entry is committed at a step of its own. What was committed,
-/// and when, is kept for ever: the oracle that no answer of an edge may contradict.
+/// Time is a step count, and each entry commits at its own step. The full commit history is the
+/// oracle that no edge's answer may contradict.
 struct FreshnessWorld {
     static let groupCount = 2
     static let replicasPerGroup = 3
     static let edgeCount = 2
     static let buckets = ["photos", "music", "films"]
     static let keys = ["a", "b", "c"]
-    /// A read that may be old may be so many steps old.
+    /// The maximum age of a bounded-staleness read, in steps.
     static let staleness: UInt64 = 400
 
     struct Name: Hashable {
@@ -31,20 +31,20 @@ struct FreshnessWorld {
     }
 
     struct Group {
-        /// For each entry what it invalidates, and when it was committed.
+        /// The names that each entry invalidates, and the step at which it committed.
         var log: [(names: [NameHash], step: UInt64)] = []
-        /// The buckets it owns behind each entry; the first place is before the first.
+        /// The buckets owned after each entry. Index 0 is the initial state.
         var owned: [Set<String>]
         var replicas = [Replica](repeating: Replica(), count: FreshnessWorld.replicasPerGroup)
     }
 
     enum Message {
-        case news(InvalidationNews, group: Int)
+        case update(InvalidationUpdate, group: Int)
         case fill(version: Int, Name, group: Int, readAt: Int)
         case readIndex(Int, group: Int, asked: UInt64)
     }
 
-    /// A linearizable read that waits for the stream of its edge.
+    /// A linearizable read that waits for its edge's stream.
     struct Reader {
         let name: Name
         let group: Int
@@ -56,7 +56,7 @@ struct FreshnessWorld {
         var cache = FollowedCache<Name, Int>(capacityBytes: 700)
         var inbox: [Message] = []
         var readers: [Reader] = []
-        /// Which group owns a bucket, as it was once.
+        /// The edge's possibly stale table of bucket owners.
         var table: [String: Int] = [:]
     }
 
@@ -74,12 +74,12 @@ struct FreshnessWorld {
     private var groups: [Group]
     private var edges = [Edge](repeating: Edge(), count: FreshnessWorld.edgeCount)
     private var owners: [String: Int] = [:]
-    /// Every version that a name ever had, each from a step on: the oracle. Negative: absent, and
-    /// absence from a bucket that was made anew is another than before.
+    /// The oracle: every version of each name, with the step at which it appeared. Negative
+    /// versions mean absence, with a new value each time the bucket is recreated.
     private var history: [Name: [(from: UInt64, version: Int)]] = [:]
     private var nextVersion = 1
     private(set) var counts = Counts()
-    /// What an edge answered that was not so; none in a world that is right.
+    /// The incorrect answers that edges gave.
     private(set) var contradictions: [String] = []
 
     init(seed: UInt64) {
@@ -159,7 +159,7 @@ struct FreshnessWorld {
         }
     }
 
-    /// Released in one group, then adopted in the other; what was written goes along.
+    /// Moves a bucket and its contents: one group releases it, then the other adopts it.
     private mutating func moveBucket() {
         let bucket = self.pickBucket()
         let source = self.owners[bucket] ?? 0
@@ -181,7 +181,7 @@ struct FreshnessWorld {
         }
     }
 
-    /// With nothing but what its disk holds: its ring is empty, and it may be far behind.
+    /// Restarts a replica from its durable state, with an empty ring and possibly far behind.
     private mutating func restart(_ group: Int, _ replica: Int) {
         let applied = self.groups[group].replicas[replica].applied
         let durable = applied - self.pick(0..<min(applied, 20) + 1)
@@ -202,12 +202,12 @@ struct FreshnessWorld {
 
     private mutating func follow(_ edge: Int, _ group: Int, _ replica: Int) {
         let through = self.edges[edge].cache.through(Self.id(group))
-        if let news = self.groups[group].replicas[replica].ring.news(after: through) {
-            self.post(.news(news, group: group), to: edge)
+        if let update = self.groups[group].replicas[replica].ring.invalidations(after: through) {
+            self.post(.update(update, group: group), to: edge)
         }
     }
 
-    /// The state as a replica has it, said to be of an index that it has reached.
+    /// Reads a replica's state, labeled with an index at or before its applied index.
     private mutating func fill(_ edge: Int, _ group: Int, _ replica: Int) {
         let name = self.pickName()
         let applied = self.groups[group].replicas[replica].applied
@@ -225,10 +225,10 @@ struct FreshnessWorld {
 
     private mutating func deliver(to edge: Int) {
         for _ in 0..<self.pick(1..<4) where !self.edges[edge].inbox.isEmpty {
-            let place = self.pick(0..<self.edges[edge].inbox.count)
-            switch self.edges[edge].inbox.remove(at: place) {
-            case .news(let news, let group):
-                let wasReset = self.edges[edge].cache.heard(news, of: Self.id(group))
+            let index = self.pick(0..<self.edges[edge].inbox.count)
+            switch self.edges[edge].inbox.remove(at: index) {
+            case .update(let update, let group):
+                let wasReset = self.edges[edge].cache.apply(update, of: Self.id(group))
                 if wasReset { self.counts.resets += 1 }
             case .fill(let version, let name, let group, let readAt):
                 let isAdmitted = self.edges[edge].cache.admit(
@@ -271,7 +271,7 @@ struct FreshnessWorld {
     private mutating func readBounded(at edge: Int) {
         let name = self.pickName()
         let group = Self.id(self.edges[edge].table[name.bucket] ?? 0)
-        guard let known = self.edges[edge].cache.knowsAll(of: group),
+        guard let known = self.edges[edge].cache.confirmedTime(of: group),
             self.now - known.nanoseconds <= Self.staleness,
             let found = self.edges[edge].cache.find(name, name.hashes, in: group)
         else { return }
@@ -279,11 +279,11 @@ struct FreshnessWorld {
         self.check(found.value, of: name, since: known.nanoseconds)
     }
 
-    /// The version was the current one at some step from `began` on.
+    /// Checks that the version was current at some step since `began`.
     private mutating func check(_ version: Int, of name: Name, since began: UInt64) {
         let versions = self.history[name] ?? []
-        for (place, (_, known)) in versions.enumerated() where known == version {
-            let ended = place + 1 < versions.count ? versions[place + 1].from : .max
+        for (index, (_, known)) in versions.enumerated() where known == version {
+            let ended = index + 1 < versions.count ? versions[index + 1].from : .max
             if ended > began { return }
         }
         self.contradictions.append(

@@ -13,12 +13,12 @@ import Testing
         String(keys.filter { cache.contains($0) })
     }
 
-    @Test func `without hits the oldest leaves first`() {
+    @Test func `without hits, the oldest entry is evicted first`() {
         #expect(self.held(self.cache("ABCDE", capacity: 3), of: "ABCDE") == "CDE")
     }
 
-    /// The walk-through of the paper's figure 1, with its A...I.
-    @Test func `the hand keeps visited entries in place and evicts the first unvisited one`() {
+    /// The example in figure 1 of the paper.
+    @Test func `the hand keeps visited entries in index and evicts the first unvisited one`() {
         var cache = self.cache("ABCDEFG", capacity: 7)
         for visited in "ABG" { _ = cache.value(for: visited) }
         cache.insert(0, for: "H", sizeBytes: 1)
@@ -29,10 +29,10 @@ import Testing
         #expect(self.held(cache, of: "ABDEFGHI") == "ABDFGHI", "the hand passes D and takes E")
         _ = cache.value(for: "B")
         cache.insert(0, for: "J", sizeBytes: 1)
-        #expect(self.held(cache, of: "ABDFGHIJ") == "ABDGHIJ", "the hand takes F where it stands")
+        #expect(self.held(cache, of: "ABDFGHIJ") == "ABDGHIJ", "the hand evicts F without moving")
     }
 
-    @Test func `an entry larger than the cache is not taken and evicts nobody`() {
+    @Test func `an entry larger than the cache is not stored and evicts nothing`() {
         var cache = self.cache("AB", capacity: 3)
         cache.insert(0, for: "X", sizeBytes: 4)
         #expect(self.held(cache, of: "ABX") == "AB")

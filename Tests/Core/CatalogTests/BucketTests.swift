@@ -4,7 +4,7 @@ import Primitives
 import Testing
 
 @Suite struct BucketTests {
-    @Test func `a setting of a bucket is stored beside it, and is deleted with it`() throws {
+    @Test func `a bucket setting has its own row and is deleted with the bucket`() throws {
         let group = try CatalogGroup.withBucket()
         let bucket = try group.view.bucket(photos)
         func set(_ value: [UInt8]?, _ setting: BucketSetting = .policy) throws -> CommandResult? {
@@ -29,14 +29,14 @@ import Testing
         #expect(try set([5]) == .noSuchBucket)
     }
 
-    @Test func `a bucket belongs to who made it first`() throws {
+    @Test func `a bucket belongs to whoever created it first`() throws {
         let group = try CatalogGroup.withBucket()
         #expect(try group.send(.createBucket(create(photos))) == .bucketAlreadyOwned)
         #expect(try group.send(.createBucket(create(photos, owner: bob))) == .bucketTaken)
         #expect(try group.view.bucket(photos)?.owner == alice)
     }
 
-    @Test func `a bucket with an object is not deleted, an empty one is`() throws {
+    @Test func `only an empty bucket can be deleted`() throws {
         let group = try CatalogGroup.withBucket()
         try group.send(put("a"))
         #expect(try group.send(.deleteBucket(photos)) == .bucketNotEmpty)
@@ -50,11 +50,10 @@ import Testing
             try group.view.answer(.object(photos, key("a"), withManifest: false)) == .noSuchBucket)
     }
 
-    @Test func `what was sealed for a bucket that was made again since is not stored in it`() throws
-    {
+    @Test func `data encrypted for a deleted bucket is refused by its successor`() throws {
         let group = try CatalogGroup.withBucket()
         let old = try group.version(of: photos)
-        // All in one entry: versions differ within it, too.
+        // Use a single entry, to show that versions differ within one too.
         let late = try group.apply([
             group.command(.deleteBucket(photos)), group.command(.createBucket(create(photos))),
             group.command(put("a", sealedFor: old)),
@@ -78,7 +77,7 @@ import Testing
         #expect(try group.view.head(key("b"), in: photos)?.sealedFor == new)
     }
 
-    @Test func `a refused put holds no chunk`() throws {
+    @Test func `a refused put references no chunk`() throws {
         let group = try CatalogGroup.withBucket()
         try group.apply([
             group.command(.deleteBucket(photos)), group.command(.createBucket(create(photos))),
@@ -87,7 +86,7 @@ import Testing
         #expect(try group.view.chunk(chunk(1).name, in: photos.slot) == nil)
     }
 
-    @Test func `a version in a bucket that is gone is none of its successor's`() throws {
+    @Test func `a version in a deleted bucket can't be copied in its successor`() throws {
         let group = try CatalogGroup.withBucket()
         try group.send(put("a"))
         let old = unwrap(try group.view.head(key("a"), in: photos)).version
@@ -98,7 +97,7 @@ import Testing
         #expect(try group.send(copy("a", old, to: "a")) == .sourceChanged)
     }
 
-    @Test func `the neighbours of a bucket's name do not make it full`() throws {
+    @Test func `objects in similarly named buckets don't prevent deletion`() throws {
         let group = try CatalogGroup.withBucket()
         for name in ["photo", "photos-", "photos.1", "photos2"].compactMap({ BucketName($0) }) {
             try group.own([name.slot])
@@ -110,7 +109,7 @@ import Testing
         #expect(try group.send(.deleteBucket(photos)) == .bucketDeleted)
     }
 
-    @Test func `an owner's buckets come in pages, by name`() throws {
+    @Test func `an owner's buckets are listed in pages, by name`() throws {
         let group = try CatalogGroup.withBucket()
         for name in ["zebra", "apple", "mango"].map({ bucketName($0) }) {
             try group.own([name.slot])
@@ -124,7 +123,7 @@ import Testing
         #expect(try group.view.buckets(ListBuckets(owner: owner("b"))).isEmpty)
     }
 
-    @Test func `all buckets of the group come in pages, each once`() throws {
+    @Test func `paging lists each of the group's buckets once`() throws {
         let group = try CatalogGroup.withBucket()
         var names: Set<String> = ["photos"]
         for number in 0..<25 {
@@ -145,7 +144,7 @@ import Testing
         #expect(Set(seen) == names)
     }
 
-    @Test func `an access key is created once, and the same again is no other`() throws {
+    @Test func `creating an access key is idempotent, and its ID is unique`() throws {
         let group = try CatalogGroup.withBucket()
         let id = accessKeyID("AKIDEXAMPLE")
         try group.own([id.slot])
@@ -163,7 +162,7 @@ import Testing
         #expect(try group.view.answer(.accessKey(id)) == .absent)
     }
 
-    @Test func `an access key is disabled and let again, with its secret`() throws {
+    @Test func `an access key keeps its secret when disabled and enabled`() throws {
         let group = try CatalogGroup.withBucket()
         let id = accessKeyID("AKIDEXAMPLE")
         try group.own([id.slot])
@@ -181,7 +180,7 @@ import Testing
         #expect(try group.view.answer(.accessKey(id)) == .accessKey(key))
     }
 
-    @Test func `all access keys of the group come in pages, each once`() throws {
+    @Test func `paging lists each of the group's access keys once`() throws {
         let group = try CatalogGroup.withBucket()
         var names: Set<String> = []
         for number in 0..<25 {

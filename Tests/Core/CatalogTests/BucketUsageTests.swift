@@ -27,7 +27,7 @@ import Testing
             #expect(try Self.correction(of: bucket, in: group.view) == 0)
         }
 
-        // The state of an earlier release.
+        // Simulate the state left by an earlier release.
         var batch = WriteBatch()
         batch.delete(
             CatalogFamilies.rows, in: KeyRange(prefix: [CatalogKeys.Kind.bucketUsage.rawValue]))

@@ -11,7 +11,7 @@ import Wire
         path(top + String(repeating: "/d", count: depth - 1))
     }
 
-    /// Every row of a group, except the results in sessions and the digest that covers them.
+    /// Returns every row, except for session results and the digest that covers them.
     private func rows(of world: DriveWorld) throws -> [KeyValue] {
         let skipped = [CatalogKeys.Kind.result, .applied].map(\.rawValue)
         return try CatalogFamilies.all.flatMap { family in
@@ -32,7 +32,7 @@ import Wire
     ) throws -> (result: CommandResult, rows: [KeyValue]) {
         let world = try DriveWorld()
         let commands = [
-            world.put(path("a/before"), makesFolders: true), try make(world),
+            world.put(path("a/before"), createsParents: true), try make(world),
             world.put(path("a/after")),
         ].map { world.group.command(AnyCommand($0)) }
         let result = try world.group.apply(commands).results[1]
@@ -42,7 +42,7 @@ import Wire
     @Test func `a command that is rolled back leaves the same rows as one that did nothing`() throws
     {
         let nothing = try self.apply { $0.delete(path("missing")) }
-        let tooDeep = try self.apply { $0.makeFolder(Self.deep("a", 64), makesFolders: true) }
+        let tooDeep = try self.apply { $0.makeFolder(Self.deep("a", 64), createsParents: true) }
         #expect(tooDeep.result == CommandResult(DriveOutcome.driveRefused(.tooDeep)))
         #expect(tooDeep.rows == nothing.rows)
 
@@ -55,20 +55,20 @@ import Wire
         #expect(tooLarge.rows == nothing.rows)
     }
 
-    @Test func `the greatest epoch overflows nothing`() throws {
+    @Test func `the maximum epoch doesn't overflow`() throws {
         let group = try CatalogGroup.withBucket()
         try group.apply(operation: AnyCommand(RetainSlots(slots: photosSlots, epoch: Epoch(.max))))
         let release = AnyCommand(ReleaseSlots(slots: photosSlots, epoch: Epoch(2)))
         #expect(try group.apply(operation: release) == .staleEpoch(Epoch(.max)))
     }
 
-    @Test func `a file with many large versions is purged in pieces`() throws {
+    @Test func `a file with many large versions is purged in steps`() throws {
         let world = try DriveWorld()
         for version in 0..<100 as Range<UInt64> {
             let chunks = (0..<64 as Range<UInt64>).map { chunk(version * 64 + $0, length: 1) }
             let content = ObjectContent(
                 .chunks(chunks), placedBy: LayoutVersion(1), sealedFor: world.sealedFor,
-                oldestSealed: lately)
+                oldestSealed: neverStale)
             try world.change(
                 PutFile(
                     NewFile(size: 64, etag: tag("x")), .object(content), to: path("a"),
@@ -77,22 +77,23 @@ import Wire
         let item = try world.change(world.delete(path("a"))).item.number
         try world.change(PurgeItem(item, in: world.drive, by: ada))
         #expect((1..<100).contains(try world.group.manifestCount(of: world.drive)))
-        try world.endRows()
+        try world.expireRows()
         #expect(try world.group.manifestCount(of: world.drive) == 0)
     }
 
-    @Test func `deleting a file never takes folders above a session's scope with it`() throws {
+    @Test func `deleting a file never prunes folders above a session's scope`() throws {
         let world = try DriveWorld()
         let file = world.file(path("a/b/file"), size: 1)
         try world.change(
             PutFile(
                 file.file, .object(file.content), to: file.path, in: world.drive, by: ada,
-                missingFolders: .madeForPath))
+                missingFolders: .implicit))
         var session = Subject(ada)
         let top = unwrap(try world.item(path("a/b"))).number
         session.scope = AccessScope(.editor, on: DriveItem(top, in: world.drive))
         try world.change(
-            DeleteItem(path("file", from: top), in: world.drive, by: session, takesFolders: true))
+            DeleteItem(
+                path("file", from: top), in: world.drive, by: session, prunesImplicitParents: true))
         #expect(try world.item(path("a/b")) != nil)
     }
 }

@@ -30,7 +30,7 @@ import Wire
             UploadTests.putPart(UploadTests.upload, 3, [chunk(1), chunk(2)]),
             .putPart(
                 PutPart(
-                    upload: UploadTests.upload, number: .greatest, size: 12, etag: tag("p"),
+                    upload: UploadTests.upload, number: .max, size: 12, etag: tag("p"),
                     sha256: Array(repeating: 1, count: 32),
                     checksums: [ObjectChecksum(algorithm: .crc32, value: [1, 2, 3, 4])],
                     source: .upload(
@@ -63,7 +63,7 @@ import Wire
                     former: [MasterKeyTests.masterKey(6)])),
             .rewrapSecrets(
                 [
-                    SecretPlace.bucket(photos), .accessKey(bootstrap.firstAccessKey.id),
+                    SecretLocation.bucket(photos), .accessKey(bootstrap.firstAccessKey.id),
                     .linkKey("1"), .firstAccessKey(bootstrap.firstAccessKey.id),
                 ].map { RewrappedSecret(place: $0, old: [1, 2], new: [3]) }),
             .retireMasterKey(
@@ -84,22 +84,22 @@ import Wire
             .preconditionFailed,
             .noSuchKey, .sourceChanged, .objectDeleted(existed: true), .accessKeyCreated,
             .accessKeyTaken, .accessKeyDeleted, .accessKeyStateSet, .noSuchAccessKey,
-            .chunkCondemned(chunk(1).name),
+            .chunkMarkedForDeletion(chunk(1).name),
             .uploadOpened(UploadID(rawValue: 4)), .noSuchUpload,
             .partStored(revision: 5, at: Timestamp(milliseconds: 6)), .uploadChanged(revision: 7),
-            .uploadCompletedBefore(VersionID(rawValue: 8), at: Timestamp(milliseconds: 9)),
+            .uploadAlreadyCompleted(VersionID(rawValue: 8), at: Timestamp(milliseconds: 9)),
             .uploadAborted, .uploadActive, .manifestSwept(isDone: true), .bootstrapped,
-            .bootstrappedBefore(unwrap(ClusterID(bytes: Array(0..<16)))), .bootstrapFinished,
+            .alreadyBootstrapped(unwrap(ClusterID(bytes: Array(0..<16)))), .bootstrapFinished,
             .nodeRegistered, .nodeIdentityUsed, .incarnation(3), .layoutSet(LayoutVersion(1)),
             .layoutChanged(current: LayoutVersion(2)), .groupTableSet(version: 3),
             .groupTableChanged(current: 4), .linkRevoked,
             .linkEpochRaised(VersionID(rawValue: 9)), .linkKeyAdded, .linkKeyTaken, .linkKeyRemoved,
             .wrongMasterKey, .wrappingKeySet(generation: 2), .wrappingKeyKept(generation: 3),
             .secretsRewrapped(count: 64), .masterKeyRetired, .masterKeyNeeded,
-            .chunkCondemned(chunk(3).name), .chunks([.done, .referenced, .lost]),
+            .chunkMarkedForDeletion(chunk(3).name), .chunks([.done, .referenced, .lost]),
             .slotsNotImported, .slotsRetained(Epoch(4)), .rowsErased(isDone: true),
-            .rowsImported(pieces: 7), .slotMoves([SlotMoveFormatTests.move]),
-            .slotsInMotion(Epoch(5)), .noSuchSlotMove, .noSuchGroup,
+            .rowsImported(batches: 7), .slotMoves([SlotMoveFormatTests.move]),
+            .moveInProgress(Epoch(5)), .noSuchSlotMove, .noSuchGroup,
         ] + VersionSamples.results
 
     static let queries: [CatalogQuery] =
@@ -115,7 +115,7 @@ import Wire
             .accessKeys(ListAccessKeys(after: accessKeyID("AKID"), limit: 5)),
             .slot(Slot(rawValue: 3)),
             .session(client), .applied,
-            .manifestParts(photos, ManifestID(rawValue: 4), from: .least, limit: 5),
+            .manifestParts(photos, ManifestID(rawValue: 4), from: .min, limit: 5),
             .upload(UploadTests.upload),
             .uploads(
                 ListUploads(
@@ -123,7 +123,7 @@ import Wire
                     start: .after([3], UploadID(rawValue: 4)), limit: 5)),
             .uploads(ListUploads(bucket: photos, start: .afterKey([3]))),
             .uploads(ListUploads(bucket: photos, start: .afterPrefix([3]))),
-            .uploadParts(UploadTests.upload, after: .greatest, limit: 7),
+            .uploadParts(UploadTests.upload, after: .max, limit: 7),
             .uploadParts(UploadTests.upload, after: nil, limit: 1_000),
             .deduplicated(photos, RandomOperations.fingerprints.suffix(2)),
             .abandonedUploads(untouchedSince: Timestamp(milliseconds: 1), limit: 2),
@@ -136,7 +136,7 @@ import Wire
             .deletions(
                 ListDeletions(node: NodeID(3), after: chunkKey(1), limit: 9, isDiskFull: true)),
             .chunkStates([chunkKey(1), chunkKey(2)]), .revokedLinks(photos), .repairLedger,
-            .owedCopies(ListOwedCopies(node: NodeID(3), after: nil, limit: 9)),
+            .pendingCopies(ListPendingCopies(node: NodeID(3), after: nil, limit: 9)),
             .holdings(ListHoldings(node: NodeID(3), after: chunkKey(1), limit: 9)),
         ] + VersionSamples.queries + DriveSamples.queries
 
@@ -209,15 +209,15 @@ import Wire
             .found(AnyAnswer([1, 2], to: BucketSettingQuery.self)),
             .masterKeys(MasterKeys(generation: 2, wrapping: MasterKeyTests.masterKey(1))),
             .deletions(
-                DeletionPage(chunks: [chunkKey(1)], next: chunkKey(1), owesCopies: true)),
-            .owedCopies(
-                OwedCopyPage(
+                DeletionPage(chunks: [chunkKey(1)], next: chunkKey(1), hasPendingCopies: true)),
+            .pendingCopies(
+                PendingCopyPage(
                     asOf: LogIndex(4),
                     copies: [
-                        OwedCopy(key: chunkKey(1), sealedLength: 5, sources: [NodeID(1)])
+                        PendingCopy(key: chunkKey(1), sealedLength: 5, sources: [NodeID(1)])
                     ], next: nil)),
             .holdings(HoldingsPage(chunks: [chunkKey(1)], next: chunkKey(2))),
-            .repairLedger(RepairLedger(), lackingSince: Timestamp(milliseconds: 3)),
+            .repairLedger(RepairLedger(), underReplicatedSince: Timestamp(milliseconds: 3)),
             .chunkStates(
                 [.slotNotOwned, .absent] + DeletionFormatTests.rows.map { .present($0) }),
         ] + VersionSamples.answers(listed) + (try DriveSamples.answers())
@@ -229,7 +229,7 @@ import Wire
             operation: operation)
     }
 
-    @Test func `everything reads back as it was written`() throws {
+    @Test func `every command, result, query and answer survives a round trip`() throws {
         for operation in try Self.operations() {
             let command = Self.command(operation)
             #expect(try CatalogCommand(decoding: command.encoded) == command)
@@ -255,7 +255,7 @@ import Wire
                 == entry.encoded)
     }
 
-    @Test func `no bytes make a reader trap, and what it reads writes back the same`() throws {
+    @Test func `decoders never trap, and accepted input encodes to the same bytes`() throws {
         var random = SeededGenerator(seed: 31)
         let entry = CatalogEntry(
             timestamp: Timestamp(milliseconds: 77),
@@ -331,7 +331,7 @@ import Wire
         #expect(key("e\u{301}") != key("\u{e9}"))
     }
 
-    @Test func `what is over its bound is refused before it is stored`() {
+    @Test func `values over their limits are rejected when decoded`() {
         func refuses(_ change: (inout Draft) -> Void) -> Bool {
             var draft = Draft()
             change(&draft)
@@ -377,7 +377,7 @@ import Wire
         }
     }
 
-    @Test func `the size of an object is that of its chunks`() {
+    @Test func `an object's size must equal the sum of its chunks`() {
         let command = Self.command(
             .putObject(
                 PutObject(
@@ -388,7 +388,7 @@ import Wire
         #expect(throws: FormatError.self) { try CatalogCommand(decoding: command.encoded) }
     }
 
-    @Test func `a command that must not repeat needs an identity, and one within its window`() {
+    @Test func `a non-idempotent command needs an identity within the session window`() {
         let nameless = CatalogCommand(operation: put("a"))
         #expect(throws: FormatError.self) { try CatalogCommand(decoding: nameless.encoded) }
         let tooFar = CatalogCommand(
@@ -397,14 +397,14 @@ import Wire
         #expect(throws: FormatError.self) { try CatalogCommand(decoding: tooFar.encoded) }
     }
 
-    @Test func `the bytes of an entry with a put are these`() {
+    @Test func `the encoding of an entry with a put is stable`() {
         let entry = CatalogEntry(
             timestamp: Timestamp(milliseconds: 2),
             commands: [Self.command(put("a", if: .matches(tag("t"))))])
         #expect(Hex.encode(entry.encoded) == Self.goldenEntry)
     }
 
-    @Test func `the bytes of rows are these`() throws {
+    @Test func `the encoding of rows is stable`() throws {
         let head = ObjectHead(
             version: VersionID(index: LogIndex(1), ordinal: 2), manifest: ManifestID(rawValue: 3),
             isInline: true, sealedFor: VersionID(index: LogIndex(1), ordinal: 1), size: 4,
@@ -423,13 +423,13 @@ import Wire
                 + "0300000000000000" + "0400000000000000")
         #expect(Hex.encode(CommandResult.bucketReplaced.bytes) == "1e")
         let row = ChunkRow(
-            life: .unreferenced(.init(index: LogIndex(5), time: Timestamp(milliseconds: 6))),
+            lifecycle: .unreferenced(.init(index: LogIndex(5), time: Timestamp(milliseconds: 6))),
             sealedLength: 2, holders: [NodeID(4)], repair: RepairTests.repair,
             corrected: LogIndex(8))
         #expect(Hex.encode(row.encoded) == Self.goldenChunk)
         let earlier = try ChunkRow(decoding: unwrap(Hex.decode(Self.earlierChunk)))
         #expect(earlier.holders == [NodeID(4)] && earlier.repair == nil)
-        #expect(earlier.life == row.life && earlier.corrected == row.corrected)
+        #expect(earlier.lifecycle == row.lifecycle && earlier.corrected == row.corrected)
         #expect(
             Hex.encode(
                 AppliedPosition(
@@ -444,7 +444,7 @@ import Wire
         "04" + "0200000000000000" + "01000000" + "81000000",
         // format, identity: session, sequence, first unacknowledged
         "01" + "01" + "0700000000000000" + "0500000000000000" + "0400000000000000",
-        // put: bucket, key, size, tag
+        // put: bucket, key, size, ETag
         "06" + "06000000" + "70686f746f73" + "01000000" + "61" + "0300000000000000",
         "05000000" + "7461672d31",
         // no sha256, no checksums, no content type, no headers, no metadata
@@ -455,7 +455,7 @@ import Wire
         "03000000" + "010203",
         // no fingerprints, no shared chunks
         "00000000" + "00000000",
-        // if it matches
+        // If-Match
         "03" + "01000000" + "74",
     ].joined()
 
@@ -475,7 +475,7 @@ import Wire
     private static let goldenChunk = [
         "02" + "02" + "0500000000000000" + "0600000000000000",
         "02000000" + "01" + "04000000",
-        // repair: since, who owes a copy, who is to delete one, told at, the leader is to look
+        // repair: since, pending copies, pending deletions, instructed at, unplaced
         "01" + "0900000000000000" + "01" + "01000000" + "01" + "02000000" + "0700000000000000"
             + "01",
         "0800000000000000",
@@ -483,7 +483,7 @@ import Wire
         "00",
     ].joined()
 
-    /// With a layout and with those whom readers complained of.
+    /// A row in format 1, with a layout and a list of suspect copies.
     private static let earlierChunk = [
         "01" + "02" + "0500000000000000" + "0600000000000000",
         "02000000" + "0300000000000000" + "01" + "04000000" + "01" + "07000000",

@@ -6,7 +6,7 @@ import Primitives
 import Testing
 import Wire
 
-/// A group of one replica: applies entries and writes what they come to.
+/// A single-replica group that applies entries to an in-memory store.
 final class CatalogGroup {
     let catalog: Catalog
     let store = MemoryStore(families: CatalogFamilies.all)
@@ -16,7 +16,7 @@ final class CatalogGroup {
 
     init(_ group: GroupID = GroupID(1)) { self.catalog = Catalog(group: group) }
 
-    /// A data group with a session and a bucket.
+    /// Returns a data group with a session and a bucket.
     static func withBucket() throws -> CatalogGroup {
         let group = CatalogGroup()
         try group.own([photos.slot])
@@ -35,7 +35,7 @@ final class CatalogGroup {
             })
     }
 
-    /// The version that the bucket has now.
+    /// Returns the bucket's current version.
     func version(of bucket: BucketName) throws -> VersionID {
         unwrap(try self.view.bucket(bucket)).version
     }
@@ -65,7 +65,7 @@ final class CatalogGroup {
         try self.apply([CatalogCommand(operation: operation)]).results.first
     }
 
-    /// Opens a session and counts its commands from where it begins.
+    /// Opens a session and starts tracking its sequence numbers.
     func open(_ session: SessionID) throws {
         let result = try self.apply(operation: .openSession(session))
         guard case .sessionOpened(let first) = result?.read(as: OpenSession.Outcome.self) else {
@@ -75,7 +75,7 @@ final class CatalogGroup {
         self.nextSequence[session] = first
     }
 
-    /// The next command of a session, all earlier ones acknowledged.
+    /// Returns the session's next command, acknowledging all earlier ones.
     func command(_ operation: CatalogOperation, from session: SessionID = client) -> CatalogCommand
     {
         let sequence = self.nextSequence[session] ?? 0
@@ -96,44 +96,46 @@ final class CatalogGroup {
 }
 
 extension CatalogGroup {
-    /// Releases all that is doomed, as whoever sweeps does.
+    /// Releases all unreferenced manifests, as the leader's sweep does.
     func sweep() throws {
-        while let unreferenced = try self.view.unreferencedManifests(before: self.time + .seconds(1), limit: 1)
-            .first
-        {
-            while try self.apply(operation: .sweepManifest(unreferenced)) != .manifestSwept(isDone: true)
+        while let unreferenced = try self.view.unreferencedManifests(
+            before: self.time + .seconds(1), limit: 1
+        )
+        .first {
+            while try self.apply(operation: .sweepManifest(unreferenced))
+                != .manifestSwept(isDone: true)
             {}
         }
     }
 
-    /// Goes over all that counts references.
+    /// Runs a complete reference scan.
     func audit<Count: ReferenceCounting>(_ count: Count) throws -> Count {
-        var walk = ReferenceWalk()
+        var walk = ReferenceScan()
         var count = count
         while !walk.isFinished { try walk.step(over: self.view, limit: 7, into: &count) }
         return count
     }
 
-    /// Takes a condemned chunk to where nothing remembers it.
-    func bury(_ counter: UInt64) throws {
+    /// Deletes a marked chunk and purges its tombstone.
+    func deleteAndForget(_ counter: UInt64) throws {
         let (key, store) = (chunkKey(counter), NodeID(1))
         let authorised = AuthoriseDeletions(grace: .zero, chunks: [.init(key: key, homes: [store])])
         try self.apply(operation: .authoriseDeletions(authorised))
         try self.apply(operation: .confirmDeletions(ConfirmDeletions(node: store, chunks: [key])))
         self.pass(CatalogLimits.tombstoneLifetime)
         #expect(try self.apply(operation: .forgetChunks([key])) == .chunks([.done]))
-        // The one before was silent for too long.
+        // The previous session has expired.
         try self.open(client)
     }
 
-    /// All chunks of a manifest, as a reader finds them.
+    /// Returns all of a manifest's chunks, in reading order.
     func chunks(of id: ManifestID, in bucket: BucketName) throws -> [ChunkReference] {
         switch unwrap(try self.view.manifest(id, in: bucket)) {
         case .inline: return []
         case .chunks(let chunks): return chunks
         case .parts(let table):
             var chunks: [ChunkReference] = []
-            let rows = try self.view.parts(of: id, in: bucket, from: .least, limit: 64)
+            let rows = try self.view.parts(of: id, in: bucket, from: .min, limit: 64)
             for part in rows where table.part(part.number) != nil {
                 switch part.content {
                 case .chunks(let own): chunks += own
@@ -146,17 +148,21 @@ extension CatalogGroup {
 }
 
 extension CommandResult {
-    /// Whether the command was refused because it named a chunk that will be deleted, or was.
-    var isOfCondemnedChunk: Bool {
-        if case .chunkCondemned = self.read(as: PutObject.Outcome.self) { true } else { false }
+    /// Whether the command was refused for referencing a chunk that is no longer live.
+    var isChunkMarkedForDeletion: Bool {
+        if case .chunkMarkedForDeletion = self.read(as: PutObject.Outcome.self) {
+            true
+        } else {
+            false
+        }
     }
 }
 
-// The names that tests speak of.
+// Shared fixtures.
 
 let client = SessionID(7)
 let photos = bucketName("photos")
-/// The version that `CatalogGroup.withBucket` gives it: slots and a session come first.
+/// The bucket's version in `CatalogGroup.withBucket`, after entries for the slots and the session.
 let photosVersion = VersionID(index: LogIndex(3), ordinal: 0)
 /// The slots that `CatalogGroup.withBucket` owns.
 let photosSlots = SlotRange(first: photos.slot, last: photos.slot)
@@ -170,7 +176,7 @@ func tag(_ text: String) -> ObjectETag { unwrap(ObjectETag(text)) }
 func accessKeyID(_ text: String) -> AccessKeyID { unwrap(AccessKeyID(text)) }
 
 func unwrap<Value>(_ value: Value?) -> Value {
-    guard let value else { brokenInvariant("a test's constant is not of its type") }
+    guard let value else { brokenInvariant("a test fixture is invalid") }
     return value
 }
 
@@ -188,7 +194,7 @@ func chunkKey(_ counter: UInt64, in slot: Slot = photos.slot) -> ChunkKey {
     ChunkKey(slot: slot, name: chunk(counter).name)
 }
 
-/// A small object whose bytes stand in its manifest.
+/// Returns a command that stores a small, inline object.
 func put(
     _ text: String, in bucket: BucketName = photos, sealedFor version: VersionID = photosVersion,
     tag name: String = "tag-1", if precondition: ObjectPrecondition = .none
@@ -202,12 +208,12 @@ func put(
             precondition: precondition))
 }
 
-/// A time that is long ago at no time of a test.
-let lately = Timestamp(milliseconds: .max)
+/// A sealing time that is never too old, however far a test advances the clock.
+let neverStale = Timestamp(milliseconds: .max)
 
-/// An object in chunks.
+/// Returns a command that stores a chunked object.
 func put(
-    _ text: String, chunks: [ChunkReference], oldestSealed: Timestamp? = lately,
+    _ text: String, chunks: [ChunkReference], oldestSealed: Timestamp? = neverStale,
     placedBy layout: LayoutVersion = LayoutVersion(1), tag name: String = "tag-1"
 ) -> CatalogOperation {
     .putObject(
@@ -219,7 +225,7 @@ func put(
                 oldestSealed: oldestSealed)))
 }
 
-/// An object that shares the manifest of a version of another.
+/// Returns a command that copies a version to another key.
 func copy(
     _ source: String, _ version: VersionID, to text: String, attributes: ObjectAttributes? = nil,
     if precondition: ObjectPrecondition = .none

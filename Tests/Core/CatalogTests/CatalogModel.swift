@@ -3,7 +3,7 @@ import CatalogNames
 import Placement
 import Primitives
 
-/// The catalog in the simplest words: dictionaries, and no thought for the disk.
+/// A naive reference model of the catalog, built on dictionaries.
 struct CatalogModel {
     struct Bucket: Equatable {
         let owner: OwnerID
@@ -16,11 +16,11 @@ struct CatalogModel {
         let tag: ObjectETag
         let version: VersionID
         let made: Timestamp
-        /// The number of its content; copies share one.
+        /// The index into `contents`, which copies share.
         let content: Int
     }
 
-    /// What is not current.
+    /// A noncurrent version.
     enum Older: Equatable {
         case object(Object)
         case deleteMarker(VersionID, at: Timestamp)
@@ -56,24 +56,25 @@ struct CatalogModel {
     }
 
     var buckets: [BucketName: Bucket] = [:]
-    /// The versions that buckets of a name ever had.
+    /// Every version that each bucket name has had.
     var bucketVersions: [BucketName: [VersionID]] = [:]
     var objects: [BucketName: [ObjectKey: Object]] = [:]
-    /// The latest first.
+    /// The noncurrent versions, newest first.
     var older: [BucketName: [ObjectKey: [Older]]] = [:]
-    /// All chunks of each content ever stored, by its number.
+    /// The chunks of every content ever stored.
     var contents: [[ChunkReference]] = []
     var uploads: [UploadName: OpenedUpload] = [:]
     var completed: [UploadName: (key: ObjectKey, version: VersionID, at: Timestamp)] = [:]
-    /// Every upload that ever was.
+    /// Every upload ever opened.
     var uploadNames: [UploadName] = []
     /// Chunks that have a row, by slot.
     var chunks: [Slot: [ChunkName: ChunkReference]] = [:]
     var fingerprints: [Slot: [ChunkFingerprint: ChunkName]] = [:]
     private var fingerprintsOfChunks: [Slot: [ChunkName: ChunkFingerprint]] = [:]
 
-    /// What the operation comes to. `version` is that of what it makes, made at `time`.
-    mutating func carryOut(
+    /// Applies an operation and returns the expected result. Anything it creates gets `version` and
+    /// `time`.
+    mutating func apply(
         _ operation: CatalogOperation, as version: VersionID, at time: Timestamp
     ) -> CommandResult {
         switch operation.command {
@@ -174,7 +175,7 @@ struct CatalogModel {
         return .stored(version, at: time)
     }
 
-    /// What a version of an object is called that is made now; nil where none is kept.
+    /// Returns the ID of a new object version, or `nil` if the bucket is unversioned.
     private func versionName(_ version: VersionID, in bucket: BucketName) -> VersionID? {
         switch self.buckets[bucket]?.versioning {
         case nil, .never: nil
@@ -183,7 +184,7 @@ struct CatalogModel {
         }
     }
 
-    /// Takes the current version away, to where the bucket wants it.
+    /// Keeps or discards the current version, according to the bucket's versioning.
     private mutating func supersede(_ key: ObjectKey, in bucket: BucketName) {
         let versioning = self.buckets[bucket]?.versioning
         if let current = self.objects[bucket]?.removeValue(forKey: key), versioning != .never {
@@ -226,7 +227,7 @@ struct CatalogModel {
             if let follower, follower + lifetime <= time { expired.append(version.name) }
             follower = version.made
         }
-        // A delete marker that hides nothing any more, and has for as long.
+        // A delete marker expires once it hides nothing and is old enough itself.
         if current == nil, let marker = older.first, marker.made + lifetime <= time {
             expired.append(marker.name)
         }
@@ -249,7 +250,7 @@ struct CatalogModel {
             copy.key, in: copy.bucket, source.tag, content: source.content, version, time)
     }
 
-    /// All versions of a key that are objects, the current one first.
+    /// Returns an object's versions without delete markers, starting with the current one.
     func versions(of key: ObjectKey, in bucket: BucketName) -> [Object] {
         let older = (self.older[bucket]?[key] ?? []).compactMap { version -> Object? in
             if case .object(let object) = version { object } else { nil }
@@ -295,7 +296,7 @@ struct CatalogModel {
             guard let done = self.completed[name], done.key == complete.key else {
                 return .noSuchUpload
             }
-            return .uploadCompletedBefore(done.version, at: done.at)
+            return .uploadAlreadyCompleted(done.version, at: done.at)
         }
         guard upload.key == complete.key else { return .noSuchUpload }
         guard upload.revision == complete.revision else {
@@ -331,10 +332,10 @@ struct CatalogModel {
             let isAllowed =
                 content.deduplication.shared.contains(UInt16(place))
                 ? known == wanted.sealedLength
-                // No test of the model takes long.
-                : known != nil || content.oldestSealed == lately
+                // Model tests are too short for a recent chunk to become stale.
+                : known != nil || content.oldestSealed == neverStale
             guard isAllowed else {
-                return .failure(Refusal(result: .chunkCondemned(wanted.name)))
+                return .failure(Refusal(result: .chunkMarkedForDeletion(wanted.name)))
             }
         }
         for chunk in chunks where self.chunks[slot]?[chunk.name] == nil {
@@ -361,10 +362,10 @@ struct CatalogModel {
         }
     }
 
-    /// How many times the manifests of living objects, and the parts of uploads that are open, name
-    /// each chunk of a bucket.
+    /// Returns the number of references to each of a bucket's chunks, from object versions and open
+    /// uploads.
     func chunkReferences(in bucket: BucketName) -> [ChunkName: UInt64] {
-        // A content that several keys share is one manifest.
+        // Keys that share a content share one manifest.
         let keys = Set(self.objects[bucket, default: [:]].keys)
             .union(self.older[bucket, default: [:]].keys)
         let contents = Set(keys.flatMap { self.versions(of: $0, in: bucket).map(\.content) })

@@ -11,7 +11,7 @@ import Wire
     private let keys = ["a", "b", "b/1", "b/2", "c"].map { key($0) }
 
     @Test(arguments: [1, 3, 4, 5] as [UInt64])
-    func `thousands of random commands, repeats among them, come to what plain dictionaries say`(
+    func `random commands, including duplicates, match the reference model`(
         seed: UInt64
     ) throws {
         var source = RandomOperations(
@@ -43,7 +43,7 @@ import Wire
                     continue
                 }
                 sent.append((command, result))
-                let expected = model.carryOut(
+                let expected = model.apply(
                     command.operation,
                     as: VersionID(index: group.index, ordinal: position),
                     at: applied.position.time)
@@ -55,7 +55,7 @@ import Wire
         self.expectAllMet(sent.map(\.result))
     }
 
-    /// What never happened was never compared.
+    /// Checks that the run covered the rare outcomes.
     private func expectAllMet(_ results: [CommandResult]) {
         #expect(results.contains(.bucketReplaced))
         #expect(results.contains(.bucketDeleted))
@@ -82,13 +82,13 @@ import Wire
             })
         #expect(
             results.contains {
-                if case .uploadCompletedBefore = $0.read(as: CompleteUpload.Outcome.self) {
+                if case .uploadAlreadyCompleted = $0.read(as: CompleteUpload.Outcome.self) {
                     true
                 } else {
                     false
                 }
             })
-        #expect(results.contains { $0.isOfCondemnedChunk })
+        #expect(results.contains { $0.isChunkMarkedForDeletion })
     }
 
     private func compare(_ group: CatalogGroup, with model: CatalogModel) throws {
@@ -134,7 +134,7 @@ import Wire
             expected += all
             latest += all.prefix(1).map(\.name)
         }
-        // Page by page, with a page's end at every place.
+        // Use small pages, so that page boundaries fall everywhere.
         var found: [ListedVersion] = []
         var start = MemberListStart<VersionName>.beginning
         while true {
@@ -189,10 +189,11 @@ import Wire
             let row = try group.view.chunk(name, in: bucket.slot)
             #expect((row?.references ?? 0) == (references[name] ?? 0))
             #expect((row != nil) == (model.chunks[bucket.slot]?[name] != nil))
-            switch row?.life {
+            switch row?.lifecycle {
             case nil, .referenced: break
             case .unreferenced: #expect(row?.references == 0)
-            case .condemned, .authorised, .deleted: Issue.record("nobody condemned \(name)")
+            case .markedForDeletion, .authorised, .deleted:
+                Issue.record("\(name) was marked for deletion")
             }
         }
         for fingerprint in RandomOperations.fingerprints {
@@ -203,7 +204,7 @@ import Wire
         }
     }
 
-    @Test func `the same entries make the same batches, byte for byte`() throws {
+    @Test func `the same entries produce byte-identical batches`() throws {
         var source = RandomOperations(
             buckets: self.names, keys: self.keys, random: SeededGenerator(seed: 4))
         let first = CatalogGroup()
@@ -247,7 +248,7 @@ import Wire
             let one = try first.apply(payload: payload)
             #expect(try second.apply(payload: payload) == one)
             for (position, command) in commands.enumerated() {
-                _ = model.carryOut(
+                _ = model.apply(
                     command.operation,
                     as: VersionID(index: first.index, ordinal: position), at: one.position.time)
             }

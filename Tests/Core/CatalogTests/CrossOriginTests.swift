@@ -18,7 +18,7 @@ import Wire
         try #require(try group.view.bucket(photos)).encoded
     }
 
-    @Test func `the rules of a bucket replace each other, and end with it`() throws {
+    @Test func `CORS rules replace earlier ones and are deleted with the bucket`() throws {
         let group = try CatalogGroup.withBucket()
         #expect(try group.view.bucket(photos)?.crossOrigin == [])
         #expect(try group.send(Self.set([Self.rule])) == .crossOriginSet)
@@ -33,7 +33,7 @@ import Wire
         #expect(try group.view.bucket(photos)?.crossOrigin == [])
     }
 
-    @Test func `withdrawing links keeps the rules, and rules keep the links`() throws {
+    @Test func `revoking links and setting CORS rules don't affect each other`() throws {
         let group = try CatalogGroup.withBucket()
         try group.send(Self.set([Self.rule]))
         try group.send(.raiseLinkEpoch(photos))
@@ -43,7 +43,7 @@ import Wire
         #expect(try group.view.bucket(photos)?.links == links)
     }
 
-    @Test func `a bucket without rules is written as before there were any`() throws {
+    @Test func `a bucket without rules is written in the original format`() throws {
         let group = try CatalogGroup.withBucket()
         let before = try Self.row(group)
         #expect(before.first == 1)
@@ -53,8 +53,7 @@ import Wire
         #expect(try Self.row(group) == before)
     }
 
-    @Test func `rules that would make the row too large are refused by whoever reads them`() throws
-    {
+    @Test func `oversized rules are rejected when decoded`() throws {
         let wide = CrossOriginRule(
             origins: [String(repeating: "a", count: CatalogLimits.crossOriginBytes)],
             methods: ["GET"])
@@ -68,7 +67,7 @@ import Wire
         #expect(CrossOriginRule.areWithinLimits([Self.rule]))
     }
 
-    @Test func `rules are taken away on a full disk too`() {
+    @Test func `rules can be removed on a full disk`() {
         #expect(Self.set([Self.rule]).grows && !Self.set([]).grows)
     }
 }

@@ -7,33 +7,33 @@ import Wire
 
 @Suite struct DeletionFormatTests {
     static let operations: [CatalogOperation] = [
-        .condemnChunks(CondemnChunks(chunks: [chunkKey(1), chunkKey(2)])),
-        .condemnChunks(CondemnChunks(holder: NodeID(4), chunks: [chunkKey(1)])),
+        .markChunksForDeletion(MarkChunksForDeletion(chunks: [chunkKey(1), chunkKey(2)])),
+        .markChunksForDeletion(MarkChunksForDeletion(holder: NodeID(4), chunks: [chunkKey(1)])),
         .authoriseDeletions(
             AuthoriseDeletions(
                 grace: .seconds(21_600),
                 chunks: [.init(key: chunkKey(1), homes: [NodeID(1), NodeID(2)])])),
         .confirmDeletions(ConfirmDeletions(node: NodeID(4), chunks: [chunkKey(1)])),
         .forgetChunks([chunkKey(1)]),
-        .fileBadCopy(FileBadCopy(chunk: chunkKey(1), node: NodeID(2))),
+        .reportBadCopy(ReportBadCopy(chunk: chunkKey(1), node: NodeID(2))),
         .correctReferences(
             CorrectReferences(
                 asOf: LogIndex(5),
                 chunks: [.init(key: chunkKey(1), delta: -2, sealedLength: 116)])),
     ]
 
-    static let since = ChunkLife.Unreferenced(
+    static let since = ChunkLifecycle.Unreferenced(
         index: LogIndex(5), time: Timestamp(milliseconds: 6))
     static let rows = [
-        ChunkLife.referenced(2), .unreferenced(since), .condemned(since),
+        ChunkLifecycle.referenced(2), .unreferenced(since), .markedForDeletion(since),
         .authorised([NodeID(1), NodeID(2)]), .deleted(at: Timestamp(milliseconds: 7)),
-    ].map { life in
+    ].map { lifecycle in
         ChunkRow(
-            life: life, sealedLength: 2, holders: [NodeID(4)], repair: RepairTests.repair,
+            lifecycle: lifecycle, sealedLength: 2, holders: [NodeID(4)], repair: RepairTests.repair,
             corrected: LogIndex(8))
     }
 
-    @Test func `the bytes of the commands by which chunks die are these`() {
+    @Test func `the encoding of deletion commands is stable`() {
         let key = { (counter: String) in Self.slot + "0900000000000000" + counter }
         let one = key("0100000000000000")
         let golden = [
@@ -48,16 +48,16 @@ import Wire
         #expect(Self.operations.map { Hex.encode($0.encoded) } == golden)
     }
 
-    @Test func `each stage of a chunk's life has its bytes`() {
+    @Test func `the encoding of each lifecycle stage is stable`() {
         let since = "0500000000000000" + "0600000000000000"
         let golden = [
             "01" + "0200000000000000", "02" + since, "03" + since,
             "04" + "02" + "01000000" + "02000000", "05" + "0700000000000000",
         ]
-        #expect(Self.rows.map { Hex.encode($0.life.encoded) } == golden)
+        #expect(Self.rows.map { Hex.encode($0.lifecycle.encoded) } == golden)
     }
 
-    @Test func `a deletion without a home, or with a grace before now, is no command`() {
+    @Test func `a deletion without homes or with a negative grace period is rejected`() {
         let homeless = AuthoriseDeletions(
             grace: .zero, chunks: [.init(key: chunkKey(1), homes: [])])
         let early = AuthoriseDeletions(grace: .seconds(-1), chunks: [])

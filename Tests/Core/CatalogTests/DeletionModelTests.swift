@@ -5,19 +5,19 @@ import Placement
 import Primitives
 import Testing
 
-/// Random objects, uploads and copies beside random condemnations, deletions and stores that come and
-/// go, in one log: whatever is proposed, nothing that a manifest names may ever be deleted.
+/// Interleaves random writes with random marking, deletions and unreliable stores. Whatever is
+/// proposed, a referenced chunk must never be deleted.
 @Suite struct DeletionModelTests {
-    /// What every manifest names, found without a thought for counts.
+    /// The referenced chunks, collected independently of the reference counts.
     private struct Census: ReferenceCounting {
         var named: Set<ChunkKey> = []
         var rows: [ChunkKey: ChunkRow] = [:]
 
-        mutating func name(_ chunk: ChunkReference, in slot: Slot) {
+        mutating func addReference(to chunk: ChunkReference, in slot: Slot) {
             self.named.insert(ChunkKey(slot: slot, name: chunk.name))
         }
 
-        mutating func count(_ key: ChunkKey, _ row: ChunkRow) { self.rows[key] = row }
+        mutating func addRow(_ key: ChunkKey, _ row: ChunkRow) { self.rows[key] = row }
     }
 
     private let names = ["alpha", "beta"].map { bucketName($0) }
@@ -30,7 +30,7 @@ import Testing
         return (0..<3).map { Self.nodes[(first + $0) % 5] }
     }
 
-    /// Any chunk, of any slot: what a leader or a store proposes need not be reasonable.
+    /// Returns arbitrary chunks, since the proposals of leaders and stores needn't be sensible.
     private func anyChunks(_ source: inout RandomOperations) -> [ChunkKey] {
         (0..<source.number(1...6)).map { _ in
             ChunkKey(
@@ -44,15 +44,15 @@ import Testing
     ) throws -> CatalogOperation {
         let chunks = self.anyChunks(&source)
         switch source.number(0...9) {
-        case 0, 1: return .condemnChunks(CondemnChunks(chunks: chunks))
+        case 0, 1: return .markChunksForDeletion(MarkChunksForDeletion(chunks: chunks))
         case 2:
             let old = try group.view.oldest(in: .unreferenced, through: group.time, limit: 3)
-            return .condemnChunks(CondemnChunks(chunks: old))
+            return .markChunksForDeletion(MarkChunksForDeletion(chunks: old))
         case 3:
             let holder = source.one(of: Self.nodes)
-            return .condemnChunks(CondemnChunks(holder: holder, chunks: chunks))
+            return .markChunksForDeletion(MarkChunksForDeletion(holder: holder, chunks: chunks))
         case 4, 5:
-            let due = try group.view.oldest(in: .condemned, through: group.time, limit: 5)
+            let due = try group.view.oldest(in: .markedForDeletion, through: group.time, limit: 5)
             return .authoriseDeletions(
                 AuthoriseDeletions(
                     grace: Self.grace,
@@ -61,14 +61,15 @@ import Testing
             return .confirmDeletions(
                 ConfirmDeletions(node: source.one(of: Self.nodes), chunks: chunks))
         case 7: return .forgetChunks(chunks)
-        case 8: return .fileBadCopy(FileBadCopy(chunk: chunks[0], node: source.one(of: Self.nodes)))
+        case 8:
+            return .reportBadCopy(ReportBadCopy(chunk: chunks[0], node: source.one(of: Self.nodes)))
         default:
             let unreferenced = try group.view.unreferencedManifests(before: group.time, limit: 1)
             return unreferenced.first.map { .sweepManifest($0) } ?? .forgetChunks(chunks)
         }
     }
 
-    /// What each node is told to delete, and some do.
+    /// Lets a random subset of the stores carry out their deletions.
     private func stores(
         _ source: inout RandomOperations, _ group: CatalogGroup, _ deleted: inout Set<ChunkKey>
     ) throws {
@@ -79,7 +80,7 @@ import Testing
                 continue
             }
             for key in page.chunks { deleted.insert(key) }
-            // It dies, now and then, before it has said so.
+            // A store sometimes crashes before it confirms.
             guard !page.chunks.isEmpty, !source.once(in: 4) else { continue }
             try group.apply(
                 operation: .confirmDeletions(ConfirmDeletions(node: node, chunks: page.chunks)))
@@ -87,14 +88,14 @@ import Testing
     }
 
     @Test(arguments: 1...6 as ClosedRange<UInt64>)
-    func `no chunk that a manifest names is deleted, whatever is proposed`(seed: UInt64) throws {
+    func `a referenced chunk is never deleted, whatever is proposed`(seed: UInt64) throws {
         var source = RandomOperations(
             buckets: self.names, keys: self.keys, random: SeededGenerator(seed: seed))
         var model = CatalogModel()
         let group = CatalogGroup()
         try group.own(self.names.map(\.slot))
         try group.open(client)
-        // Chunks that some store was told to delete, ever.
+        // Every chunk that any store was instructed to delete.
         var deleted: Set<ChunkKey> = []
         var refusals = 0
         for round in 0..<800 {
@@ -109,11 +110,11 @@ import Testing
             let applied = try group.apply(commands)
             for (position, result) in applied.results.enumerated() {
                 guard commands[position].identity != nil else { continue }
-                if result.isOfCondemnedChunk {
+                if result.isChunkMarkedForDeletion {
                     refusals += 1
                     continue
                 }
-                _ = model.carryOut(
+                _ = model.apply(
                     commands[position].operation,
                     as: VersionID(index: group.index, ordinal: position),
                     at: applied.position.time)
@@ -122,7 +123,7 @@ import Testing
             if round % 10 == 0 { try self.check(group, deleted) }
         }
         try self.check(group, deleted)
-        #expect(refusals > 0, "no commit met a condemned chunk")
+        #expect(refusals > 0, "no commit referenced a marked chunk")
         #expect(deleted.count > 10, "hardly anything was deleted")
     }
 
@@ -133,7 +134,7 @@ import Testing
         var told: [NodeID: Set<ChunkKey>] = [:]
         for (key, row) in census.rows {
             #expect(census.named.contains(key) == (row.references > 0), "\(key)")
-            if case .authorised(let holders) = row.life {
+            if case .authorised(let holders) = row.lifecycle {
                 #expect(!holders.isEmpty && holders == Set(holders).sorted())
                 for holder in holders { told[holder, default: []].insert(key) }
             }
@@ -150,19 +151,18 @@ import Testing
         try self.checkQueues(group, census)
     }
 
-    /// Each chunk without a reference waits in the queue of its stage, and in no other such; what its
-    /// homes lack waits for the leader.
+    /// Checks that each chunk is in exactly the queues that its state requires.
     private func checkQueues(_ group: CatalogGroup, _ census: Census) throws {
         for queue in ChunkQueue.allCases {
             let waiting = census.rows.filter { _, row in
-                switch (queue, row.life) {
-                case (.unreferenced, .unreferenced), (.condemned, .condemned),
+                switch (queue, row.lifecycle) {
+                case (.unreferenced, .unreferenced), (.markedForDeletion, .markedForDeletion),
                     (.deleted, .deleted):
                     true
                 case (.unplaced, .referenced), (.unplaced, .unreferenced):
                     row.repair?.isUnplaced ?? false
-                case (.lacking, .referenced), (.lacking, .unreferenced):
-                    row.repair.map { !$0.owing.isEmpty } ?? false
+                case (.underReplicated, .referenced), (.underReplicated, .unreferenced):
+                    row.repair.map { !$0.pendingCopies.isEmpty } ?? false
                 default: false
                 }
             }

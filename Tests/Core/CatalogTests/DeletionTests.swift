@@ -9,9 +9,8 @@ import Testing
     private static let homes = [NodeID(1), NodeID(2), NodeID(3)]
     private static let grace: Duration = .seconds(100)
 
-    private static func condemn(_ counter: UInt64, heldBy holder: NodeID? = nil) -> CatalogOperation
-    {
-        .condemnChunks(CondemnChunks(holder: holder, chunks: [chunkKey(counter)]))
+    private static func mark(_ counter: UInt64, heldBy holder: NodeID? = nil) -> CatalogOperation {
+        .markChunksForDeletion(MarkChunksForDeletion(holder: holder, chunks: [chunkKey(counter)]))
     }
 
     private static func authorise(_ counter: UInt64) -> CatalogOperation {
@@ -24,9 +23,9 @@ import Testing
         .confirmDeletions(ConfirmDeletions(node: node, chunks: [chunkKey(counter)]))
     }
 
-    /// A group that has brought chunk 1, stored on node 5, to some stage.
+    /// The lifecycle stage to which a test advances chunk 1, which is stored on node 5.
     private enum Stage: String, CaseIterable {
-        case absent, referenced, unreferenced, condemned, authorised, deleted
+        case absent, referenced, unreferenced, marked, authorised, deleted
     }
 
     private static func group(_ stage: Stage) throws -> CatalogGroup {
@@ -37,7 +36,7 @@ import Testing
             case .referenced:
                 try group.send(put("a", chunks: [chunk(1, holders: [NodeID(5)])]))
             case .unreferenced: try group.send(delete("a"))
-            case .condemned: try group.apply(operation: Self.condemn(1))
+            case .marked: try group.apply(operation: Self.mark(1))
             case .authorised:
                 group.pass(Self.grace)
                 try group.apply(operation: Self.authorise(1))
@@ -51,11 +50,11 @@ import Testing
         return group
     }
 
-    private func life(_ group: CatalogGroup) throws -> ChunkLife? {
-        try group.view.chunk(chunk(1).name, in: photos.slot)?.life
+    private func lifecycle(_ group: CatalogGroup) throws -> ChunkLifecycle? {
+        try group.view.chunk(chunk(1).name, in: photos.slot)?.lifecycle
     }
 
-    private func told(_ node: NodeID, _ group: CatalogGroup) throws -> [ChunkKey] {
+    private func deletions(_ node: NodeID, _ group: CatalogGroup) throws -> [ChunkKey] {
         let list = ListDeletions(node: node, after: nil, limit: 10, isDiskFull: false)
         guard let page = try group.view.answer(.deletions(list)).found(by: DeletionsQuery.self)
         else {
@@ -65,43 +64,42 @@ import Testing
         return page.chunks
     }
 
-    /// What each command comes to at each stage: by the leader's sweep, by a store that found the
-    /// chunk without a row, and so on.
+    /// The verdict of each command at each stage. "orphan" is a store's report of a stray copy.
     @Test(arguments: [
-        ("absent", "condemn", ChunkVerdict.absent), ("referenced", "condemn", .referenced),
-        ("unreferenced", "condemn", .done), ("condemned", "condemn", .done),
-        ("authorised", "condemn", .done), ("deleted", "condemn", .done),
+        ("absent", "mark", ChunkVerdict.absent), ("referenced", "mark", .referenced),
+        ("unreferenced", "mark", .done), ("marked", "mark", .done),
+        ("authorised", "mark", .done), ("deleted", "mark", .done),
         ("absent", "orphan", .done), ("referenced", "orphan", .done),
-        ("unreferenced", "orphan", .done), ("condemned", "orphan", .done),
+        ("unreferenced", "orphan", .done), ("marked", "orphan", .done),
         ("authorised", "orphan", .done), ("deleted", "orphan", .done),
-        ("absent", "authorise", .absent), ("referenced", "authorise", .notCondemned),
-        ("unreferenced", "authorise", .notCondemned), ("condemned", "authorise", .tooEarly),
+        ("absent", "authorise", .absent), ("referenced", "authorise", .notMarked),
+        ("unreferenced", "authorise", .notMarked), ("marked", "authorise", .tooEarly),
         ("authorised", "authorise", .done), ("deleted", "authorise", .done),
         ("absent", "confirm", .done), ("referenced", "confirm", .done),
-        ("unreferenced", "confirm", .done), ("condemned", "confirm", .done),
+        ("unreferenced", "confirm", .done), ("marked", "confirm", .done),
         ("authorised", "confirm", .done), ("deleted", "confirm", .done),
-        ("absent", "forget", .done), ("referenced", "forget", .notCondemned),
-        ("unreferenced", "forget", .notCondemned), ("condemned", "forget", .notCondemned),
-        ("authorised", "forget", .notCondemned), ("deleted", "forget", .tooEarly),
-        ("absent", "file", .absent), ("referenced", "file", .done),
-        ("unreferenced", "file", .done), ("condemned", "file", .done),
-        ("authorised", "file", .done), ("deleted", "file", .done),
+        ("absent", "forget", .done), ("referenced", "forget", .notMarked),
+        ("unreferenced", "forget", .notMarked), ("marked", "forget", .notMarked),
+        ("authorised", "forget", .notMarked), ("deleted", "forget", .tooEarly),
+        ("absent", "report", .absent), ("referenced", "report", .done),
+        ("unreferenced", "report", .done), ("marked", "report", .done),
+        ("authorised", "report", .done), ("deleted", "report", .done),
         ("absent", "correct", .done), ("referenced", "correct", .done),
-        ("unreferenced", "correct", .done), ("condemned", "correct", .done),
+        ("unreferenced", "correct", .done), ("marked", "correct", .done),
         ("authorised", "correct", .lost), ("deleted", "correct", .lost),
     ])
-    func `each command has its verdict at each stage of a chunk's life`(
+    func `each command has the expected verdict at each lifecycle stage`(
         stage: String, command: String, verdict: ChunkVerdict
     ) throws {
         let group = try Self.group(unwrap(Stage(rawValue: stage)))
         let operation: CatalogOperation =
             switch command {
-            case "condemn": Self.condemn(1)
-            case "orphan": Self.condemn(1, heldBy: NodeID(6))
+            case "mark": Self.mark(1)
+            case "orphan": Self.mark(1, heldBy: NodeID(6))
             case "authorise": Self.authorise(1)
             case "confirm": Self.confirm(1, by: NodeID(1))
             case "forget": .forgetChunks([chunkKey(1)])
-            case "file": .fileBadCopy(FileBadCopy(chunk: chunkKey(1), node: NodeID(1)))
+            case "report": .reportBadCopy(ReportBadCopy(chunk: chunkKey(1), node: NodeID(1)))
             default:
                 .correctReferences(
                     CorrectReferences(
@@ -111,50 +109,51 @@ import Testing
         #expect(try group.apply(operation: operation) == .chunks([verdict]))
     }
 
-    @Test(arguments: ["absent", "referenced", "unreferenced", "condemned", "authorised", "deleted"])
-    func `a commit may name a chunk until it is condemned, and never again`(stage: String) throws {
+    @Test(arguments: ["absent", "referenced", "unreferenced", "marked", "authorised", "deleted"])
+    func `a commit can reference a chunk only until it is marked for deletion`(stage: String) throws
+    {
         let group = try Self.group(unwrap(Stage(rawValue: stage)))
-        let before = try self.life(group)
+        let before = try self.lifecycle(group)
         let result = try group.send(put("b", chunks: [chunk(2), chunk(1)]))
         if ["absent", "referenced", "unreferenced"].contains(stage) {
             #expect(
                 result
                     == .stored(
                         unwrap(try group.view.head(key("b"), in: photos)).version, at: group.time))
-            #expect(try self.life(group) == .referenced(stage == "referenced" ? 2 : 1))
+            #expect(try self.lifecycle(group) == .referenced(stage == "referenced" ? 2 : 1))
         } else {
-            #expect(result == .chunkCondemned(chunk(1).name))
+            #expect(result == .chunkMarkedForDeletion(chunk(1).name))
             // The whole command is refused: the other chunk has no row either.
-            #expect(try self.life(group) == before)
+            #expect(try self.lifecycle(group) == before)
             #expect(try group.view.chunk(chunk(2).name, in: photos.slot) == nil)
             #expect(try group.view.head(key("b"), in: photos) == nil)
         }
     }
 
-    @Test func `every node that may hold a copy is told, and only when the time has come`() throws {
-        let group = try Self.group(.condemned)
+    @Test func `every possible holder is instructed, but only after the grace period`() throws {
+        let group = try Self.group(.marked)
         group.pass(Self.grace - .milliseconds(1))
         #expect(try group.apply(operation: Self.authorise(1)) == .chunks([.tooEarly]))
-        #expect(try self.told(NodeID(1), group) == [])
+        #expect(try self.deletions(NodeID(1), group) == [])
         group.pass(.milliseconds(1))
         #expect(try group.apply(operation: Self.authorise(1)) == .chunks([.done]))
         for node in Self.homes + [NodeID(5)] {
-            #expect(try self.told(node, group) == [chunkKey(1)])
+            #expect(try self.deletions(node, group) == [chunkKey(1)])
         }
-        #expect(try self.told(NodeID(4), group) == [])
+        #expect(try self.deletions(NodeID(4), group) == [])
     }
 
-    @Test func `a chunk is deleted when the last node has confirmed it, and remembered for a day`()
+    @Test func `the last confirmation leaves a tombstone for one day`()
         throws
     {
         let group = try Self.group(.authorised)
         for node in [3, 1, 5].map({ NodeID($0) }) {
             try group.apply(operation: Self.confirm(1, by: node))
         }
-        #expect(try self.life(group) == .authorised([NodeID(2)]))
-        #expect(try self.told(NodeID(1), group) == [])
+        #expect(try self.lifecycle(group) == .authorised([NodeID(2)]))
+        #expect(try self.deletions(NodeID(1), group) == [])
         try group.apply(operation: Self.confirm(1, by: NodeID(2)))
-        #expect(try self.life(group) == .deleted(at: group.time))
+        #expect(try self.lifecycle(group) == .deleted(at: group.time))
 
         group.pass(.seconds(86_399))
         #expect(try group.apply(operation: .forgetChunks([chunkKey(1)])) == .chunks([.tooEarly]))
@@ -162,13 +161,13 @@ import Testing
         let due = try group.view.oldest(in: .deleted, through: group.time, limit: 10)
         #expect(due == [chunkKey(1)])
         #expect(try group.apply(operation: .forgetChunks(due)) == .chunks([.done]))
-        #expect(try self.life(group) == nil)
+        #expect(try self.lifecycle(group) == nil)
         for queue in ChunkQueue.allCases {
             #expect(try group.view.oldest(in: queue, through: group.time, limit: 1) == [])
         }
     }
 
-    @Test func `the queues are in the order of time, and a chunk stands in one at most`() throws {
+    @Test func `queues are ordered by time, and a chunk is in at most one`() throws {
         let group = try CatalogGroup.withBucket()
         for counter in [3, 1, 2] as [UInt64] {
             try group.send(put("\(counter)", chunks: [chunk(counter)]))
@@ -183,25 +182,27 @@ import Testing
             try group.view.oldest(
                 in: .unreferenced, through: group.time + .seconds(-1), limit: 9)
                 == [chunkKey(2), chunkKey(3)])
-        try group.apply(operation: Self.condemn(3))
+        try group.apply(operation: Self.mark(3))
         try group.send(put("again", chunks: [chunk(2)]))
         #expect(
             try group.view.oldest(in: .unreferenced, through: group.time, limit: 9)
                 == [chunkKey(1)])
         #expect(
-            try group.view.oldest(in: .condemned, through: group.time, limit: 9) == [chunkKey(3)])
+            try group.view.oldest(in: .markedForDeletion, through: group.time, limit: 9) == [
+                chunkKey(3)
+            ])
     }
 
-    @Test func `a commit that was asleep while its chunk was deleted and forgotten is refused`()
+    @Test func `a commit delayed until its chunk's tombstone is purged is refused`()
         throws
     {
         let group = try CatalogGroup.withBucket()
         let sealed = group.time
-        try group.apply(operation: Self.condemn(1, heldBy: NodeID(1)))
-        try group.bury(1)
+        try group.apply(operation: Self.mark(1, heldBy: NodeID(1)))
+        try group.deleteAndForget(1)
         let late = put("late", chunks: [chunk(1)], oldestSealed: sealed)
-        #expect(try group.send(late) == .chunkCondemned(chunk(1).name))
-        #expect(try self.life(group) == nil)
+        #expect(try group.send(late) == .chunkMarkedForDeletion(chunk(1).name))
+        #expect(try self.lifecycle(group) == nil)
         #expect(try group.view.head(key("late"), in: photos) == nil)
     }
 
@@ -210,7 +211,7 @@ import Testing
         (CatalogLimits.newChunkLifetime + .milliseconds(-1), true),
         (CatalogLimits.newChunkLifetime, false), (.seconds(86_400 * 365), false),
     ])
-    func `only a chunk that was sealed lately may be new`(age: Duration, isNew: Bool) throws {
+    func `only a recently sealed chunk can get a new row`(age: Duration, isNew: Bool) throws {
         let group = try CatalogGroup.withBucket()
         try group.send(put("known", chunks: [chunk(1)]))
         let sealed = group.time + (.zero - age)
@@ -218,86 +219,88 @@ import Testing
         let version = VersionID(index: group.index.next, ordinal: 0)
         #expect(
             try group.send(both)
-                == (isNew ? .stored(version, at: group.time) : .chunkCondemned(chunk(2).name)))
-        // What has a row needs no proof of being new.
+                == (isNew
+                    ? .stored(version, at: group.time) : .chunkMarkedForDeletion(chunk(2).name)))
+        // A chunk that has a row is accepted at any age.
         let known = put("again", chunks: [chunk(1)], oldestSealed: sealed)
         let next = VersionID(index: group.index.next, ordinal: 0)
         #expect(try group.send(known) == .stored(next, at: group.time))
     }
 
     @Test(arguments: [nil, Timestamp(milliseconds: .min)])
-    func `a command that does not say when its new chunks were sealed is refused`(
+    func `a command without a sealing time for its new chunks is refused`(
         sealed: Timestamp?
     ) throws {
         let group = try CatalogGroup.withBucket()
         let result = try group.send(put("a", chunks: [chunk(1)], oldestSealed: sealed))
-        #expect(result == .chunkCondemned(chunk(1).name))
+        #expect(result == .chunkMarkedForDeletion(chunk(1).name))
     }
 
     @Test
-    func `the copies of an upload that was never committed go, each where its store found it`()
+    func `orphans are deleted from every store that reports them`()
         throws
     {
         let group = try CatalogGroup.withBucket()
-        try group.apply(operation: Self.condemn(1, heldBy: NodeID(4)))
+        try group.apply(operation: Self.mark(1, heldBy: NodeID(4)))
         #expect(
-            try group.send(put("late", chunks: [chunk(1)])) == .chunkCondemned(chunk(1).name))
+            try group.send(put("late", chunks: [chunk(1)]))
+                == .chunkMarkedForDeletion(chunk(1).name))
         group.pass(Self.grace)
         try group.apply(operation: Self.authorise(1))
-        // A store that comes with its copy later is told as well.
-        try group.apply(operation: Self.condemn(1, heldBy: NodeID(7)))
+        // A store that reports its copy later is instructed too.
+        try group.apply(operation: Self.mark(1, heldBy: NodeID(7)))
         for node in [1, 2, 3, 4, 7] as [UInt32] {
-            #expect(try self.told(NodeID(node), group) == [chunkKey(1)])
+            #expect(try self.deletions(NodeID(node), group) == [chunkKey(1)])
             try group.apply(operation: Self.confirm(1, by: NodeID(node)))
         }
-        #expect(try self.life(group) == .deleted(at: group.time))
-        // So is one that comes after the end.
-        try group.apply(operation: Self.condemn(1, heldBy: NodeID(8)))
-        #expect(try self.life(group) == .authorised([NodeID(8)]))
+        #expect(try self.lifecycle(group) == .deleted(at: group.time))
+        // So is one that reports after the deletion is complete.
+        try group.apply(operation: Self.mark(1, heldBy: NodeID(8)))
+        #expect(try self.lifecycle(group) == .authorised([NodeID(8)]))
         try group.apply(operation: Self.confirm(1, by: NodeID(8)))
-        #expect(try self.told(NodeID(8), group) == [])
-        #expect(try self.life(group) == .deleted(at: group.time))
+        #expect(try self.deletions(NodeID(8), group) == [])
+        #expect(try self.lifecycle(group) == .deleted(at: group.time))
     }
 
-    @Test func `a store with a copy too many deletes it, and the chunk lives on with the others`()
+    @Test func `a surplus copy is deleted without affecting the chunk`()
         throws
     {
         for stage in [Stage.referenced, .unreferenced] {
             let group = try Self.group(stage)
             let before = try group.view.chunk(chunk(1).name, in: photos.slot)
-            try group.apply(operation: Self.condemn(1, heldBy: NodeID(9)))
-            #expect(try self.told(NodeID(9), group) == [chunkKey(1)])
-            #expect(try self.told(NodeID(5), group) == [])
+            try group.apply(operation: Self.mark(1, heldBy: NodeID(9)))
+            #expect(try self.deletions(NodeID(9), group) == [chunkKey(1)])
+            #expect(try self.deletions(NodeID(5), group) == [])
             try group.apply(operation: Self.confirm(1, by: NodeID(9)))
             #expect(try group.view.chunk(chunk(1).name, in: photos.slot) == before)
         }
     }
 
-    @Test func `only the owner of a slot decides on its chunks`() throws {
+    @Test func `only a slot's owner changes its chunks`() throws {
         let group = try Self.group(.authorised)
         try group.apply(
             operation: .releaseSlots(ReleaseSlots(slots: photosSlots, epoch: Epoch(2))))
         for operation in [
-            Self.condemn(1), Self.condemn(2, heldBy: NodeID(1)), Self.authorise(1),
+            Self.mark(1), Self.mark(2, heldBy: NodeID(1)), Self.authorise(1),
             Self.confirm(1, by: NodeID(1)), .forgetChunks([chunkKey(1)]),
         ] {
             #expect(try group.apply(operation: operation) == .chunks([.slotNotOwned]))
         }
         #expect(
             try group.apply(
-                operation: .fileBadCopy(FileBadCopy(chunk: chunkKey(1), node: NodeID(1))))
+                operation: .reportBadCopy(ReportBadCopy(chunk: chunkKey(1), node: NodeID(1))))
                 == .slotNotOwned(Epoch(2)))
-        #expect(try self.told(NodeID(1), group) == [])
+        #expect(try self.deletions(NodeID(1), group) == [])
         #expect(try group.view.answer(.chunkStates([chunkKey(1)])) == .chunkStates([.slotNotOwned]))
     }
 
-    @Test func `a chunk of one command is decided for itself`() throws {
+    @Test func `each chunk in a command gets its own verdict`() throws {
         let group = try Self.group(.unreferenced)
         try group.send(put("b", chunks: [chunk(2)]))
         let foreign = ChunkKey(slot: Slot(rawValue: photos.slot.rawValue &+ 1), name: chunk(3).name)
         let keys = [foreign, chunkKey(2), chunkKey(1), chunkKey(4)]
         #expect(
-            try group.apply(operation: .condemnChunks(CondemnChunks(chunks: keys)))
+            try group.apply(operation: .markChunksForDeletion(MarkChunksForDeletion(chunks: keys)))
                 == .chunks([.slotNotOwned, .referenced, .done, .absent]))
         group.pass(Self.grace)
         #expect(
@@ -308,15 +311,16 @@ import Testing
                         chunks: keys.enumerated().map {
                             .init(key: $1, homes: [NodeID(UInt32($0 + 10))])
                         })))
-                == .chunks([.slotNotOwned, .notCondemned, .done, .absent]))
-        #expect(try self.told(NodeID(12), group) == [chunkKey(1)])
+                == .chunks([.slotNotOwned, .notMarked, .done, .absent]))
+        #expect(try self.deletions(NodeID(12), group) == [chunkKey(1)])
     }
 
-    @Test func `what a node has to delete comes in pages`() throws {
+    @Test func `a node's deletions are listed in pages`() throws {
         let group = try CatalogGroup.withBucket()
         let keys = (1...5).map { chunkKey($0) }
         try group.apply(
-            operation: .condemnChunks(CondemnChunks(holder: NodeID(1), chunks: keys)))
+            operation: .markChunksForDeletion(
+                MarkChunksForDeletion(holder: NodeID(1), chunks: keys)))
         group.pass(Self.grace)
         try group.apply(
             operation: .authoriseDeletions(

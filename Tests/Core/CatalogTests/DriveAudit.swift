@@ -29,7 +29,7 @@ struct DriveAudit {
         }
     }
 
-    /// The item and the folders above it, from the item up.
+    /// Returns the item and its ancestors, from the item up.
     func ancestry(of number: ItemNumber) -> [Item] {
         Array(
             sequence(state: number) { next in
@@ -57,7 +57,7 @@ struct DriveAudit {
         var trashBytes: UInt64 = 0
         for item in self.items.values {
             if case .deleted = item.state { trashBytes += item.bytes }
-            // A purged folder loses its contents piece by piece, and nobody reads its sums.
+            // A purged folder is emptied incrementally, and its sums are never read.
             if case .purged = item.state { continue }
             guard let sums = item.sums else { continue }
             let below = children[item.number] ?? []
@@ -78,7 +78,7 @@ struct DriveAudit {
         }
         try #require(row.trashBytes == trashBytes)
         try #require(row.versionBytes == versions.reduce(0) { $0 + $1.file.head.size })
-        // The owner's buckets are reserved too.
+        // The owner's buckets also count as reserved bytes.
         let hasBuckets = try !(self.rows(.bucketCharges) as [BucketCharges]).isEmpty
         try #require(hasBuckets || row.reservedBytes == held.reduce(0, +))
     }

@@ -6,10 +6,11 @@ import Primitives
 import Testing
 import Wire
 
-/// Sends well-formed but hostile commands to a drive, as its owner and as users with few rights.
+/// Sends well-formed but hostile commands to a drive, as its owner and as users with few
+/// permissions.
 ///
-/// After each entry it checks that no command needed the budget or wrote an invalid row, that the
-/// sums are right, and that nobody changed an item outside the part of the tree open to them.
+/// After each entry it checks that no command exceeded its budget or wrote an invalid row, that the
+/// sums are correct, and that no user changed an item outside the subtree that they can access.
 struct DriveFuzzer {
     let world: DriveWorld
     private var random: SeededGenerator
@@ -34,7 +35,7 @@ struct DriveFuzzer {
         case 0, 1:
             self.world.group.pass(.seconds(86_400 * self.number(1..<20)))
             try self.world.group.open(client)
-            try self.world.endRows()
+            try self.world.expireRows()
             self.state = try DriveAudit(self.world.drive, in: self.world.group)
         case 2..<12: try self.upload(by: self.flag() ? subject : self.uploader())
         case 12..<24: try self.completeUpload(by: self.flag() ? subject : Subject(ada))
@@ -104,7 +105,7 @@ struct DriveFuzzer {
         values[self.number(values.indices)]
     }
 
-    /// Any item, deleted ones too. Shared, recent and deep items are picked more often than others.
+    /// Picks any item, including deleted ones, with a bias towards shared, recent and deep items.
     private mutating func item() -> ItemNumber {
         let all = self.state.items.keys.sorted()
         return switch self.number(0..<8) {
@@ -171,18 +172,19 @@ struct DriveFuzzer {
         case 3:
             let paths = [path, path, self.itemPath(for: subject)]
             return PutFiles(paths.map { self.world.file($0, size: 7) }, in: drive, by: subject)
-        case 4, 5: return CreateFolder(path, in: drive, by: subject, makesFolders: self.flag())
+        case 4, 5: return CreateFolder(path, in: drive, by: subject, createsParents: self.flag())
         case 6..<9:
             return MoveItem(
                 ItemPath(from: self.item()), to: path, in: drive, by: subject,
-                makesFolders: self.flag(), replaces: self.flag())
+                createsParents: self.flag(), replaces: self.flag())
         case 9:
             return CopyFile(
                 ItemPath(from: self.item()), to: path, in: drive, by: subject,
                 missingFolders: folders, precondition: self.precondition())
         case 10, 11:
             return DeleteItem(
-                ItemPath(from: self.item()), in: drive, by: subject, takesFolders: self.flag())
+                ItemPath(from: self.item()), in: drive, by: subject,
+                prunesImplicitParents: self.flag())
         case 12:
             let versions = VersionID(rawValue: 0)...VersionID(rawValue: .max)
             return self.flag()
@@ -204,7 +206,7 @@ struct DriveFuzzer {
 
     // MARK: Sequences
 
-    /// Announces an upload and sends its only chunk. Sometimes its folder is deleted meanwhile.
+    /// Opens an upload and sends its only chunk. Sometimes also deletes its folder.
     private mutating func upload(by subject: Subject) throws {
         var plan = FileUpload.Plan(sizeBytes: 4, chunkBytes: 4)
         plan.precondition = self.precondition()
@@ -212,18 +214,18 @@ struct DriveFuzzer {
         let open = OpenFileUpload(
             plan, to: self.itemPath(for: subject, isLong: self.flag()), in: self.world.drive,
             by: subject,
-            makesFolders: true)
+            createsParents: true)
         let result = try self.send([open], by: subject)[0]
         guard case .fileUploadOpened(let upload) = result.read(as: OpenFileUpload.Outcome.self)
         else { return }
         self.uploads.append(upload)
         let content = ObjectContent(
             .chunks([chunk(upload.id.rawValue, length: 4)]), placedBy: LayoutVersion(1),
-            sealedFor: self.world.sealedFor, oldestSealed: lately)
+            sealedFor: self.world.sealedFor, oldestSealed: neverStale)
         let name = UploadName(bucket: self.world.drive, id: upload.id)
         try self.send([
             PutPart(
-                upload: name, number: .least, size: 4, etag: tag("p"),
+                upload: name, number: .min, size: 4, etag: tag("p"),
                 source: .content(content))
         ])
         if self.number(0..<4) == 0 {
@@ -231,7 +233,7 @@ struct DriveFuzzer {
         }
     }
 
-    /// Ends an upload in any of the possible ways, and often at another path than was announced.
+    /// Completes or aborts an upload, often with a different path than it was opened with.
     private mutating func completeUpload(by subject: Subject) throws {
         guard !self.uploads.isEmpty else { return }
         let upload = self.pick(self.uploads.suffix(3))
@@ -252,19 +254,19 @@ struct DriveFuzzer {
         try self.send([command], by: subject)
     }
 
-    /// Plays against the choice of a free name: finds out which name an uploader's file or folder
-    /// would get, renames a file to that, and repeats.
+    /// Attacks the choice of an unused name: repeatedly finds out which name an uploader's file or
+    /// folder would get, and renames a file to it.
     mutating func occupyChosenNames() throws {
         let folder = try self.world.change(self.world.makeFolder(path("in\(self.history.count)")))
         let top = folder.item.number
         let uploader = self.uploader(into: top)
         let spares = (0..<64).map { path("\($0)", from: top) }
         try self.send(spares.map { self.world.put($0, size: 0) })
-        // The drive's next number goes into the name, and a long name leaves no space for it.
+        // The drive's next item number goes into the name, and doesn't fit into a long one.
         let next = ItemNumber(rawValue: top.rawValue + UInt64(spares.count) + 1)
         let wanted = self.pick(["(\(next))", String(repeating: "x", count: 240)])
         let put = self.put(
-            path(wanted + self.pick(["", "/file"]), from: top), size: 1, .made, by: uploader)
+            path(wanted + self.pick(["", "/file"]), from: top), size: 1, .created, by: uploader)
         for spare in spares {
             guard let chosen = try self.chosenName(by: put, in: top) else { break }
             try self.world.change(self.world.move(spare, to: ItemPath(from: top, [chosen])))
@@ -273,7 +275,7 @@ struct DriveFuzzer {
         try self.send([put], by: uploader)
     }
 
-    /// The name that a command would create in a folder. The command is not committed.
+    /// Returns the name that a command would create in a folder, without committing the command.
     private func chosenName(by put: PutFile, in folder: ItemNumber) throws -> ItemName? {
         let group = self.world.group
         let entry = CatalogEntry(timestamp: group.time, commands: [group.command(AnyCommand(put))])

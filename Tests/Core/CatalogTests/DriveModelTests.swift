@@ -5,7 +5,7 @@ import Testing
 
 @Suite struct DriveModelTests {
     @Test(arguments: 1...12 as ClosedRange<UInt64>)
-    func `a drive does what a plain tree does, and its sums and changes are right`(
+    func `a drive behaves like a model tree, with correct sums and change feed`(
         seed: UInt64
     ) throws {
         let world = try DriveWorld()
@@ -15,17 +15,17 @@ import Testing
         try reader.readAll()
         for step in 0..<200 {
             world.group.pass(.milliseconds(10))
-            try Self.changeTogether(world, &model, &random)
+            try Self.applyRandomBatch(world, &model, &random)
             if step % 10 == 0 {
                 try Self.compare(world, with: model)
-                // Readers come seldom, and must find everything that happened since.
+                // Clients poll rarely, and must still see every change.
                 if Int.random(in: 0..<3, using: &random) == 0 {
                     try reader.readChanges(pageSize: Int.random(in: 1...20, using: &random))
                 }
             }
         }
         try reader.readChanges(pageSize: 3)
-        try world.endRows()
+        try world.expireRows()
         try Self.compare(world, with: model)
         let drive = unwrap(try world.group.drive(world.drive))
         #expect(drive.trashBytes == model.trashBytes)
@@ -33,10 +33,10 @@ import Testing
 
         try Self.comparePaths(world, with: model, &random)
 
-        // After a month only what is there is left.
-        world.group.pass(CatalogLimits.remainsLifetime + .seconds(1))
+        // After a month, the trash and all old versions have expired.
+        world.group.pass(CatalogLimits.historyLifetime + .seconds(1))
         try world.group.open(client)
-        try world.endRows()
+        try world.expireRows()
         let later = unwrap(try world.group.drive(world.drive))
         #expect(later.trashBytes == 0 && later.versionBytes == 0)
         #expect(
@@ -56,21 +56,23 @@ import Testing
         var reader = ChangeReader(world)
         try reader.readAll()
         for _ in 0..<15 {
-            for _ in 0..<4 { try Self.changeTogether(world, &model, &random) }
+            for _ in 0..<4 { try Self.applyRandomBatch(world, &model, &random) }
             var interruptions = Int.random(in: 1...5, using: &random)
             try reader.readChanges(pageSize: Int.random(in: 1...3, using: &random)) {
                 guard interruptions > 0 else { return }
                 interruptions -= 1
-                try Self.changeTogether(world, &model, &random)
+                try Self.applyRandomBatch(world, &model, &random)
             }
         }
     }
 
     @Test(arguments: ["c/y", "c"], 1...4)
-    func `an item that moves behind the reader keeps its changes`(moved: String, page: Int) throws {
+    func `an item that moves into an already visited folder keeps its changes`(
+        moved: String, page: Int
+    ) throws {
         let world = try DriveWorld()
         let files = ["a/x", "b/1", "b/2", "b/3", "c/y"]
-        for file in files { try world.change(world.put(path(file), makesFolders: true)) }
+        for file in files { try world.change(world.put(path(file), createsParents: true)) }
         var reader = ChangeReader(world)
         try reader.readAll()
         for file in files { try world.change(world.put(path(file), size: 5)) }
@@ -84,7 +86,7 @@ import Testing
 
     @Test func `the feed reports a file that was purged from a folder in the trash`() throws {
         let world = try DriveWorld()
-        let file = try world.change(world.put(path("g/x"), makesFolders: true)).item
+        let file = try world.change(world.put(path("g/x"), createsParents: true)).item
         var reader = ChangeReader(world)
         try reader.readAll()
         try world.change(world.delete(path("g")))
@@ -93,8 +95,9 @@ import Testing
         try reader.readChanges(pageSize: 10)
     }
 
-    /// Has one entry of the log change the drive a few times.
-    private static func changeTogether(
+    /// Applies a few random operations in one log entry, and checks their outcomes against the
+    /// model.
+    private static func applyRandomBatch(
         _ world: DriveWorld, _ model: inout DriveModel, _ random: inout SeededGenerator
     ) throws {
         var operations: [DriveModel.Operation] = []
@@ -102,7 +105,7 @@ import Testing
         for _ in 0..<Int.random(in: 1...4, using: &random) {
             let operation = model.operation(&random)
             operations.append(operation)
-            expected.append(model.carryOut(operation))
+            expected.append(model.apply(operation))
         }
         let found = try Self.send(operations, to: world)
         for (place, operation) in operations.enumerated() {
@@ -110,7 +113,8 @@ import Testing
         }
     }
 
-    /// Sends files that follow each other in one command. Returns why each operation was refused; nil: it wasn't.
+    /// Applies operations, batching consecutive files into one command. Returns each operation's
+    /// refusal, or `nil` if it succeeded.
     private static func send(
         _ operations: [DriveModel.Operation], to world: DriveWorld
     ) throws -> [DriveRefusal?] {
@@ -123,7 +127,7 @@ import Testing
             files = []
         }
         for operation in operations {
-            if case .put(let path, let size, makesFolders: true) = operation {
+            if case .put(let path, let size, createsParents: true) = operation {
                 files.append(world.file(path, size: size))
             } else {
                 sendFiles()
@@ -137,20 +141,20 @@ import Testing
                 switch try result.outcome(of: PutFile.self) {
                 case .itemChanged: return [nil]
                 case .driveRefused(let refusal): return [refusal]
-                case .bucketReplaced, .chunkCondemned: throw DriveWorld.Refused()
+                case .bucketReplaced, .chunkMarkedForDeletion: throw DriveWorld.Refused()
                 }
             }
             return try result.outcome(of: PutFiles.self).files.map { file in
                 switch file {
                 case .stored: return nil
                 case .refused(let refusal): return refusal
-                case .bucketReplaced, .chunkCondemned: throw DriveWorld.Refused()
+                case .bucketReplaced, .chunkMarkedForDeletion: throw DriveWorld.Refused()
                 }
             }
         }
     }
 
-    /// Lists the drive as clients of S3 do, and compares with all paths in the order of their bytes.
+    /// Lists the drive like an S3 client, and compares the result with the model's sorted paths.
     private static func comparePaths(
         _ world: DriveWorld, with model: DriveModel, _ random: inout SeededGenerator
     ) throws {
@@ -182,7 +186,7 @@ import Testing
         }
     }
 
-    /// Walks over the whole tree.
+    /// Compares the whole tree with the model.
     static func compare(_ world: DriveWorld, with model: DriveModel) throws {
         var rest = [ItemNumber.root]
         while let number = rest.popLast() {
@@ -205,7 +209,7 @@ import Testing
     }
 }
 
-/// A device that keeps a copy of a drive's tree, and hears of it only by its changes.
+/// A sync client that maintains a copy of a drive's tree from the change feed.
 struct ChangeReader {
     private let world: DriveWorld
     private var items: [ItemNumber: Item] = [:]
@@ -213,7 +217,7 @@ struct ChangeReader {
 
     init(_ world: DriveWorld) { self.world = world }
 
-    /// Takes the number first, and then lists.
+    /// Records the current change number, and then lists the whole tree.
     mutating func readAll() throws {
         self.since = unwrap(try self.world.item(ItemPath())).change
         self.items = [:]
@@ -227,9 +231,9 @@ struct ChangeReader {
         }
     }
 
-    /// Reads one pass, and checks that the copy is then equal to the drive.
+    /// Reads one pass of the change feed, and checks that the copy then equals the drive.
     mutating func readChanges(pageSize: Int, betweenPages: () throws -> Void = {}) throws {
-        var places: [ChangePlace] = []
+        var places: [ChangePosition] = []
         var left: Set<ItemNumber> = []
         while true {
             let page = unwrap(

@@ -3,7 +3,7 @@ import Placement
 import Primitives
 import Testing
 
-/// What commands, queries and answers say of users and drives, for tests of formats.
+/// Sample commands, queries and results about users and drives, for the format tests.
 enum DriveSamples {
     private static let revision = VersionID(rawValue: 9)
     private static let drive = ada.drive
@@ -31,7 +31,7 @@ enum DriveSamples {
         DriveItem(ItemNumber(rawValue: 5), in: user("bob").drive),
         named: unwrap(ItemName("Plans")))
 
-    /// Of three bytes.
+    /// A three-byte thumbnail.
     static let thumbnail = NewThumbnail(
         size: 3, etag: tag("p"), contentType: "image/webp",
         ObjectContent(
@@ -65,7 +65,7 @@ enum DriveSamples {
             count: 12)
     }
 
-    /// With everything that a subject may have.
+    /// A subject with every optional property set.
     static var subject: Subject {
         var subject = Subject(ada)
         subject.teams = [Membership(.editor, in: user("design"))]
@@ -118,13 +118,13 @@ enum DriveSamples {
             AnyCommand(SetTwoFactor(self.twoFactor, of: ada)),
             AnyCommand(SetTwoFactor(nil, of: ada)),
             AnyCommand(CreateTeam(team, wrappedKey: [1, 2], quotaBytes: 5)),
-            AnyCommand(ListTeamMember(ada, as: .manager, in: team)),
+            AnyCommand(SetTeamMember(ada, as: .manager, in: team)),
             AnyCommand(SetMembership(of: ada, in: team, as: .manager)),
             AnyCommand(SetMembership(of: ada, in: team, as: nil)),
             AnyCommand(
                 CreateDrive(user("plans").drive, of: team, wrappedKey: [1], quotaBytes: nil)),
-            AnyCommand(HandOverDrive(user("plans").drive, from: team, to: ada)),
-            AnyCommand(HandOverDrive(user("plans").drive, from: team, to: nil)),
+            AnyCommand(TransferDrive(user("plans").drive, from: team, to: ada)),
+            AnyCommand(TransferDrive(user("plans").drive, from: team, to: nil)),
             AnyCommand(RemoveTeam(team)),
             AnyCommand(RecordJob(self.job(of: ada, 5), known: Timestamp(milliseconds: 0))),
             AnyCommand(
@@ -135,7 +135,7 @@ enum DriveSamples {
                     [], of: ada, replacing: MountTable(revision: revision, mounts: [self.mount]))),
             AnyCommand(SetProperties([1, 2], of: deep, in: drive, by: subject)),
             AnyCommand(
-                DescribeFile(
+                SetFileMetadata(
                     deep, in: drive, by: subject,
                     attributes: ObjectAttributes(
                         contentType: "a/b", metadata: [ObjectHeader(name: "c", value: "d")]),
@@ -161,7 +161,7 @@ enum DriveSamples {
         ]
     }
 
-    /// As a drive writes it.
+    /// A notice produced by a real drive.
     private static let notice: ShareNotice = unwrap(
         try? {
             let world = try DriveWorld()
@@ -173,7 +173,7 @@ enum DriveSamples {
 
     static var operations: [AnyCommand] {
         [
-            AnyCommand(EndRows([row])),
+            AnyCommand(ExpireRows([row])),
             AnyCommand(
                 CreateUser(
                     name: ada, isAdministrator: true, password: UsersTests.password,
@@ -182,10 +182,10 @@ enum DriveSamples {
                 CreateUser(
                     name: user("bob"), isAdministrator: false, password: nil, wrappedKey: [1])),
             UsersTests.signIn(1),
-            AnyCommand(CreateFolder(path("Ä"), in: drive, by: ada, makesFolders: true)),
+            AnyCommand(CreateFolder(path("Ä"), in: drive, by: ada, createsParents: true)),
             AnyCommand(
                 PutFile(
-                    file, content, to: path("Ä/b"), in: drive, by: ada, missingFolders: .made,
+                    file, content, to: path("Ä/b"), in: drive, by: ada, missingFolders: .created,
                     precondition: .absent)),
             AnyCommand(
                 PutFile(
@@ -212,7 +212,7 @@ enum DriveSamples {
             AnyCommand(
                 RevokeNestedLinks(
                     below: DriveItem(ItemNumber(rawValue: 2), in: drive), by: ada, start: [1])),
-            AnyCommand(EndUserSession(UsersTests.token(1), of: ada)),
+            AnyCommand(RevokeUserSession(UsersTests.token(1), of: ada)),
             AnyCommand(SetPassword(UsersTests.other, of: ada)),
             AnyCommand(ChangeUser(ada, changes)),
             AnyCommand(SetQuota(5_000, of: drive)),
@@ -237,10 +237,11 @@ enum DriveSamples {
 
     static func results() throws -> [CommandResult] {
         let world = try DriveWorld()
-        let item = try world.change(world.put(path("Ä/b"), makesFolders: true))
+        let item = try world.change(world.put(path("Ä/b"), createsParents: true))
         return [
             CommandResult(CreateUser.Outcome.userCreated),
-            CommandResult(EndRows.Outcome.rowsEnded), CommandResult(DriveOutcome.itemChanged(item)),
+            CommandResult(ExpireRows.Outcome.rowsExpired),
+            CommandResult(DriveOutcome.itemChanged(item)),
             CommandResult(DeleteFileVersions.Outcome.fileVersionsDeleted(count: 2, next: revision)),
             CommandResult(RevokeNestedLinks.Outcome.nestedLinksRevoked(next: [1])),
         ]
@@ -258,7 +259,7 @@ enum DriveSamples {
         AnyQuery(
             TrashQuery(
                 of: drive, for: ada,
-                after: TrashPlace(
+                after: TrashPosition(
                     deleted: Timestamp(milliseconds: 5), item: ItemNumber(rawValue: 4)))),
         AnyQuery(FileVersionsQuery(of: deep, in: drive, for: ada)),
         AnyQuery(ItemChangesQuery(below: deep, since: revision, in: drive, for: ada)),
@@ -274,20 +275,21 @@ enum DriveSamples {
         AnyQuery(TeamsQuery(after: user("design"))), AnyQuery(JobsQuery(of: ada)),
         AnyQuery(MountsQuery(of: ada)),
         AnyQuery(FilesQuery(in: .root, of: drive, for: subject, after: [1])),
-        AnyQuery(RoomQuery(for: 5, at: deep, in: drive, by: subject)),
+        AnyQuery(UploadPreflightQuery(for: 5, at: deep, in: drive, by: subject)),
         AnyQuery(FileUploadQuery(UploadName(bucket: drive, id: UploadID(rawValue: 7)))),
         AnyQuery(FileUploadsQuery(of: ada, in: drive)),
         AnyQuery(
             AuditQuery(
-                of: drive, for: subject, after: AuditPlace(bytes: Array(repeating: 1, count: 18)))),
+                of: drive, for: subject, after: AuditPosition(bytes: Array(repeating: 1, count: 18))
+            )),
         AnyQuery(ThumbnailQuery(of: deep, version: revision, in: drive, for: subject)),
     ]
 
-    /// As a drive answers them.
+    /// Returns query results produced by a real drive.
     static func answers() throws -> [CatalogAnswer] {
         let world = try DriveWorld()
         try world.group.apply(operation: UsersTests.signIn(1))
-        try world.change(world.put(path("Ä/b"), makesFolders: true))
+        try world.change(world.put(path("Ä/b"), createsParents: true))
         try world.change(world.put(path("Ä/b"), size: 7))
         try world.change(world.put(path("c")))
         try world.change(world.delete(path("c")))
@@ -330,7 +332,7 @@ enum DriveSamples {
                 AnyQuery(TwoFactorQuery(of: ada)), AnyQuery(TeamsQuery()),
                 AnyQuery(JobsQuery(of: ada)), AnyQuery(MountsQuery(of: ada)),
                 AnyQuery(FilesQuery(in: .root, of: world.drive, for: ada)),
-                AnyQuery(RoomQuery(for: 5, at: path("x"), in: world.drive, by: ada)),
+                AnyQuery(UploadPreflightQuery(for: 5, at: path("x"), in: world.drive, by: ada)),
                 AnyQuery(FileUploadQuery(UploadName(bucket: world.drive, id: upload.id))),
                 AnyQuery(FileUploadsQuery(of: ada, in: world.drive)),
                 AnyQuery(AuditQuery(of: world.drive, for: ada, limit: 1)),

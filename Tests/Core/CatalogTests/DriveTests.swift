@@ -7,11 +7,11 @@ import Testing
 import Wire
 
 @Suite struct DriveTests {
-    @Test func `a renamed folder keeps everything below it, and costs the same whatever that is`()
+    @Test func `renaming a folder keeps its contents, at a cost independent of their number`()
         throws
     {
         let world = try DriveWorld()
-        let note = try world.change(world.put(path("work/note.txt"), makesFolders: true))
+        let note = try world.change(world.put(path("work/note.txt"), createsParents: true))
         func rename(_ old: String, _ new: String) throws -> Int {
             let command = world.move(path(old), to: path(new))
             return try world.group.apply([world.group.command(AnyCommand(command))])
@@ -24,9 +24,9 @@ import Wire
         #expect(try world.item(path("rest/note.txt"))?.number == note.item.number)
     }
 
-    @Test func `a new name doesn't bring a file back that somebody has moved meanwhile`() throws {
+    @Test func `a rename doesn't undo a concurrent move`() throws {
         let world = try DriveWorld()
-        let note = try world.change(world.put(path("work/note.txt"), makesFolders: true)).item
+        let note = try world.change(world.put(path("work/note.txt"), createsParents: true)).item
         try world.change(world.makeFolder(path("archive")))
         try world.change(world.move(path("work/note.txt"), to: path("archive/note.txt")))
         let renamed = world.move(
@@ -35,7 +35,7 @@ import Wire
         #expect(try world.item(path("archive/plan.txt"))?.number == note.number)
     }
 
-    @Test func `names that look the same are the same, and are kept as they were given`() throws {
+    @Test func `names ignore case and normalization, and keep their spelling`() throws {
         let world = try DriveWorld()
         let written = try world.change(world.put(path("Äpfel"), if: .absent))
         for same in ["äpfel", "A\u{308}pfel", "ÄPFEL"] {
@@ -43,13 +43,13 @@ import Wire
             #expect(try world.send(world.put(path(same), if: .absent)) == .driveRefused(.changed))
         }
         #expect(try world.item(path("apfel")) == nil)
-        // Only the letters change.
+        // A rename that changes only the case.
         try world.change(world.move(path("äpfel"), to: path("äPFEL")))
         #expect(try world.children(.root).map(\.name.description) == ["äPFEL"])
     }
 
     @Test(arguments: ["", ".", "..", "a/b", "a\u{0}", "a\n", String(repeating: "x", count: 256)])
-    func `a name that other systems can't take is none`(text: String) {
+    func `a name that file systems can't store is invalid`(text: String) {
         #expect(ItemName(text) == nil)
     }
 
@@ -67,7 +67,7 @@ import Wire
             FileVersionsQuery(of: path("a"), in: world.drive, for: ada)
         ).found
         #expect(versions?.map(\.file.head.size) == [3])
-        // The older bytes come back as the next version.
+        // Restoring an old version creates a new one.
         let restored = try world.change(
             CopyFile(
                 path("a"), version: unwrap(first.file).head.version, to: path("a"), in: world.drive,
@@ -75,9 +75,9 @@ import Wire
         #expect(restored.item.bytes == 3 && restored.item.number == first.number)
     }
 
-    @Test func `what was deleted can be restored, with everything below it`() throws {
+    @Test func `a deleted folder can be restored with its contents`() throws {
         let world = try DriveWorld()
-        try world.change(world.put(path("a/b/c"), makesFolders: true))
+        try world.change(world.put(path("a/b/c"), createsParents: true))
         let deleted = try world.change(world.delete(path("a"))).item
         #expect(try world.item(path("a/b/c")) == nil)
         let trash = unwrap(try world.ask(TrashQuery(of: world.drive, for: ada)).found)
@@ -87,27 +87,29 @@ import Wire
         #expect(try world.ask(TrashQuery(of: world.drive, for: ada)).found == TrashPage())
     }
 
-    @Test func `a large trash is emptied, and what is there stays`() throws {
+    @Test func `a large trash is emptied without affecting other files`() throws {
         let world = try DriveWorld()
         try world.change(world.put(path("stays")))
         let paths = (0..<1_500).map { path("a/\($0)") }
-        let puts = paths.map { AnyCommand(world.put($0, makesFolders: true)) }
+        let puts = paths.map { AnyCommand(world.put($0, createsParents: true)) }
         let deletes = paths.dropFirst().map { AnyCommand(world.delete($0)) }
         try world.group.apply((puts + deletes).map { world.group.command($0) })
         try world.change(world.delete(path("a")))
         let bob = user("bob")
         #expect(try world.send(EmptyTrash(of: world.drive, by: bob)) == .noSuchBucket)
         var commands = 1
-        while try world.send(EmptyTrash(of: world.drive, by: ada)) == .trashLeft { commands += 1 }
+        while try world.send(EmptyTrash(of: world.drive, by: ada)) == .trashNotEmpty {
+            commands += 1
+        }
         #expect(commands > 1)
         #expect(try world.ask(TrashQuery(of: world.drive, for: ada)).found == TrashPage())
-        try world.endRows()
+        try world.expireRows()
         #expect(try world.group.drive(world.drive)?.trashBytes == 0)
         #expect(try world.group.manifestCount(of: world.drive) == 1)
         #expect(try world.item(path("stays")) != nil)
     }
 
-    @Test func `the quota counts what is there, and what comes back`() throws {
+    @Test func `the quota counts current and restored files`() throws {
         let world = try DriveWorld(quotaBytes: 10)
         try world.change(world.put(path("a"), size: 6))
         #expect(try world.send(world.put(path("b"), size: 5)) == .driveRefused(.quotaExceeded))
@@ -118,13 +120,13 @@ import Wire
                 == .driveRefused(.quotaExceeded))
     }
 
-    @Test func `a folder goes far down, whatever its trash has`() throws {
+    @Test func `the depth limit of a move ignores deleted descendants`() throws {
         let world = try DriveWorld()
         let deep = Array(repeating: "x", count: 40).joined(separator: "/")
-        let bottom = try world.change(world.makeFolder(path("f/t/" + deep), makesFolders: true))
+        let bottom = try world.change(world.makeFolder(path("f/t/" + deep), createsParents: true))
             .item
         let deleted = try world.change(world.delete(path("f/t"))).item
-        try world.change(world.makeFolder(path(deep), makesFolders: true))
+        try world.change(world.makeFolder(path(deep), createsParents: true))
         try world.change(world.move(path("f"), to: path(deep + "/f")))
         #expect(
             try world.send(world.delete(ItemPath(from: bottom.number)))
@@ -135,10 +137,10 @@ import Wire
         #expect(try world.item(path("t/" + deep))?.number == bottom.number)
     }
 
-    @Test func `no folder is deeper than others can open`() throws {
+    @Test func `no folder exceeds the depth limit`() throws {
         let world = try DriveWorld()
         let deep = Array(repeating: "x", count: CatalogLimits.itemDepth - 1).joined(separator: "/")
-        try world.change(world.makeFolder(path(deep), makesFolders: true))
+        try world.change(world.makeFolder(path(deep), createsParents: true))
         #expect(
             try world.send(world.makeFolder(path(deep + "/y"))) == .driveRefused(.tooDeep))
         try world.change(world.put(path(deep + "/file")))
@@ -149,7 +151,7 @@ import Wire
         )
     }
 
-    @Test func `others learn nothing of a drive, and commands of the store find nothing in it`()
+    @Test func `a drive is invisible to other users and to bucket commands`()
         throws
     {
         let world = try DriveWorld()
@@ -167,21 +169,21 @@ import Wire
             try world.ask(ObjectQuery(key("2"), in: bucket, withManifest: true)) == .absent)
     }
 
-    @Test func `a reader of a drive that was there before must list everything`() throws {
+    @Test func `a cursor from an earlier drive of the same name requires a full listing`() throws {
         let world = try DriveWorld()
-        func changes(_ life: Timestamp?) throws -> ItemChanges? {
+        func changes(_ created: Timestamp?) throws -> ItemChanges? {
             try world.ask(
                 ItemChangesQuery(
-                    below: ItemPath(), since: VersionID(rawValue: .max), life: life,
+                    below: ItemPath(), since: VersionID(rawValue: .max), driveCreated: created,
                     in: world.drive, for: ada)
             ).found
         }
-        let life = unwrap(try changes(nil)).life
-        #expect(try changes(life)?.isComplete == true)
-        #expect(try changes(life + .milliseconds(1))?.isComplete == false)
+        let created = unwrap(try changes(nil)).driveCreated
+        #expect(try changes(created)?.isComplete == true)
+        #expect(try changes(created + .milliseconds(1))?.isComplete == false)
     }
 
-    @Test func `a reader that comes after a season must list everything`() throws {
+    @Test func `a cursor older than the tombstones requires a full listing`() throws {
         let world = try DriveWorld()
         try world.change(world.put(path("a")))
         let since = unwrap(try world.item(ItemPath())).change
@@ -194,11 +196,11 @@ import Wire
         #expect(try changes()?.isComplete == true)
         world.group.pass(CatalogLimits.itemTombstoneLifetime)
         try world.group.open(client)
-        try world.endRows()
+        try world.expireRows()
         #expect(try changes()?.isComplete == false)
     }
 
-    @Test func `files that come together are stored one by one, and the audit log counts them`()
+    @Test func `files in a batch are stored independently and audited together`()
         throws
     {
         let world = try DriveWorld()
@@ -223,11 +225,11 @@ import Wire
             log.map { "\($0.action) \($0.name) \($0.count)" } == ["created a 3", "created ada 1"])
     }
 
-    @Test func `among files that come together, only the one whose chunk is too old is refused`()
+    @Test func `in a batch, only the file whose chunk is too old is refused`()
         throws
     {
         let world = try DriveWorld()
-        let times = [lately, nil, lately]
+        let times = [neverStale, nil, neverStale]
         let files = zip(1..., times).map { (number: UInt64, sealed) in
             PutFiles.File(
                 NewFile(size: 100, etag: tag("t")),
@@ -238,7 +240,7 @@ import Wire
         }
         let put = PutFiles(files, in: world.drive, by: ada)
         let outcome = try world.send(put)
-        #expect(outcome.files[1] == .chunkCondemned(chunk(2).name))
+        #expect(outcome.files[1] == .chunkMarkedForDeletion(chunk(2).name))
         let command = CatalogFormatTests.command(AnyCommand(put))
         #expect(try CatalogCommand(decoding: command.encoded) == command)
         var writer = ByteWriter()
@@ -246,8 +248,9 @@ import Wire
         var reader = ByteReader(writer.bytes)
         #expect(try CommandResult.readAll(from: &reader, limit: 1) == [CommandResult(outcome)])
         for number in UInt64(1)...3 {
-            let life = try world.group.view.chunk(chunk(number).name, in: world.drive.slot)?.life
-            #expect(life == (number == 2 ? nil : .referenced(1)))
+            let lifecycle = try world.group.view.chunk(chunk(number).name, in: world.drive.slot)?
+                .lifecycle
+            #expect(lifecycle == (number == 2 ? nil : .referenced(1)))
             #expect(try world.item(path("\(number)"))?.bytes == (number == 2 ? nil : 100))
         }
     }

@@ -6,7 +6,7 @@ import Primitives
 import Testing
 import Wire
 
-/// A group with the drive of one user.
+/// A Raft group that holds one user's drive.
 final class DriveWorld {
     let group: CatalogGroup
     let owner: UserName
@@ -34,15 +34,15 @@ final class DriveWorld {
     }
 
     @discardableResult
-    func send<Asked: Command>(_ command: Asked) throws -> Asked.Outcome {
-        try unwrap(try self.group.send(AnyCommand(command))).outcome(of: Asked.self)
+    func send<C: Command>(_ command: C) throws -> C.Outcome {
+        try unwrap(try self.group.send(AnyCommand(command))).outcome(of: C.self)
     }
 
-    /// The item as a command left it.
+    /// Applies a command that must succeed, and returns the changed item.
     @discardableResult
-    func change<Asked: Command>(
-        _ command: Asked
-    ) throws -> LocatedItem where Asked.Outcome == DriveOutcome {
+    func change<C: Command>(
+        _ command: C
+    ) throws -> LocatedItem where C.Outcome == DriveOutcome {
         let outcome = try self.send(command)
         guard case .itemChanged(let item) = outcome else {
             Issue.record("\(outcome)")
@@ -54,7 +54,7 @@ final class DriveWorld {
     struct Refused: Error {}
 
     func put(
-        _ path: ItemPath, size: UInt64 = 3, makesFolders: Bool = false,
+        _ path: ItemPath, size: UInt64 = 3, createsParents: Bool = false,
         if precondition: ItemPrecondition = .none, by user: UserName? = nil
     ) -> PutFile {
         PutFile(
@@ -64,7 +64,7 @@ final class DriveWorld {
                     .inline(name: ChunkName(incarnation: 9, counter: 1), sealed: [1, 2, 3]),
                     placedBy: LayoutVersion(1), sealedFor: self.sealedFor)),
             to: path, in: self.drive, by: user ?? self.owner,
-            missingFolders: makesFolders ? .made : .refused,
+            missingFolders: createsParents ? .created : .refused,
             precondition: precondition)
     }
 
@@ -76,7 +76,7 @@ final class DriveWorld {
         return PutFiles.File(put.file, content, to: path)
     }
 
-    /// The picture of a file, of three bytes.
+    /// Returns a command that stores a three-byte thumbnail for a file.
     func storeThumbnail(of path: ItemPath) throws -> StoreThumbnail {
         let file = unwrap(try self.item(path)?.file)
         let thumbnail = NewThumbnail(
@@ -87,8 +87,8 @@ final class DriveWorld {
         return StoreThumbnail(thumbnail, of: file.head.manifest, in: self.drive)
     }
 
-    func makeFolder(_ path: ItemPath, makesFolders: Bool = false) -> CreateFolder {
-        CreateFolder(path, in: self.drive, by: self.owner, makesFolders: makesFolders)
+    func makeFolder(_ path: ItemPath, createsParents: Bool = false) -> CreateFolder {
+        CreateFolder(path, in: self.drive, by: self.owner, createsParents: createsParents)
     }
 
     func move(_ source: ItemPath, to target: ItemPath, replaces: Bool = false) -> MoveItem {
@@ -99,10 +99,10 @@ final class DriveWorld {
         DeleteItem(path, in: self.drive, by: self.owner)
     }
 
-    /// What the group answers, as it travels.
-    func ask<Asked: Query>(_ query: Asked) throws -> QueryResult<Asked.Answer> {
+    /// Runs a query, and round-trips the result through its wire format.
+    func ask<Q: Query>(_ query: Q) throws -> QueryResult<Q.Answer> {
         let answer = try self.group.view.answer(AnyQuery(query))
-        return unwrap(try CatalogAnswer(decoding: answer.encoded).result(of: Asked.self))
+        return unwrap(try CatalogAnswer(decoding: answer.encoded).result(of: Q.self))
     }
 
     func item(_ path: ItemPath) throws -> Item? {
@@ -123,21 +123,21 @@ final class DriveWorld {
         }
     }
 
-    /// Ends everything whose time is over, as the leader does.
-    func endRows() throws {
-        while let due = try EndRows.due(at: self.group.time, in: self.group.view) {
+    /// Removes all expired rows, as the leader would.
+    func expireRows() throws {
+        while let due = try ExpireRows.due(at: self.group.time, in: self.group.view) {
             try self.group.apply(operation: AnyCommand(due))
         }
     }
 
-    // MARK: Random work
+    // MARK: Model operations
 
     func command(_ operation: DriveModel.Operation) -> AnyCommand {
         switch operation {
-        case .put(let path, let size, let makesFolders):
-            AnyCommand(self.put(path, size: size, makesFolders: makesFolders))
-        case .makeFolder(let path, let makesFolders):
-            AnyCommand(self.makeFolder(path, makesFolders: makesFolders))
+        case .put(let path, let size, let createsParents):
+            AnyCommand(self.put(path, size: size, createsParents: createsParents))
+        case .makeFolder(let path, let createsParents):
+            AnyCommand(self.makeFolder(path, createsParents: createsParents))
         case .move(let item, let path, let replaces):
             AnyCommand(self.move(ItemPath(from: item), to: path, replaces: replaces))
         case .copy(let item, let path):

@@ -4,10 +4,9 @@ import Primitives
 import Testing
 import Wire
 
-/// What must hold for every command, however many there are.
+/// Properties that every command must have.
 @Suite struct EveryCommandTests {
-    /// The tags of all commands. They are found by reading, so that a command is met here although
-    /// nobody has added it to a list.
+    /// The tags of all commands, discovered by decoding so that no list needs to be maintained.
     static let tags = (0...UInt8.max).filter { tag in
         do throws(FormatError) {
             _ = try CatalogCommand(decoding: [1, 0, tag])
@@ -21,15 +20,15 @@ import Wire
     private static let identity = CommandIdentity(
         session: client, sequence: 1, firstUnacknowledged: 1)
 
-    @Test func `the samples have every command`() throws {
+    @Test func `the samples cover every command`() throws {
         #expect(Self.tags.count >= 49)
         #expect(Set(try CatalogFormatTests.operations().map { $0.encoded[0] }) == Set(Self.tags))
     }
 
-    /// A meta node reads as little of a command as it can before the command goes into the log.
-    @Test func `the bytes of a command name the same proposer as the command`() throws {
+    /// A meta node decodes as little of a command as possible before appending it to the log.
+    @Test func `an encoded command has the same proposer as the decoded one`() throws {
         for operation in try CatalogFormatTests.operations() {
-            for identity in operation.mayRepeat ? [nil, Self.identity] : [Self.identity] {
+            for identity in operation.isIdempotent ? [nil, Self.identity] : [Self.identity] {
                 let command = CatalogCommand(identity: identity, operation: operation)
                 #expect(
                     try CatalogCommand.proposer(ofEncoded: command.encoded) == operation.proposer,
@@ -51,7 +50,7 @@ import Wire
 }
 
 @Suite struct EveryQueryTests {
-    @Test func `the samples have every query`() {
+    @Test func `the samples cover every query`() {
         let tags = (0...UInt8.max).filter { tag in
             do throws(FormatError) {
                 _ = try CatalogQuery(decoding: [tag])

@@ -11,7 +11,7 @@ import Wire
     ) throws -> FileUpload {
         let outcome = try world.send(
             OpenFileUpload(
-                plan, to: place, in: world.drive, by: user, makesFolders: user != ada))
+                plan, to: place, in: world.drive, by: user, createsParents: user != ada))
         guard case .fileUploadOpened(let upload) = outcome else {
             Issue.record("\(outcome)")
             throw DriveWorld.Refused()
@@ -50,7 +50,7 @@ import Wire
     private let plan = FileUpload.Plan(sizeBytes: 9, chunkBytes: 4)
 
     @Test
-    func `a file appears with its last chunk, under the number that it had from the beginning`()
+    func `a file appears after its last chunk, under its reserved number`()
         throws
     {
         let world = try DriveWorld(quotaBytes: 20)
@@ -58,12 +58,12 @@ import Wire
         for chunk in [3, 1] { try self.send(chunk, of: upload, world) }
         #expect(try world.send(self.complete(upload, revision: 2)) == .driveRefused(.changed))
         #expect(try world.item(path("a")) == nil)
-        // The room is kept free meanwhile.
+        // The upload's size is reserved in the meantime.
         #expect(try world.send(world.put(path("b"), size: 12)) == .driveRefused(.quotaExceeded))
         try self.send(2, of: upload, world)
         let file = try world.change(self.complete(upload)).item
         #expect(file.number == upload.item && file.bytes == 9)
-        // The edge that heard nothing asks again.
+        // An edge that missed the response retries.
         #expect(try world.change(self.complete(upload)).item == file)
         try world.change(world.put(path("b"), size: 11))
     }
@@ -80,7 +80,7 @@ import Wire
     }
 
     @Test
-    func `an upload goes on after its folder was renamed, and asks for another if it is gone`()
+    func `an upload survives a rename of its folder, and needs a new path after a delete`()
         throws
     {
         let world = try DriveWorld()
@@ -100,12 +100,12 @@ import Wire
     @Test func `an uploader's file gets its folders when it is complete`() throws {
         let world = try DriveWorld()
         let bob = unwrap(UserName("bob"))
-        try world.change(world.makeFolder(path("in/seen"), makesFolders: true))
+        try world.change(world.makeFolder(path("in/seen"), createsParents: true))
         let folder = unwrap(try world.item(path("in"))).number
         try world.change(SetGrant(.uploader, to: bob, on: path("in"), in: world.drive, by: ada))
         for place in ["seen/a", "new/a"] {
             let upload = try self.open(self.plan, path(place, from: folder), world, by: bob)
-            // The answer is the same for a folder that is there and for one that isn't.
+            // The outcome is the same whether or not the folder exists.
             #expect(upload.folder == folder && upload.name == name("a"))
             #expect(try FileUpload(decoding: upload.encoded) == upload)
             for chunk in 1...3 { try self.send(chunk, of: upload, world) }
@@ -116,7 +116,7 @@ import Wire
         }
     }
 
-    @Test func `a name that was taken meanwhile costs nobody a file`() throws {
+    @Test func `if the name is taken during an upload, both files are kept`() throws {
         let world = try DriveWorld()
         let upload = try self.open(self.plan, path("a"), world)
         for chunk in 1...3 { try self.send(chunk, of: upload, world) }
@@ -136,7 +136,7 @@ import Wire
         #expect(try world.change(self.complete(upload)).item.name == name("b"))
     }
 
-    @Test func `an upload that ends gives its room back`() throws {
+    @Test func `an aborted upload releases its quota`() throws {
         let world = try DriveWorld(quotaBytes: 9)
         let upload = try self.open(self.plan, path("a"), world)
         #expect(try world.send(world.put(path("b"))) == .driveRefused(.quotaExceeded))
@@ -146,7 +146,7 @@ import Wire
     }
 
     @Test(arguments: [[1, 2, 3], [3, 2, 1], [2, 4, 3, 9, 1, 8], [5, 5, 6, 4]])
-    func `parts may come in any order`(numbers: [Int]) {
+    func `parts may arrive in any order`(numbers: [Int]) {
         var parts = PartSet()
         for number in numbers { _ = parts.insert(unwrap(PartNumber(number))) }
         let all = Set(numbers)

@@ -7,12 +7,12 @@ import Testing
     private static let accessCommands: Set = [
         "CreateUserSession", "TouchUserSession", "OpenSession", "SetMounts", "CountDownload",
         "SetGrant", "RecordShare", "ConfirmNotice", "HideShare", "ChangeDriveLink",
-        "SetMembership", "ListTeamMember", "ChangeUser", "SetPassword", "InviteUser",
-        "AcceptInvitation", "SetSecondFactor", "SetAccessKeyState", "RaiseLinkEpoch",
-        "HandOverDrive",
+        "SetMembership", "SetTeamMember", "ChangeUser", "SetPassword", "InviteUser",
+        "AcceptInvitation", "SetTwoFactor", "SetAccessKeyState", "RaiseLinkEpoch",
+        "TransferDrive",
     ]
     private static let removingVerbs = [
-        "Delete", "Remove", "Revoke", "End", "Purge", "Empty", "Abort", "Expire",
+        "Delete", "Remove", "Revoke", "Purge", "Empty", "Abort", "Expire",
     ]
 
     @Test func `no command that signs in, deletes or removes access grows`() throws {

@@ -3,13 +3,15 @@ import CatalogNames
 import Foundation
 import OrderedStorage
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
 /// `FUZZ_SEEDS=1000 ops/test CatalogTests FuzzTests` runs more seeds.
 @Suite struct FuzzTests {
     private static let seeds =
-        1...(ProcessInfo.processInfo.environment["FUZZ_SEEDS"].flatMap { UInt64($0) } ?? 24)
+        1...(ProcessInfo.processInfo.environment["FUZZ_SEEDS"].flatMap { UInt64($0) }
+        ?? Tier.pick(12, long: 200))
 
     @Test(arguments: seeds)
     func `hostile users can't stall or damage a drive, or exceed their rights`(seed: UInt64) throws
@@ -44,7 +46,7 @@ import Wire
         try DriveAudit(world.drive, in: world.group).checkSums()
     }
 
-    /// A group with the bucket, the upload and the slots that the samples name.
+    /// Returns a group with the bucket, upload and slots that the samples refer to.
     private static func populatedWorld() throws -> DriveWorld {
         let group = try CatalogGroup.withBucket()
         try group.send(
@@ -56,7 +58,7 @@ import Wire
         return try DriveWorld(group)
     }
 
-    /// Overwrites some bytes with numbers at the ends of their ranges, or with ones in use.
+    /// Overwrites some bytes with boundary values or values in use.
     private static func mutated(
         _ sample: AnyCommand, at index: LogIndex, using random: inout SeededGenerator
     ) -> AnyCommand {

@@ -3,7 +3,8 @@ import CatalogNames
 import Primitives
 import Testing
 
-/// What a user who shares a part of a drive can't see, or do, by asking in unusual ways.
+/// Checks that a user with access to part of a drive can't see or change the rest through unusual
+/// requests.
 @Suite struct HiddenItemTests {
     private let bob = user("bob")
 
@@ -14,15 +15,15 @@ import Testing
         world.group.pass(.seconds(1))
     }
 
-    @Test func `a page that begins elsewhere shows nothing from there`() throws {
+    @Test func `a cursor from another folder reveals nothing about that folder`() throws {
         let world = try DriveWorld()
         for number in 0..<3 {
-            try world.change(world.put(path("secret/\(number)"), makesFolders: true))
+            try world.change(world.put(path("secret/\(number)"), createsParents: true))
         }
-        try world.change(world.put(path("open/a"), makesFolders: true))
+        try world.change(world.put(path("open/a"), createsParents: true))
         try self.share("open", world, as: .viewer)
         func search(
-            _ folder: String, as user: UserName, from start: [SearchPlace], limit: Int
+            _ folder: String, as user: UserName, from start: [SearchPosition], limit: Int
         ) throws -> SearchPage {
             unwrap(
                 try world.ask(
@@ -39,7 +40,7 @@ import Testing
                 == [name("a")])
 
         func changes(
-            _ folder: String, as user: UserName, from start: [ChangePlace], limit: Int
+            _ folder: String, as user: UserName, from start: [ChangePosition], limit: Int
         ) throws -> ItemChanges {
             unwrap(
                 try world.ask(
@@ -54,17 +55,17 @@ import Testing
         #expect(try changes("open", as: self.bob, from: next, limit: 9).entries == [])
     }
 
-    @Test func `a page from before a share shows no deletion from before it`() throws {
+    @Test func `a cursor from before a share reveals no earlier deletion`() throws {
         let world = try DriveWorld()
         func changes(
-            since: VersionID, as user: UserName, from start: [ChangePlace], limit: Int
+            since: VersionID, as user: UserName, from start: [ChangePosition], limit: Int
         ) throws -> ItemChanges {
             let query = ItemChangesQuery(
                 below: path("open"), since: since, in: world.drive, for: user, start: start,
                 limit: limit)
             return unwrap(try world.ask(query).found)
         }
-        let old = try world.change(world.put(path("open/old"), makesFolders: true)).item
+        let old = try world.change(world.put(path("open/old"), createsParents: true)).item
         for file in ["open/a", "open/b"] { try world.change(world.put(path(file))) }
         let start = try changes(since: old.change, as: ada, from: [], limit: 1).next
         #expect(!start.isEmpty)
@@ -75,12 +76,11 @@ import Testing
         #expect(page.isComplete && page.entries.isEmpty)
     }
 
-    @Test func `a file that is moved into a shared folder doesn't show what it was before`() throws
-    {
+    @Test func `a file that is moved into a shared folder hides its earlier history`() throws {
         let world = try DriveWorld()
-        try world.change(world.makeFolder(path("open/below"), makesFolders: true))
+        try world.change(world.makeFolder(path("open/below"), createsParents: true))
         try self.share("open", world)
-        let draft = try world.change(world.put(path("private/letter"), makesFolders: true)).item
+        let draft = try world.change(world.put(path("private/letter"), createsParents: true)).item
         try world.change(world.put(path("private/letter"), size: 5))
         try world.change(world.put(path("private/old")))
         try world.change(world.delete(path("private/old")))
@@ -97,18 +97,20 @@ import Testing
         let trash = TrashQuery(of: world.drive, for: self.bob)
         #expect(try world.ask(trash).found?.items == [])
 
-        // What happens there is for everybody, wherever the folder goes inside the shared one.
+        // Later versions stay visible, wherever the folder moves within the shared one.
         try world.change(world.put(ItemPath(from: draft.number), size: 6))
         world.group.pass(.seconds(1))
         try world.change(world.move(path("open/below/private"), to: path("open/private")))
         #expect(try versions(for: self.bob) == 1)
     }
 
-    @Test func `a folder's past stays hidden when it leaves the folder that brought it`() throws {
+    @Test func `a folder's history stays hidden when it leaves the parent that it was moved with`()
+        throws
+    {
         let world = try DriveWorld()
         try world.change(world.makeFolder(path("open")))
         try self.share("open", world)
-        try world.change(world.put(path("private/inner/old"), makesFolders: true))
+        try world.change(world.put(path("private/inner/old"), createsParents: true))
         try world.change(world.delete(path("private/inner/old")))
         world.group.pass(.seconds(1))
         try world.change(world.move(path("private"), to: path("open/private")))
@@ -119,7 +121,7 @@ import Testing
     @Test(arguments: ["inbox", "inbox/secret/inner"])
     func `a former uploader sees nothing from before they could read`(folder: String) throws {
         let world = try DriveWorld()
-        try world.change(world.put(path("inbox/secret/inner/old"), makesFolders: true))
+        try world.change(world.put(path("inbox/secret/inner/old"), createsParents: true))
         try self.share("inbox", world, as: .uploader)
         try world.change(world.delete(path("inbox/secret/inner/old")))
         world.group.pass(.seconds(1))
@@ -129,9 +131,9 @@ import Testing
         #expect(found?.place.folders == [])
     }
 
-    @Test func `nobody deletes for good what was deleted before they came`() throws {
+    @Test func `a manager can't purge items deleted before they got access`() throws {
         let world = try DriveWorld()
-        let old = try world.change(world.put(path("open/old"), makesFolders: true)).item
+        let old = try world.change(world.put(path("open/old"), createsParents: true)).item
         try world.change(world.delete(path("open/old")))
         world.group.pass(.seconds(1))
         try self.share("open", world)
@@ -142,9 +144,9 @@ import Testing
         try world.change(PurgeItem(new.number, in: world.drive, by: self.bob))
     }
 
-    @Test func `what is deleted for good ends its links, and its shares`() throws {
+    @Test func `permanent deletion revokes an item's links and shares`() throws {
         let world = try DriveWorld()
-        try world.change(world.put(path("open/a"), makesFolders: true))
+        try world.change(world.put(path("open/a"), createsParents: true))
         try self.share("open", world)
         for notice in try world.group.view.shareNotices(limit: 9) {
             try world.send(ConfirmNotice(notice))

@@ -14,7 +14,7 @@ extension DriveWorld {
     fileprivate func save(_ name: String, _ sizes: UInt64...) throws {
         for size in sizes {
             self.group.pass(.seconds(1))
-            try self.change(self.put(path(name), size: size, makesFolders: true))
+            try self.change(self.put(path(name), size: size, createsParents: true))
         }
     }
 
@@ -42,7 +42,7 @@ extension DriveWorld {
         #expect(try world.trash() == ["old"])
     }
 
-    @Test func `short-lived versions go before older ones that may go too`() throws {
+    @Test func `short-lived versions are evicted before older unprotected ones`() throws {
         let world = try DriveWorld(quotaBytes: 10)
         try world.save("a", 5)
         try world.pass(days: 1)
@@ -65,7 +65,7 @@ extension DriveWorld {
         }
         try world.save("a", 1, 4)
         try world.pass(days: 6)
-        // Evicting the one short-lived byte wouldn't be enough, so it stays too.
+        // Evicting the single short-lived byte wouldn't be enough, so it is kept too.
         #expect(try world.send(world.put(path("a"))) == .driveRefused(.trashFull))
         #expect(try world.versions("a") == [1])
         try world.pass(days: 1)
@@ -74,7 +74,7 @@ extension DriveWorld {
         #expect(drive.trashBytes == 0 && drive.versionBytes == 4)
     }
 
-    @Test func `files that come and go can't take more than twice the allowance`() throws {
+    @Test func `creating and deleting files can't use more than twice the allowance`() throws {
         let world = try DriveWorld(quotaBytes: 10)
         for name in ["a", "b"] {
             try world.save(name, 8)
@@ -104,14 +104,15 @@ extension DriveWorld {
         let row = unwrap(try world.group.drive(world.drive)).encoded
         let cursor = world.group.store.scan(CatalogFamilies.rows, KeyRange(prefix: [0x49]))
         var batch = WriteBatch()
-        // The next item, the optional quota, trash, versions and the forgotten change.
+        // Version 1 has the next item number, the quota, the trash and version sizes, and the
+        // horizon.
         batch.put(CatalogFamilies.rows, unwrap(try cursor.next()).key, [1] + row[1...41])
         try world.group.store.write(batch, .unlogged)
         try world.save("a", 2)
         #expect(try world.versions("a") == [3, 4])
     }
 
-    @Test func `a manager deletes the versions since their share, in pieces`() throws {
+    @Test func `a manager deletes the versions since their share, in batches`() throws {
         let (world, bob) = (try DriveWorld(), user("bob"))
         try world.save("a", 7, 1)
         world.group.pass(.seconds(1))
@@ -129,7 +130,7 @@ extension DriveWorld {
                 upTo: VersionID(rawValue: .max))
         else { throw DriveWorld.Refused() }
         #expect(try delete(upTo: next) == .fileVersionsDeleted(count: 100 - count, next: nil))
-        // S3's command finds no bucket in a drive.
+        // The S3 command doesn't treat a drive as a bucket.
         #expect(
             try world.send(DeleteVersion(bucket: world.drive, key: key("a"), version: .null))
                 == .noSuchBucket)
@@ -147,7 +148,7 @@ extension DriveWorld {
     @Test(arguments: Editor.allCases)
     func `every save is a version of the same file, and leaves no trash`(editor: Editor) throws {
         let world = try DriveWorld(quotaBytes: 1_000)
-        let original = try world.change(world.put(path("d/doc"), size: 100, makesFolders: true))
+        let original = try world.change(world.put(path("d/doc"), size: 100, createsParents: true))
             .item
         func move(_ source: String, _ target: String) throws {
             try world.change(world.move(path(source), to: path(target), replaces: true))
@@ -170,7 +171,7 @@ extension DriveWorld {
                 try world.change(world.delete(path("d/doc~")))
             }
         }
-        try world.endRows()
+        try world.expireRows()
         #expect(try world.item(path("d/doc"))?.number == original.number)
         #expect(try world.versions("d/doc") == Array((106...114 as ClosedRange<UInt64>).reversed()))
         #expect(try world.trash() == [])
@@ -180,7 +181,7 @@ extension DriveWorld {
     }
 
     @Test(arguments: ["version", "share", "link", "age"])
-    func `a source with something of its own goes to the trash with it`(what: String) throws {
+    func `a source with its own history, share or link goes to the trash`(what: String) throws {
         let world = try DriveWorld()
         try world.save("doc", 1)
         try world.save("new", 2)

@@ -5,7 +5,7 @@ import Primitives
 import Testing
 
 @Suite struct ListingTests {
-    /// A bucket that holds these keys.
+    /// Returns a group whose bucket holds these keys.
     private func group(_ keys: [String]) throws -> CatalogGroup {
         let group = try CatalogGroup.withBucket()
         try group.apply(keys.map { group.command(put($0)) })
@@ -20,7 +20,7 @@ import Testing
         )
     }
 
-    @Test func `keys behind a delimiter are rolled up into one common prefix`() throws {
+    @Test func `keys that share a delimited prefix are grouped into a common prefix`() throws {
         let group = try self.group(["a", "b/1", "b/2", "c/x/1", "d"])
         let listed = try self.page(
             group, ListObjects(bucket: photos, delimiter: Array("/".utf8)))
@@ -31,7 +31,7 @@ import Testing
         #expect(inside == ([], ["c/x/"]))
     }
 
-    @Test func `a page that ends with a common prefix goes on behind all of it`() throws {
+    @Test func `the page after a common prefix skips all of its keys`() throws {
         let group = try self.group(["a/1", "a/2", "a/3", "b"])
         let slash = Array("/".utf8)
         let first = try group.view.objects(
@@ -44,7 +44,7 @@ import Testing
         #expect(!second.isTruncated)
     }
 
-    @Test func `a page of none is empty and not truncated`() throws {
+    @Test func `a page with a limit of zero is empty and not truncated`() throws {
         let page = try self.group(["a"]).view.objects(ListObjects(bucket: photos, limit: 0))
         #expect(page == ObjectPage())
     }
@@ -86,7 +86,7 @@ import Testing
         }
     }
 
-    @Test func `what is rolled up is stepped over, not read`() throws {
+    @Test func `keys under a common prefix are skipped without being read`() throws {
         let group = try self.group(
             (0..<3).flatMap { folder in (0..<500).map { "folder-\(folder)/\($0)" } })
         let reader = CountingReader(group.store)
@@ -96,7 +96,7 @@ import Testing
         #expect(reader.steps <= 4)
     }
 
-    /// The whole listing of sorted keys, in the simplest words: lines of (text, is a prefix).
+    /// Computes the complete listing of sorted keys naively.
     private func oracle(
         _ keys: [[UInt8]], prefix: [UInt8], delimiter: [UInt8]
     ) -> [Line] {
@@ -120,21 +120,21 @@ import Testing
         let isPrefix: Bool
     }
 
-    @Test func `pages of any size, put together, are what a naive listing says`() throws {
+    @Test func `concatenated pages of any size match a naive listing`() throws {
         var random = SeededGenerator(seed: 21)
-        let letters = ["a", "b", "/", "//", "é", "\u{1}", "z"]
+        let alphabet = ["a", "b", "/", "//", "é", "\u{1}", "z"]
         for round in 0..<60 {
             let group = try CatalogGroup.withBucket()
             let count = Int.random(in: 0...40, using: &random)
             let keys = Set(
                 (0..<count).map { _ in
                     (0..<Int.random(in: 1...6, using: &random))
-                        .map { _ in unwrap(letters.randomElement(using: &random)) }.joined()
+                        .map { _ in unwrap(alphabet.randomElement(using: &random)) }.joined()
                 })
             try group.apply(keys.sorted().map { group.command(put($0)) })
             let sorted = keys.map { Array($0.utf8) }.sorted { $0.lexicographicallyPrecedes($1) }
             let prefix = Array(
-                (Bool.random(using: &random) ? "" : unwrap(letters.randomElement(using: &random)))
+                (Bool.random(using: &random) ? "" : unwrap(alphabet.randomElement(using: &random)))
                     .utf8)
             let delimiter = Array(["", "/", "//", "a", "é"][round % 5].utf8)
 
@@ -158,9 +158,9 @@ import Testing
             }
             #expect(lines == self.oracle(sorted, prefix: prefix, delimiter: delimiter))
 
-            // A client's own start may be any text, in the bucket or not.
+            // A client may start after any key, whether or not it exists.
             let after = Array(
-                (0..<3).map { _ in unwrap(letters.randomElement(using: &random)) }.joined().utf8)
+                (0..<3).map { _ in unwrap(alphabet.randomElement(using: &random)) }.joined().utf8)
             let page = try group.view.objects(
                 ListObjects(bucket: photos, prefix: prefix, start: .after(after)))
             #expect(

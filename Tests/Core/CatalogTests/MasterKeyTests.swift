@@ -5,7 +5,7 @@ import Primitives
 import Testing
 import Wire
 
-/// The master keys of a group: which is in force, how many secrets each wraps, and what goes when.
+/// Tests the rotation, counting and retirement of master keys.
 @Suite struct MasterKeyTests {
     static let (old, new, other) = (masterKey(1), masterKey(2), masterKey(3))
 
@@ -13,7 +13,7 @@ import Wire
         unwrap(MasterKeyID(bytes: [UInt8](repeating: byte, count: 16)))
     }
 
-    /// Bytes that name a key, as a wrapped secret does.
+    /// Returns a fake wrapped secret that identifies its master key.
     static func envelope(_ key: MasterKeyID, _ secret: UInt8) -> [UInt8] {
         [1] + key.bytes + [secret]
     }
@@ -26,7 +26,7 @@ import Wire
         AccessKey(id: accessKeyID(id), owner: alice, state: .active, wrappedSecret: envelope)
     }
 
-    /// A data group with a bucket and an access key under the old key.
+    /// Returns a data group with a bucket and an access key under the old master key.
     private func group() throws -> CatalogGroup {
         let group = CatalogGroup()
         let key = Self.key("AKID", Self.envelope(Self.old, 2))
@@ -51,10 +51,10 @@ import Wire
         return [Self.old, Self.new, Self.other].map(keys.secretCount)
     }
 
-    @Test func `secrets are counted as they come and go`() throws {
+    @Test func `secrets are counted as they are added and removed`() throws {
         let group = try self.group()
         #expect(try self.counts(group) == [2, 0, 0])
-        // Repeats and refusals count nothing.
+        // Duplicates and refusals don't change the counts.
         let key = Self.key("AKID", Self.envelope(Self.old, 2))
         #expect(try group.apply(operation: .createAccessKey(key)) == .accessKeyCreated)
         let taken = Self.key("AKID", Self.envelope(Self.new, 2))
@@ -68,7 +68,7 @@ import Wire
         #expect(try group.view.masterKeys() == MasterKeys())
     }
 
-    @Test func `a group takes no more secrets under a key that was replaced`() throws {
+    @Test func `a group refuses secrets under a former master key`() throws {
         let group = try self.group()
         #expect(
             try group.apply(operation: self.choose(Self.new, 1, former: [Self.old]))
@@ -80,13 +80,13 @@ import Wire
                 operation: .createAccessKey(Self.key("AKIE", Self.envelope(Self.old, 3))))
                 == .wrongMasterKey)
         #expect(try group.view.bucket(self.otherBucket) == nil)
-        // One that group 0 has chosen since is welcome before this group has heard of it.
+        // A newer key from group 0 is accepted even before this group has heard of it.
         let early = Self.create(self.otherBucket, Self.envelope(Self.other, 3))
         #expect(try group.send(early) == .bucketCreated)
         #expect(try self.counts(group) == [2, 0, 1])
     }
 
-    @Test func `a choice is made once, and a key that was replaced never comes back`() throws {
+    @Test func `a rotation applies once, and a former key never becomes current again`() throws {
         let group = try self.group()
         let first = self.choose(Self.new, 1, former: [Self.old])
         let second = self.choose(Self.other, 2, former: [Self.old, Self.new])
@@ -98,7 +98,7 @@ import Wire
             first, self.choose(Self.new, 2, former: [Self.other]),
             self.choose(Self.new, 3, former: [Self.other]),
             self.choose(Self.other, 3, former: [Self.other]),
-            // Made from a state that does not know the key in force.
+            // This one was built from a state that predates the current key.
             self.choose(Self.masterKey(4), 3, former: [Self.new]),
         ] {
             #expect(try group.apply(operation: stale) == .wrappingKeyKept(generation: 2))
@@ -107,11 +107,12 @@ import Wire
         #expect(try group.view.masterKeys().former == [Self.old, Self.new])
     }
 
-    @Test func `a secret is replaced only where it is still the one that was wrapped anew`() throws
-    {
+    @Test func `a secret is rewrapped only if it hasn't changed since it was read`() throws {
         let group = try self.group()
         try group.apply(operation: self.choose(Self.new, 1, former: [Self.old]))
-        func rewrap(_ place: SecretPlace, _ secret: UInt8, by key: MasterKeyID) -> RewrappedSecret {
+        func rewrap(_ place: SecretLocation, _ secret: UInt8, by key: MasterKeyID)
+            -> RewrappedSecret
+        {
             RewrappedSecret(
                 place: place, old: Self.envelope(Self.old, secret),
                 new: Self.envelope(key, secret + 100))
@@ -164,7 +165,7 @@ import Wire
         #expect(try group.apply(operation: retire) == .masterKeyNeeded)
 
         #expect(
-            try group.apply(operation: .setWrappingKey(keys.choosing(Self.new)))
+            try group.apply(operation: .setWrappingKey(keys.rotation(to: Self.new)))
                 == .wrappingKeySet(generation: 1))
         #expect(try group.apply(operation: retire) == .masterKeyNeeded)
         #expect(try group.apply(operation: .finishBootstrap) == .bootstrapFinished)
@@ -184,7 +185,7 @@ import Wire
         keys = try group.view.masterKeys()
         #expect(keys.former == [] && keys.retired == [Self.old])
         #expect(
-            try group.apply(operation: .setWrappingKey(keys.choosing(Self.old)))
+            try group.apply(operation: .setWrappingKey(keys.rotation(to: Self.old)))
                 == .wrappingKeyKept(generation: 1))
         #expect(
             try group.apply(operation: .addLinkKey(first.asLinkKey)) == .wrongMasterKey)
@@ -192,7 +193,7 @@ import Wire
     }
 
     @Test(arguments: [1, 2, 3, 100])
-    func `a walk finds every secret under older keys, in pieces of any size`(rows: Int) throws {
+    func `a scan finds every secret under older keys, with any page size`(rows: Int) throws {
         let group = try self.group()
         try group.apply(operation: self.choose(Self.new, 1, former: [Self.old]))
         #expect(
@@ -216,9 +217,9 @@ import Wire
             ])
     }
 
-    /// Whatever happens in whatever order, the counts are those of a walk.
+    /// The counts must match a full scan after any sequence of commands.
     @Test(arguments: 1...20 as ClosedRange<UInt64>)
-    func `the counts are always what the rows say`(seed: UInt64) throws {
+    func `the counts always match the rows`(seed: UInt64) throws {
         var random = SeededGenerator(seed: seed)
         let group = try self.group()
         try group.own((0..<4).map { accessKeyID("AK\($0)").slot })
@@ -267,8 +268,8 @@ import Wire
         }
     }
 
-    /// Stored bytes: they never change.
-    @Test func `format 1 of what a group knows of master keys has these bytes`() throws {
+    /// The stored format must never change.
+    @Test func `the encoding of the master keys row is stable`() throws {
         let keys = MasterKeys(
             generation: 3, wrapping: Self.new,
             secrets: [.init(key: Self.old, count: 7), .init(key: Self.new, count: 258)],

@@ -10,7 +10,7 @@ import Testing
         unwrap(try world.ask(MountsQuery(of: ada)).found)
     }
 
-    @Test func `of two edges that change the mounts of a user one is refused`() throws {
+    @Test func `one of two concurrent changes to a user's mounts is refused`() throws {
         let world = try DriveWorld()
         #expect(try self.table(world) == self.none)
         let set = SetMounts([DriveSamples.mount], of: ada, replacing: self.none)
@@ -22,7 +22,7 @@ import Testing
         #expect(try self.table(world).mounts.isEmpty)
     }
 
-    @Test func `the latest names that mounts have lost are remembered`() throws {
+    @Test func `the most recent former names of mounts are remembered`() throws {
         let world = try DriveWorld()
         func mount(_ names: [String]) throws -> FormerNames {
             let mounts = names.map { Mount(DriveSamples.mount.item, named: unwrap(ItemName($0))) }
@@ -37,10 +37,10 @@ import Testing
         #expect(!former.contains(first) && former.contains(second))
     }
 
-    @Test func `an own item and a mount of the same name are noticed`() throws {
+    @Test func `a name conflict between a user's own item and a mount is detected`() throws {
         let world = try DriveWorld()
         try world.send(SetMounts([DriveSamples.mount], of: ada, replacing: self.none))
-        // The name of the mount in other letters.
+        // The mount's name in a different case.
         try world.change(world.makeFolder(path("PLANS")))
         let table = try self.table(world)
         #expect(table.hidden == [DriveSamples.mount.item])
@@ -68,13 +68,14 @@ import Testing
         try world.change(SetProperties([], of: path("c"), in: world.drive, by: ada))
         #expect(try world.item(path("c"))?.properties == [])
     }
-    @Test func `describing a file changes its tag and date, and makes no version`() throws {
+    @Test func `setting a file's metadata changes its revision without creating a version`() throws
+    {
         let world = try DriveWorld()
-        try world.change(world.put(path("a/b"), size: 7, makesFolders: true))
+        try world.change(world.put(path("a/b"), size: 7, createsParents: true))
         let before = unwrap(try world.item(path("a/b")))
         let file = unwrap(before.file)
         let attributes = ObjectAttributes(contentType: "text/plain")
-        let describe = DescribeFile(
+        let describe = SetFileMetadata(
             path("a/b"), in: world.drive, by: ada, attributes: attributes, modifiedNanoseconds: 5,
             precondition: .revision(before.revision))
         try world.change(describe)
@@ -86,12 +87,12 @@ import Testing
         #expect(after.file?.details.modifiedNanoseconds == 5)
         let versions = FileVersionsQuery(of: path("a/b"), in: world.drive, for: ada)
         #expect(try versions.answer(from: world.group.view).found?.isEmpty == true)
-        // Somebody was faster.
+        // The revision is now out of date.
         #expect(try world.send(describe) == .driveRefused(.changed))
-        let folder = DescribeFile(
+        let folder = SetFileMetadata(
             path("a"), in: world.drive, by: ada, attributes: attributes, modifiedNanoseconds: nil)
         #expect(try world.send(folder) == .driveRefused(.wrongKind))
-        // The bytes are still those that the drive counts once.
+        // The folder's sums still count the file exactly once.
         try world.change(world.delete(path("a/b")))
         #expect(try world.item(path("a"))?.bytes == 0)
     }

@@ -10,7 +10,7 @@ import Wire
     struct Condition: Sendable, CustomTestStringConvertible {
         let exists: Bool
         let condition: ObjectPrecondition
-        /// Nil: it is carried out.
+        /// The expected refusal, or `nil` if the command succeeds.
         let refusal: CommandResult?
         var testDescription: String { "exists \(self.exists), \(self.condition)" }
     }
@@ -28,7 +28,7 @@ import Wire
     ]
 
     @Test(arguments: conditions)
-    func `a condition is decided against the current version`(_ row: Condition) throws {
+    func `a precondition is evaluated against the current version`(_ row: Condition) throws {
         for operation in [
             put("a", tag: "tag-3", if: row.condition), delete("a", if: row.condition),
         ] {
@@ -48,7 +48,7 @@ import Wire
         }
     }
 
-    @Test func `of many who create the same key in one entry the first wins`() throws {
+    @Test func `the first of several conditional creates in one entry wins`() throws {
         let group = try CatalogGroup.withBucket()
         let commands = (0..<5).map { group.command(put("lock", tag: "t\($0)", if: .absent)) }
         let results = try group.apply(commands).results
@@ -56,7 +56,7 @@ import Wire
         #expect(try group.view.head(key("lock"), in: photos)?.etag == tag("t0"))
     }
 
-    @Test func `what is stored is what was said`() throws {
+    @Test func `an object is stored with all of its attributes`() throws {
         let group = try CatalogGroup.withBucket()
         let put = PutObject(
             bucket: photos, key: key("a"), size: 3, etag: tag("e"),
@@ -84,42 +84,42 @@ import Wire
                     head, .inline(name: ChunkName(incarnation: 1, counter: 2), sealed: [9, 9])))
     }
 
-    @Test func `an overwritten object lets go of its chunks, whose rows stay`() throws {
+    @Test func `overwriting an object releases its chunks but keeps their rows`() throws {
         let group = try CatalogGroup.withBucket()
         try group.send(put("a", chunks: [chunk(1), chunk(2, holders: [NodeID(4)])]))
         #expect(
             try group.view.chunk(chunk(2).name, in: photos.slot)
                 == ChunkRow(
-                    life: .referenced(1), sealedLength: 116, holders: [NodeID(4)]))
+                    lifecycle: .referenced(1), sealedLength: 116, holders: [NodeID(4)]))
         let old = unwrap(try group.view.head(key("a"), in: photos)).manifest
         try group.send(put("a"))
         #expect(try group.view.manifest(old, in: photos) == nil)
         #expect(
             try group.view.chunk(chunk(1).name, in: photos.slot)
                 == ChunkRow(
-                    life: .unreferenced(.init(index: group.index, time: group.time)),
+                    lifecycle: .unreferenced(.init(index: group.index, time: group.time)),
                     sealedLength: 116, holders: []))
     }
 
-    @Test func `a shared manifest stays until its last object goes`() throws {
+    @Test func `a shared manifest is kept until its last object is deleted`() throws {
         let group = try CatalogGroup.withBucket()
         try group.send(put("a", chunks: [chunk(1)]))
         let source = unwrap(try group.view.head(key("a"), in: photos))
         let manifest = source.manifest
         for name in ["b", "c", "a"] { try group.send(copy("a", source.version, to: name)) }
         #expect(try group.view.references(to: manifest, in: photos) == 3)
-        // Copied onto itself, it is another version, of the same bytes.
+        // Copying an object onto itself creates a new version with the same data.
         #expect(try group.send(copy("a", source.version, to: "d")) == .sourceChanged)
         try group.send(delete("a"))
         try group.send(delete("b"))
         #expect(try group.view.references(to: manifest, in: photos) == 1)
-        #expect(try group.view.chunk(chunk(1).name, in: photos.slot)?.life == .referenced(1))
+        #expect(try group.view.chunk(chunk(1).name, in: photos.slot)?.lifecycle == .referenced(1))
         try group.send(put("c"))
         #expect(try group.view.manifest(manifest, in: photos) == nil)
         #expect(try group.view.chunk(chunk(1).name, in: photos.slot)?.references == 0)
     }
 
-    @Test func `deleting what is not there is done`() throws {
+    @Test func `deleting a missing object succeeds`() throws {
         let group = try CatalogGroup.withBucket()
         #expect(try group.send(delete("a")) == .objectDeleted(existed: false))
         try group.send(put("a"))
@@ -127,7 +127,7 @@ import Wire
         #expect(try group.view.answer(.object(photos, key("a"), withManifest: false)) == .absent)
     }
 
-    @Test func `versions grow within an entry and between entries`() throws {
+    @Test func `versions increase within an entry and across entries`() throws {
         let group = try CatalogGroup.withBucket()
         var last = VersionID(rawValue: 0)
         for _ in 0..<10 {
@@ -143,7 +143,7 @@ import Wire
         }
     }
 
-    @Test func `time never goes back, whatever a new leader's clock says`() throws {
+    @Test func `log time never decreases, even if a new leader's clock is behind`() throws {
         let group = try CatalogGroup.withBucket()
         try group.send(put("a"))
         group.pass(.seconds(-60))
@@ -153,7 +153,7 @@ import Wire
                 == (try group.view.head(key("a"), in: photos)?.modified))
     }
 
-    @Test func `an entry names what it changed, in order, and what it refused not`() throws {
+    @Test func `invalidations are in order and exclude refused commands`() throws {
         let group = try CatalogGroup.withBucket()
         try group.own([bucketName("docs").slot])
         let applied = try group.apply([
@@ -168,7 +168,7 @@ import Wire
             ])
     }
 
-    @Test func `one command that cannot be read spoils no other`() throws {
+    @Test func `an undecodable command doesn't affect the others in its entry`() throws {
         let group = try CatalogGroup.withBucket()
         let good = group.command(put("a")).encoded
         let payload = CatalogEntry.payload(
@@ -181,7 +181,7 @@ import Wire
             ])
     }
 
-    @Test func `an entry without commands, or without sense, moves the applied position alone`()
+    @Test func `an empty or undecodable entry only advances the applied position`()
         throws
     {
         let group = try CatalogGroup.withBucket()

@@ -5,8 +5,8 @@ import Testing
 import Wire
 
 @Suite struct QueryFormatTests {
-    /// Round trips find no field that changed its place.
-    @Test func `the fields of a query stand in the order that other nodes read`() {
+    /// Round trips wouldn't detect reordered fields.
+    @Test func `the field order of queries is stable`() {
         let photosBytes = "06000000" + "70686f746f73"
         let keyBytes = "01000000" + "61"
         let golden: [(CatalogQuery, String)] = [

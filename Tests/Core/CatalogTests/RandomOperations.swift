@@ -3,14 +3,14 @@ import CatalogNames
 import Placement
 import Primitives
 
-/// Draws operations that mostly mean something in the state the model is in, and now and then do not.
+/// Generates random operations that are usually valid in the model's current state.
 struct RandomOperations {
     let buckets: [BucketName]
     let keys: [ObjectKey]
     var random: SeededGenerator
 
     private static let tags = ["t1", "t2", "t3"].map { tag($0) }
-    /// Before any time at which a new chunk may get its row.
+    /// A sealing time that is always too old for a new chunk.
     static let longAgo = Timestamp(milliseconds: -100_000_000)
     static let chunkNumbers: Range<UInt64> = 0..<200
     static let fingerprints: [ChunkFingerprint] = (0..<40).map {
@@ -21,7 +21,7 @@ struct RandomOperations {
         Int.random(in: range, using: &self.random)
     }
 
-    /// Yes once in `count` times.
+    /// Returns true with a probability of 1 in `count`.
     mutating func once(in count: Int) -> Bool { self.number(1...count) == 1 }
 
     mutating func one<Element>(of elements: [Element]) -> Element {
@@ -73,7 +73,7 @@ struct RandomOperations {
             }
             return .setCrossOrigin(SetCrossOrigin(bucket: bucket, rules: rules))
         case 28 where self.once(in: 4):
-            // One bucket never keeps any, and so is now and then empty.
+            // One bucket stays unversioned, so that it is sometimes empty.
             let bucket = self.one(of: Array(self.buckets.dropFirst()))
             return self.once(in: 3)
                 ? .setVersionLifetime(bucket, self.one(of: [nil, .seconds(1), .seconds(4)]))
@@ -101,7 +101,7 @@ struct RandomOperations {
             ])
     }
 
-    /// Mostly what the bucket is as the entry begins, now and then what it was before.
+    /// Returns the bucket's current version, or occasionally an earlier one.
     private mutating func bucketVersion(
         _ bucket: BucketName, _ model: CatalogModel
     ) -> VersionID {
@@ -110,7 +110,8 @@ struct RandomOperations {
         return model.buckets[bucket]?.version ?? past.last ?? VersionID(rawValue: 0)
     }
 
-    /// A few chunks: now and then some that others name too, said to be shared or not.
+    /// Returns a few chunks. Some are already referenced elsewhere, whether or not flagged as
+    /// shared.
     private mutating func content(
         _ bucket: BucketName, _ model: CatalogModel
     ) -> (content: ObjectContent, size: UInt64) {
@@ -127,17 +128,17 @@ struct RandomOperations {
             default: break
             }
         }
-        // Some homes were away, so that the leader is to look after the chunks.
+        // Simulate unavailable homes, which leaves the chunks for the leader to place.
         let isAtHome = (chunks.first?.name.counter ?? 1) % 3 != 0
         let content = ObjectContent(
             .chunks(chunks), placedBy: isAtHome ? LayoutVersion(1) : .none,
             sealedFor: self.bucketVersion(bucket, model),
-            oldestSealed: chunks.first?.name.counter == 7 ? Self.longAgo : lately,
+            oldestSealed: chunks.first?.name.counter == 7 ? Self.longAgo : neverStale,
             deduplication: deduplication)
         return (content, chunks.reduce(0) { $0 + UInt64($1.plainLength) })
     }
 
-    /// Mostly one that is open.
+    /// Returns an upload, usually an open one.
     private mutating func upload(_ model: CatalogModel, isImplicit: Bool? = nil) -> UploadName {
         let none = UploadName(bucket: self.buckets[0], id: UploadID(rawValue: 3))
         let open = model.uploadNames.filter { name in

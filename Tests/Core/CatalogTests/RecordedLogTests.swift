@@ -8,8 +8,8 @@ import Wire
 /// `Recordings/log.txt` holds the logs of three groups, with every command in them. Each line is an
 /// entry: the group, the payload, and the digest of everything that the group had written after it.
 ///
-/// A change of any digest means that a command has a new effect. If that is intended, record the log
-/// again with `REWRITE=1 ops/test CatalogTests RecordedLog`.
+/// A change of any digest means that a command has a new effect. If that is intended, record the
+/// log again with `REWRITE=1 ops/test CatalogTests RecordedLog`.
 @Suite struct RecordedLogTests {
     private static let file = URL(filePath: #filePath).deletingLastPathComponent()
         .appending(path: "Recordings/log.txt")
@@ -20,15 +20,15 @@ import Wire
         let digest: String
 
         init(_ line: Substring) throws {
-            let headers = line.split(separator: " ", omittingEmptySubsequences: false)
-            try #require(headers.count == 3)
-            self.group = GroupID(try #require(UInt32(headers[0])))
-            self.payload = try #require(Hex.decode(String(headers[1])))
-            self.digest = String(headers[2])
+            let fields = line.split(separator: " ", omittingEmptySubsequences: false)
+            try #require(fields.count == 3)
+            self.group = GroupID(try #require(UInt32(fields[0])))
+            self.payload = try #require(Hex.decode(String(fields[1])))
+            self.digest = String(fields[2])
         }
     }
 
-    @Test func `a recorded log with every command in it leads to the state that it always led to`()
+    @Test func `replaying a recorded log of every command yields the recorded digests`()
         throws
     {
         var groups: [GroupID: CatalogGroup] = [:]
@@ -41,10 +41,10 @@ import Wire
             let group = groups[entry.group] ?? CatalogGroup(entry.group)
             groups[entry.group] = group
             let read = try? CatalogEntry(decoding: entry.payload)
-            // An entry in a format that has changed gives way to the samples of its commands.
+            // Drop entries in an outdated format; samples of their commands are appended instead.
             if isRewritten, !entry.payload.isEmpty, read?.encoded != entry.payload { continue }
             let applied = try group.apply(payload: entry.payload)
-            // What follows a difference differs too.
+            // Stop at the first mismatch, since all later digests differ too.
             try #require(isRewritten || Self.digest(applied) == entry.digest, "line \(number + 1)")
             rewritten +=
                 "\(entry.group.rawValue) \(Hex.encode(entry.payload)) \(Self.digest(applied))\n"
@@ -62,7 +62,7 @@ import Wire
         String(applied.position.digest, radix: 16)
     }
 
-    /// Entries with the samples of these commands, for each group that carries them out.
+    /// Returns entries with samples of these commands, for each group.
     private static func lines(
         with tags: Set<UInt8>, after groups: [GroupID: CatalogGroup]
     ) throws -> String {

@@ -4,8 +4,8 @@ import Primitives
 import Testing
 
 @Suite struct ReferenceAuditTests {
-    /// A group with objects of several kinds: chunks shared between objects, twice in one object,
-    /// and chunks without a reference.
+    /// Returns a group with chunks that are shared between objects, repeated within one, and
+    /// unreferenced.
     private static func group() throws -> CatalogGroup {
         let group = try CatalogGroup.withBucket()
         for counter in 1...40 as ClosedRange<UInt64> {
@@ -25,7 +25,7 @@ import Testing
             try group.apply(operation: .correctReferences(correction)) == .chunks([.done]))
     }
 
-    @Test func `rows that count what manifests name have the same sums`() throws {
+    @Test func `correct counts produce matching sums`() throws {
         let sums = try Self.group().audit(ReferenceSums())
         #expect(sums.differing == [])
         #expect(sums.chunks == 80)
@@ -36,7 +36,7 @@ import Testing
         arguments: [
             [(1, 2)], [(1, -1)], [(3, 1), (4, -1)], [(500, 1)], [(7, 3), (107, 1), (9, -1)],
         ] as [[(UInt64, Int64)]])
-    func `a count that is off is found and corrected by just what it is off`(
+    func `a wrong count is found and corrected exactly`(
         miscounts: [(counter: UInt64, delta: Int64)]
     ) throws {
         let group = try Self.group()
@@ -67,7 +67,7 @@ import Testing
         #expect(whole.narrowed == ReferencePart(bits: 5, value: 0))
         #expect(ReferencePart(bits: 5, value: 3).narrowed == ReferencePart(bits: 9, value: 48))
         #expect(ReferencePart(bits: 17, value: 0).narrowed == nil)
-        // The narrowed part is a part of the whole, and counts no other chunk.
+        // The narrowed parts together cover exactly the original part.
         var narrow: [ChunkKey] = []
         for counter in 1...40 as ClosedRange<UInt64> {
             try self.miscount(counter, by: 1, in: group)
@@ -81,7 +81,7 @@ import Testing
         #expect(!wide.isEmpty && wide.count < 40)
     }
 
-    @Test func `an audit of a view corrects what has changed since as well`() throws {
+    @Test func `corrections from a snapshot stay valid after later changes`() throws {
         let group = try Self.group()
         try self.miscount(1, by: 2, in: group)
         let asOf = group.index

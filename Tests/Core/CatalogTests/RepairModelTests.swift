@@ -5,21 +5,20 @@ import Placement
 import Primitives
 import Testing
 
-/// One group, stores with disks of their own, and everything that can come between them: layouts that
-/// change, leaders and edges that know an older one, words that arrive late or twice, disks that forget,
-/// nodes that are lost. Whatever is proposed, no chunk that an object names may lose its last copy, and in
-/// the end each is where the layout wants it, and nowhere else.
+/// Runs one group and its stores through layout changes, stale leaders and edges, delayed and
+/// duplicated reports, lost copies and lost nodes. No referenced chunk may lose its last copy, and
+/// each must end up on exactly its homes.
 @Suite struct RepairModelTests {
     private struct World {
         var random: SeededGenerator
         let group: CatalogGroup
         var layout: UInt64 = 1
-        /// Nodes that can be homes, and what each has on its disk.
+        /// The chunks on each remaining node's disk.
         var disks: [NodeID: Set<ChunkKey>]
-        var isNamed: [ChunkKey: Bool] = [:]
-        /// What stores have said and the network still has.
+        var isReferenced: [ChunkKey: Bool] = [:]
+        /// Store reports that the network has delayed.
         var late: [CatalogOperation] = []
-        var figures: (moved: Int, lateWords: Int, refused: Int) = (0, 0, 0)
+        var figures: (moved: Int, lateReports: Int, refused: Int) = (0, 0, 0)
 
         init(seed: UInt64) throws {
             self.random = SeededGenerator(seed: seed)
@@ -36,7 +35,7 @@ import Testing
 
         mutating func node() -> NodeID { self.nodes[self.number(0...self.disks.count - 1)] }
 
-        /// Three of the nodes that there are, others for each layout and chunk.
+        /// Returns three pseudorandom nodes, depending on the layout and chunk.
         func homes(of key: ChunkKey, by layout: UInt64) -> [NodeID] {
             let ranked = self.nodes.sorted { a, b in
                 func rank(_ node: NodeID) -> UInt64 {
@@ -52,8 +51,8 @@ import Testing
 
         func copies(of key: ChunkKey) -> Int { self.disks.values.count { $0.contains(key) } }
 
-        /// Whether a copy may be lost without the row's knowledge: two good ones are left, and no other
-        /// was lost so. Three at once no rule could survive.
+        /// Returns whether a copy may be lost silently: two good ones remain, and no other is lost
+        /// unnoticed. No protocol could survive losing all three.
         func canLose(_ key: ChunkKey) throws -> Bool {
             let holders = try self.row(key)?.holders ?? []
             return holders.count > 2
@@ -65,7 +64,7 @@ import Testing
         }
     }
 
-    /// An edge that knows the layout, or the one before, stores a chunk on homes and a stand-in.
+    /// Stores a chunk by the current or previous layout, sometimes using a stand-in.
     private static func write(_ counter: UInt64, in world: inout World) throws {
         let key = chunkKey(counter)
         let known = world.layout - UInt64(world.number(0...1)) * (world.layout > 1 ? 1 : 0)
@@ -79,10 +78,10 @@ import Testing
         let chunk = chunk(counter, holders: holders)
         try world.group.send(
             put("\(counter)", chunks: [chunk], placedBy: LayoutVersion(isAtHome ? known : 0)))
-        world.isNamed[key] = true
+        world.isReferenced[key] = true
     }
 
-    /// A leader, who may still know the layout before, holds some chunks against it.
+    /// Places some chunks as a leader would, possibly by the previous layout.
     private static func lead(_ world: inout World, isThorough: Bool = false) throws {
         let known = isThorough ? world.layout : max(1, world.layout - UInt64(world.number(0...1)))
         try world.group.apply(operation: .followLayout(FollowLayout(layout: LayoutVersion(known))))
@@ -102,7 +101,7 @@ import Testing
         }
     }
 
-    /// What nodes that are lost will never confirm the leader confirms for them.
+    /// Confirms deletions on behalf of lost nodes, as the leader does.
     private static func confirmForLost(in world: inout World) throws {
         for node in (1...7).map({ NodeID($0) }) where world.disks[node] == nil {
             let list = ListDeletions(node: node, after: nil, limit: 100, isDiskFull: false)
@@ -117,7 +116,7 @@ import Testing
         }
     }
 
-    /// A store asks what to delete, does it, then what to copy, and does that.
+    /// Carries out a store's deletions, then its pending copies.
     private static func work(_ node: NodeID, in world: inout World) throws {
         let deletions = ListDeletions(node: node, after: nil, limit: 100, isDiskFull: false)
         guard
@@ -128,12 +127,12 @@ import Testing
             return
         }
         world.disks[node]?.subtract(page.chunks)
-        try Self.say(
+        try Self.deliver(
             .confirmDeletions(ConfirmDeletions(node: node, chunks: page.chunks)), in: &world)
-        let owed = ListOwedCopies(node: node, after: nil, limit: world.number(1...20))
+        let list = ListPendingCopies(node: node, after: nil, limit: world.number(1...20))
         guard
-            let copies = try world.group.view.answer(.owedCopies(owed)).found(
-                by: OwedCopiesQuery.self)
+            let copies = try world.group.view.answer(.pendingCopies(list)).found(
+                by: PendingCopiesQuery.self)
         else {
             Issue.record("no copies")
             return
@@ -147,35 +146,34 @@ import Testing
             world.disks[node]?.insert(copy.key)
             made.append(copy.key)
         }
-        try Self.say(
+        try Self.deliver(
             .confirmCopies(ConfirmCopies(node: node, asOf: copies.asOf, chunks: made)), in: &world)
     }
 
-    /// What a store says arrives at once, or later, or both.
-    private static func say(_ word: CatalogOperation, in world: inout World) throws {
+    /// Delivers a store's report immediately, later, or both.
+    private static func deliver(_ report: CatalogOperation, in world: inout World) throws {
         let fate = world.number(0...5)
-        if fate > 0 { try world.group.apply(operation: word) }
-        if fate < 2 { world.late.append(word) }
+        if fate > 0 { try world.group.apply(operation: report) }
+        if fate < 2 { world.late.append(report) }
     }
 
-    /// Something goes wrong.
-    private static func harm(_ world: inout World) throws {
+    private static func injectFailure(_ world: inout World) throws {
         let node = world.node()
         switch world.number(0...3) {
         case 0:
-            // A disk forgets a chunk, and some reader finds out.
+            // A disk loses a chunk, and a reader usually notices.
             let keys = (world.disks[node] ?? []).sorted()
             guard let key = try keys.first(where: { try world.canLose($0) }) else { return }
             world.disks[node]?.remove(key)
             if world.number(0...2) > 0 {
-                try world.group.send(.fileBadCopy(FileBadCopy(chunk: key, node: node)))
+                try world.group.send(.reportBadCopy(ReportBadCopy(chunk: key, node: node)))
             }
         case 1:
-            // A reader, or whoever has its keys, complains for no reason.
-            let keys = world.isNamed.keys.sorted()
+            // A mistaken or malicious reader reports a good copy as bad.
+            let keys = world.isReferenced.keys.sorted()
             guard !keys.isEmpty else { return }
             let key = keys[world.number(0...keys.count - 1)]
-            try world.group.send(.fileBadCopy(FileBadCopy(chunk: key, node: node)))
+            try world.group.send(.reportBadCopy(ReportBadCopy(chunk: key, node: node)))
         case 2:
             guard world.disks.count > 5,
                 try (world.disks[node] ?? []).allSatisfy({ try world.canLose($0) })
@@ -188,27 +186,29 @@ import Testing
 
     private static func check(_ world: World) throws {
         var count = RepairCount()
-        for (key, isNamed) in world.isNamed {
+        for (key, isReferenced) in world.isReferenced {
             let row = unwrap(try world.row(key))
-            if isNamed { #expect(world.copies(of: key) > 0, "\(key) is lost: \(row)") }
-            for node in world.nodes where row.repair?.owing.contains(node) ?? false {
+            if isReferenced { #expect(world.copies(of: key) > 0, "\(key) is lost: \(row)") }
+            for node in world.nodes where row.repair?.pendingCopies.contains(node) ?? false {
                 #expect(!row.holders.contains(node))
             }
-            guard let repair = row.repair, row.isLiving else { continue }
+            guard let repair = row.repair, row.isLive else { continue }
             if repair.isUnplaced { count.chunksUnplaced += 1 }
             if row.holders.isEmpty {
-                count.chunksWithoutCopy += repair.owing.isEmpty ? 0 : 1
+                count.chunksWithoutCopy += repair.pendingCopies.isEmpty ? 0 : 1
             } else {
-                count.copiesOwed += UInt64(repair.owing.count)
-                count.bytesOwed += 116 * UInt64(repair.owing.count)
-                if row.holders.count == 1, !repair.owing.isEmpty { count.chunksWithOneCopy += 1 }
+                count.copiesPending += UInt64(repair.pendingCopies.count)
+                count.bytesPending += 116 * UInt64(repair.pendingCopies.count)
+                if row.holders.count == 1, !repair.pendingCopies.isEmpty {
+                    count.chunksWithOneCopy += 1
+                }
             }
         }
         #expect(try world.group.view.repairLedger().count == count)
     }
 
     @Test(arguments: 1...12 as ClosedRange<UInt64>)
-    func `no chunk loses its last copy, and each comes to its homes in the end`(seed: UInt64)
+    func `no chunk loses its last copy, and each ends up on its homes`(seed: UInt64)
         throws
     {
         var world = try World(seed: seed)
@@ -219,27 +219,28 @@ import Testing
             case 0:
                 counter += 1
                 try Self.write(counter, in: &world)
-            case 1: try Self.harm(&world)
+            case 1: try Self.injectFailure(&world)
             case 2, 3, 4: try Self.lead(&world)
             case 5 where !world.late.isEmpty:
-                let word = world.late.remove(at: world.number(0...world.late.count - 1))
-                try world.group.apply(operation: word)
-                world.figures.lateWords += 1
+                let report = world.late.remove(at: world.number(0...world.late.count - 1))
+                try world.group.apply(operation: report)
+                world.figures.lateReports += 1
             default: try Self.work(world.node(), in: &world)
             }
             if round % 10 == 0 { try Self.check(world) }
         }
         try Self.settle(&world)
-        #expect(world.figures.moved > 20 && world.figures.lateWords > 5)
+        #expect(world.figures.moved > 20 && world.figures.lateReports > 5)
         #expect(world.figures.refused > 0, "no leader knew an old layout")
     }
 
-    /// Nothing goes wrong any more: scrubbers find what disks forgot, and walks find what no row names.
+    /// Runs without faults until repair converges. Scrubbing finds lost copies, and stores report
+    /// stray ones.
     private static func settle(_ world: inout World) throws {
         world.late = []
-        for key in world.isNamed.keys.sorted() {
+        for key in world.isReferenced.keys.sorted() {
             for node in world.nodes where !(world.disks[node]?.contains(key) ?? false) {
-                try world.group.send(.fileBadCopy(FileBadCopy(chunk: key, node: node)))
+                try world.group.send(.reportBadCopy(ReportBadCopy(chunk: key, node: node)))
             }
         }
         for _ in 0..<12 {
@@ -247,20 +248,21 @@ import Testing
             try Self.confirmForLost(in: &world)
             for node in world.nodes {
                 try Self.work(node, in: &world)
-                let claim = CondemnChunks(holder: node, chunks: (world.disks[node] ?? []).sorted())
-                try world.group.apply(operation: .condemnChunks(claim))
+                let claim = MarkChunksForDeletion(
+                    holder: node, chunks: (world.disks[node] ?? []).sorted())
+                try world.group.apply(operation: .markChunksForDeletion(claim))
             }
-            for word in world.late { try world.group.apply(operation: word) }
+            for report in world.late { try world.group.apply(operation: report) }
             world.late = []
         }
-        for key in world.isNamed.keys.sorted() {
+        for key in world.isReferenced.keys.sorted() {
             let homes = world.homes(of: key, by: world.layout)
             let row = unwrap(try world.row(key))
             #expect(row.holders == homes && row.repair == nil, "\(row)")
             #expect(world.nodes.filter { world.disks[$0]?.contains(key) ?? false } == homes)
         }
         #expect(try world.group.view.repairLedger().count == RepairCount())
-        for queue in [ChunkQueue.unplaced, .lacking] {
+        for queue in [ChunkQueue.unplaced, .underReplicated] {
             #expect(
                 try world.group.view.oldest(in: queue, through: world.group.time, limit: 1) == [])
         }

@@ -5,20 +5,20 @@ import Placement
 import Primitives
 import Testing
 
-/// How the copies of a chunk come to where a layout wants them. Node n stands for `NodeID(n)`.
+/// Tests how a chunk's copies converge on the layout. A number n means `NodeID(n)`.
 @Suite struct RepairTests {
     static let repair: ChunkRepair = {
         var repair = ChunkRepair(since: Timestamp(milliseconds: 9))
-        repair.owing = [NodeID(1)]
-        repair.leaving = [NodeID(2)]
-        repair.toldAt = LogIndex(7)
+        repair.pendingCopies = [NodeID(1)]
+        repair.pendingDeletions = [NodeID(2)]
+        repair.instructedAt = LogIndex(7)
         repair.isUnplaced = true
         return repair
     }()
 
     static let operations: [CatalogOperation] = [
         .followLayout(FollowLayout(layout: LayoutVersion(2))),
-        .followLayout(FollowLayout(layout: LayoutVersion(2), walkedFrom: LogIndex(3))),
+        .followLayout(FollowLayout(layout: LayoutVersion(2), scannedFrom: LogIndex(3))),
         .placeChunks(
             PlaceChunks(
                 layout: LayoutVersion(2), uncounted: [NodeID(4)],
@@ -26,7 +26,7 @@ import Testing
         .confirmCopies(ConfirmCopies(node: NodeID(4), asOf: LogIndex(5), chunks: [chunkKey(1)])),
     ]
 
-    /// A group that follows layout 1, with an object of chunk 1 on these nodes.
+    /// Returns a group that follows layout 1, with one object whose chunk 1 is on these nodes.
     private static func group(
         holders: [UInt32], placedBy layout: LayoutVersion = LayoutVersion(1)
     ) throws -> CatalogGroup {
@@ -41,11 +41,13 @@ import Testing
         unwrap(try group.view.chunk(chunk(1).name, in: photos.slot))
     }
 
-    private func owed(_ node: UInt32, _ group: CatalogGroup) throws -> OwedCopyPage {
-        let list = ListOwedCopies(node: NodeID(node), after: nil, limit: 10)
-        guard let page = try group.view.answer(.owedCopies(list)).found(by: OwedCopiesQuery.self)
+    private func pending(_ node: UInt32, _ group: CatalogGroup) throws -> PendingCopyPage {
+        let list = ListPendingCopies(node: NodeID(node), after: nil, limit: 10)
+        guard
+            let page = try group.view.answer(.pendingCopies(list)).found(
+                by: PendingCopiesQuery.self)
         else {
-            brokenInvariant("a question for copies is answered with copies")
+            brokenInvariant("the query returned no page of copies")
         }
         return page
     }
@@ -54,9 +56,9 @@ import Testing
         let list = ListDeletions(node: NodeID(node), after: nil, limit: 10, isDiskFull: false)
         guard let page = try group.view.answer(.deletions(list)).found(by: DeletionsQuery.self)
         else {
-            brokenInvariant("a question for deletions is answered with deletions")
+            brokenInvariant("the query returned no page of deletions")
         }
-        #expect(try page.owesCopies == !self.owed(node, group).copies.isEmpty)
+        #expect(try page.hasPendingCopies == !self.pending(node, group).copies.isEmpty)
         return page.chunks == [chunkKey(1)]
     }
 
@@ -87,28 +89,28 @@ import Testing
                 ConfirmDeletions(node: NodeID(node), chunks: [chunkKey(1)])))
     }
 
-    private func file(_ node: UInt32, in group: CatalogGroup) throws {
-        try group.send(.fileBadCopy(FileBadCopy(chunk: chunkKey(1), node: NodeID(node))))
+    private func report(_ node: UInt32, in group: CatalogGroup) throws {
+        try group.send(.reportBadCopy(ReportBadCopy(chunk: chunkKey(1), node: NodeID(node))))
     }
 
     private func unplaced(_ group: CatalogGroup) throws -> [ChunkKey] {
         try group.view.oldest(in: .unplaced, through: group.time, limit: 9)
     }
 
-    @Test func `a home gets its copy from the stand-in, which then goes`() throws {
+    @Test func `a home copies from the stand-in, whose copy is then deleted`() throws {
         let group = try Self.group(holders: [1, 2, 5], placedBy: .none)
         #expect(try self.unplaced(group) == [chunkKey(1)])
         try self.place([1, 2, 3], in: group)
         #expect(try self.unplaced(group) == [])
-        let page = try self.owed(3, group)
+        let page = try self.pending(3, group)
         #expect(page.copies.map(\.key) == [chunkKey(1)])
         #expect(Set(page.copies[0].sources) == [NodeID(1), NodeID(2), NodeID(5)])
         #expect(try !self.isToDelete(5, group))
-        #expect(try group.view.repairLedger().count.copiesOwed == 1)
-        #expect(try group.view.repairLedger().count.bytesOwed == 116)
+        #expect(try group.view.repairLedger().count.copiesPending == 1)
+        #expect(try group.view.repairLedger().count.bytesPending == 116)
 
         try self.confirm(3, in: group)
-        // Only the leader knows that the stand-in is none of the homes.
+        // Only the leader knows that the stand-in isn't a home.
         #expect(try self.unplaced(group) == [chunkKey(1)])
         #expect(try !self.isToDelete(5, group))
         try self.place([1, 2, 3], in: group)
@@ -117,13 +119,14 @@ import Testing
         #expect(
             try self.row(group)
                 == ChunkRow(
-                    life: .referenced(1), sealedLength: 116, holders: [1, 2, 3].map { NodeID($0) }))
+                    lifecycle: .referenced(1), sealedLength: 116,
+                    holders: [1, 2, 3].map { NodeID($0) }))
         let ledger = try group.view.repairLedger()
         #expect(ledger.count == RepairCount())
         #expect(ledger.copiesMade == 1 && ledger.bytesMade == 116)
     }
 
-    @Test func `no copy is given up while one home has not proven its own`() throws {
+    @Test func `no copy is deleted until every home has verified its own`() throws {
         let group = try Self.group(holders: [1, 2, 3])
         try group.apply(operation: .followLayout(FollowLayout(layout: LayoutVersion(2))))
         try self.place([4, 5, 6], in: group, by: 2)
@@ -145,20 +148,20 @@ import Testing
         #expect(try self.isToDelete(4, group))
         try self.place([1, 2, 4], in: group)
         #expect(try self.isToDelete(4, group))
-        #expect(try self.owed(4, group).copies == [])
-        // Its old copy proves nothing, however soon it says so.
+        #expect(try self.pending(4, group).copies == [])
+        // Confirming its old copy has no effect.
         try self.confirm(4, in: group)
         #expect(try !self.row(group).holders.contains(NodeID(4)))
         let before = group.index
         try self.confirmDeletion(4, in: group)
-        #expect(try self.owed(4, group).copies.map(\.key) == [chunkKey(1)])
-        // What it had said before that comes late.
+        #expect(try self.pending(4, group).copies.map(\.key) == [chunkKey(1)])
+        // A confirmation from before the deletion arrives late.
         #expect(try self.confirm(4, in: group, asOf: before) == .chunks([.outdated]))
         try self.confirm(4, in: group)
         #expect(try self.row(group).holders == [1, 2, 3, 4].map { NodeID($0) })
     }
 
-    @Test func `a layout that the group no longer follows places nothing`() throws {
+    @Test func `placement by a stale layout is refused`() throws {
         let group = try Self.group(holders: [1, 2, 3])
         let follow = CatalogOperation.followLayout(FollowLayout(layout: LayoutVersion(2)))
         #expect(try group.apply(operation: follow) == .layoutSet(LayoutVersion(2)))
@@ -167,50 +170,50 @@ import Testing
         #expect(
             try group.apply(operation: .followLayout(FollowLayout(layout: LayoutVersion(1))))
                 == outdated)
-        // An edge that has not heard of it yet names its own.
+        // An edge with a stale layout commits with the old version.
         try group.send(put("b", chunks: [chunk(2)], placedBy: LayoutVersion(1)))
         try group.send(put("c", chunks: [chunk(3)], placedBy: LayoutVersion(2)))
         #expect(try self.unplaced(group) == [chunkKey(2)])
     }
 
-    @Test func `a walk counts only if it began behind all that made it necessary`() throws {
+    @Test func `a scan counts only if it began after the change that required it`() throws {
         let group = try Self.group(holders: [1, 2, 3])
-        func walked(from index: LogIndex) throws -> Bool {
+        func scanned(from index: LogIndex) throws -> Bool {
             try group.apply(
                 operation: .followLayout(
-                    FollowLayout(layout: LayoutVersion(1), walkedFrom: index)))
+                    FollowLayout(layout: LayoutVersion(1), scannedFrom: index)))
             return try group.view.repairLedger().isSettled(by: LayoutVersion(1))
         }
-        #expect(try !walked(from: LogIndex(2)))
-        #expect(try walked(from: group.index))
+        #expect(try !scanned(from: LogIndex(2)))
+        #expect(try scanned(from: group.index))
         #expect(try !group.view.repairLedger().isSettled(by: LayoutVersion(2)))
-        // Slots come, whose chunks another group had placed.
+        // The group adopts slots whose chunks another group placed.
         let before = group.index
         try group.own([Slot(rawValue: photos.slot.rawValue &+ 9)])
-        #expect(try !walked(from: before))
-        #expect(try walked(from: group.index))
+        #expect(try !scanned(from: before))
+        #expect(try scanned(from: group.index))
     }
 
-    @Test func `a bad copy is asked for again, and a chunk with one copy goes first`() throws {
+    @Test func `a bad copy is replaced, and chunks with one copy come first`() throws {
         let group = try Self.group(holders: [1, 2, 3])
         try group.send(put("b", chunks: [chunk(2, holders: [NodeID(1), NodeID(2), NodeID(3)])]))
-        try group.send(.fileBadCopy(FileBadCopy(chunk: chunkKey(2), node: NodeID(3))))
-        for node in [7, 3, 3, 2] as [UInt32] { try self.file(node, in: group) }
+        try group.send(.reportBadCopy(ReportBadCopy(chunk: chunkKey(2), node: NodeID(3))))
+        for node in [7, 3, 3, 2] as [UInt32] { try self.report(node, in: group) }
         #expect(try self.row(group).holders == [NodeID(1)])
-        #expect(try self.owed(3, group).copies.map(\.key) == [chunkKey(1), chunkKey(2)])
-        #expect(try self.owed(7, group).copies == [])
+        #expect(try self.pending(3, group).copies.map(\.key) == [chunkKey(1), chunkKey(2)])
+        #expect(try self.pending(7, group).copies == [])
         let count = try group.view.repairLedger().count
-        #expect(count.copiesOwed == 3 && count.chunksWithOneCopy == 1)
+        #expect(count.copiesPending == 3 && count.chunksWithOneCopy == 1)
         #expect(count.chunksWithoutCopy == 0)
-        try self.file(1, in: group)
+        try self.report(1, in: group)
         #expect(try group.view.repairLedger().count.chunksWithoutCopy == 1)
-        // Whichever copy turns out sound is a copy again, and the others are made from it.
+        // A copy that verifies becomes the source for the others.
         try self.confirm(2, in: group)
         #expect(try self.row(group).holders == [NodeID(2)])
-        #expect(try self.owed(1, group).copies.first?.sources.first == NodeID(2))
+        #expect(try self.pending(1, group).copies.first?.sources.first == NodeID(2))
     }
 
-    @Test func `a copy on a node that is gone is none, and makes the others urgent`() throws {
+    @Test func `copies on lost nodes don't count, which makes the repair urgent`() throws {
         let group = try Self.group(holders: [1, 2, 3])
         try self.place([3, 4, 5], in: group, without: [1, 2])
         #expect(try self.row(group).holders == [NodeID(3)])
@@ -221,26 +224,26 @@ import Testing
         #expect(try self.row(group).repair == nil)
     }
 
-    @Test func `a store that finds the last copy of a chunk is asked to prove it`() throws {
+    @Test func `a store that reports a chunk's only copy is asked to verify it`() throws {
         let group = try Self.group(holders: [1, 2, 3])
         try self.place([4, 5, 6], in: group, without: [1, 2, 3])
         #expect(try group.view.repairLedger().count.chunksWithoutCopy == 1)
-        let claim = CondemnChunks(holder: NodeID(2), chunks: [chunkKey(1)])
-        #expect(try group.apply(operation: .condemnChunks(claim)) == .chunks([.done]))
-        #expect(try self.owed(2, group).copies.map(\.key) == [chunkKey(1)])
+        let claim = MarkChunksForDeletion(holder: NodeID(2), chunks: [chunkKey(1)])
+        #expect(try group.apply(operation: .markChunksForDeletion(claim)) == .chunks([.done]))
+        #expect(try self.pending(2, group).copies.map(\.key) == [chunkKey(1)])
         #expect(try !self.isToDelete(2, group))
         try self.confirm(2, in: group)
-        #expect(try self.owed(4, group).copies[0].sources.first == NodeID(2))
+        #expect(try self.pending(4, group).copies[0].sources.first == NodeID(2))
     }
 
-    @Test func `a store is told page by page what it is counted on for`() throws {
+    @Test func `a store's holdings are listed in pages`() throws {
         let group = try Self.group(holders: [1, 2, 3])
         try group.send(put("b", chunks: [chunk(2, holders: [NodeID(2), NodeID(3)])]))
         func holdings(of node: UInt32, after: ChunkKey? = nil) throws -> HoldingsPage {
             let list = ListHoldings(node: NodeID(node), after: after, limit: 1)
             guard let page = try group.view.answer(.holdings(list)).found(by: HoldingsQuery.self)
             else {
-                brokenInvariant("a question for holdings is answered with holdings")
+                brokenInvariant("the query returned no page of holdings")
             }
             return page
         }
@@ -248,20 +251,21 @@ import Testing
         let second = try holdings(of: 2, after: first.next)
         #expect(first.chunks + second.chunks == [chunkKey(1), chunkKey(2)])
         #expect(try holdings(of: 2, after: second.next) == HoldingsPage(chunks: [], next: nil))
-        // A page without any is not the last one.
+        // An empty page isn't necessarily the last.
         #expect(try holdings(of: 1, after: first.next).chunks == [])
-        try self.file(2, in: group)
+        try self.report(2, in: group)
         #expect(try holdings(of: 2).chunks == [])
         #expect(try holdings(of: 2).next == first.next)
     }
 
-    @Test func `a condemned chunk owes no copies until it is taken back`() throws {
+    @Test func `a marked chunk has no pending copies until it is restored`() throws {
         let group = try Self.group(holders: [1, 2])
         try self.place([1, 2, 3], in: group)
         try group.send(delete("a"))
-        #expect(try self.owed(3, group).copies.count == 1)
-        try group.apply(operation: .condemnChunks(CondemnChunks(chunks: [chunkKey(1)])))
-        #expect(try self.owed(3, group).copies == [])
+        #expect(try self.pending(3, group).copies.count == 1)
+        try group.apply(
+            operation: .markChunksForDeletion(MarkChunksForDeletion(chunks: [chunkKey(1)])))
+        #expect(try self.pending(3, group).copies == [])
         #expect(try group.view.repairLedger().count == RepairCount())
         try self.confirm(3, in: group)
         #expect(try !self.row(group).holders.contains(NodeID(3)))
@@ -270,27 +274,28 @@ import Testing
                 CorrectReferences(
                     asOf: group.index,
                     chunks: [.init(key: chunkKey(1), delta: 1, sealedLength: 116)])))
-        // Nobody is believed any more: those that were named prove their copies first.
+        // No earlier holder is trusted until it has verified its copy.
         for node in 1...3 as ClosedRange<UInt32> {
-            #expect(try self.owed(node, group).copies.count == 1)
+            #expect(try self.pending(node, group).copies.count == 1)
         }
         #expect(try group.view.repairLedger().count.chunksWithoutCopy == 1)
         try self.confirm(1, in: group)
         #expect(try self.row(group).holders == [NodeID(1)])
-        #expect(try group.view.repairLedger().count.copiesOwed == 2)
+        #expect(try group.view.repairLedger().count.copiesPending == 2)
     }
 
-    /// Whoever may have a copy, or half of one.
-    @Test func `a chunk that dies in the middle of its repair is deleted everywhere`() throws {
+    /// That includes every node that may have a complete or partial copy.
+    @Test func `a chunk deleted during its repair is deleted everywhere`() throws {
         let group = try Self.group(holders: [1, 2, 5], placedBy: .none)
         try self.place([1, 2, 3], in: group)
         try group.send(delete("a"))
-        try group.apply(operation: .condemnChunks(CondemnChunks(chunks: [chunkKey(1)])))
+        try group.apply(
+            operation: .markChunksForDeletion(MarkChunksForDeletion(chunks: [chunkKey(1)])))
         try group.apply(
             operation: .authoriseDeletions(
                 AuthoriseDeletions(
                     grace: .zero, chunks: [PlacedChunk(key: chunkKey(1), homes: [NodeID(4)])])))
-        #expect(try self.row(group).life == .authorised([1, 2, 3, 4, 5].map { NodeID($0) }))
+        #expect(try self.row(group).lifecycle == .authorised([1, 2, 3, 4, 5].map { NodeID($0) }))
         for node in 1...5 as ClosedRange<UInt32> { #expect(try self.isToDelete(node, group)) }
     }
 }

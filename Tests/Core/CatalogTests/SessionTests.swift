@@ -5,7 +5,7 @@ import Primitives
 import Testing
 
 @Suite struct SessionTests {
-    @Test func `a repeated command is answered with its first result and changes nothing`() throws {
+    @Test func `a duplicate command returns its first result and changes nothing`() throws {
         let group = try CatalogGroup.withBucket()
         let command = group.command(put("a"))
         let first = try group.apply([command])
@@ -15,7 +15,7 @@ import Testing
         #expect(again.results == first.results)
         #expect(try group.view.head(key("a"), in: photos)?.version == version)
         #expect(again.invalidations.isEmpty)
-        // The applied position alone.
+        // Only the applied position is written.
         #expect(again.batch.changes.count == 1)
     }
 
@@ -27,7 +27,7 @@ import Testing
         #expect(results.first == results.last)
     }
 
-    @Test func `a refusal is repeated too, though the world has changed since`() throws {
+    @Test func `a duplicate of a refused command is refused even if it would now succeed`() throws {
         let group = try CatalogGroup.withBucket()
         let command = group.command(put("a", if: .present))
         #expect(try group.apply([command]).results == [.noSuchKey])
@@ -35,7 +35,7 @@ import Testing
         #expect(try group.apply([command]).results == [.noSuchKey])
     }
 
-    @Test func `a repeat is known after the slot has moved away`() throws {
+    @Test func `a duplicate is recognized after the slot has moved`() throws {
         let group = try CatalogGroup.withBucket()
         let command = group.command(put("a"))
         let first = try group.apply([command]).results
@@ -53,7 +53,7 @@ import Testing
         #expect(try group.view.head(key("a"), in: photos) == nil)
     }
 
-    @Test func `a late copy of an acknowledged command is not taken for a new one`() throws {
+    @Test func `a late duplicate of an acknowledged command isn't applied`() throws {
         let group = try CatalogGroup.withBucket()
         let late = group.command(put("a", tag: "old"))
         try group.send(put("a", tag: "new"))
@@ -71,7 +71,7 @@ import Testing
         #expect(try group.apply([first]).results == [.sessionUnknown])
     }
 
-    @Test func `commands out of order are applied each once`() throws {
+    @Test func `reordered commands are each applied once`() throws {
         let group = try CatalogGroup.withBucket()
         let start = unwrap(group.command(put("x")).identity).sequence
         func command(_ number: UInt64) -> CatalogCommand {
@@ -93,7 +93,7 @@ import Testing
 
     @Test
     func
-        `a session that was silent for an hour of log time is gone, and a new one begins above it`()
+        `an idle session expires after an hour, and its successor starts above it`()
         throws
     {
         let group = try CatalogGroup.withBucket()
@@ -108,7 +108,7 @@ import Testing
         }
     }
 
-    @Test func `a session in use lives on`() throws {
+    @Test func `a session in use doesn't expire`() throws {
         let group = try CatalogGroup.withBucket()
         for _ in 0..<10 {
             group.pass(.seconds(1_800))
@@ -117,7 +117,7 @@ import Testing
         #expect(try group.view.sessionCount() == 1)
     }
 
-    @Test func `opening a session twice answers the same`() throws {
+    @Test func `opening a session twice returns the same result`() throws {
         let group = CatalogGroup()
         let first = try group.apply(operation: .openSession(client))
         #expect(try group.apply(operation: .openSession(client)) == first)
@@ -137,7 +137,7 @@ import Testing
         #expect(try group.view.session(SessionID(1)) == nil)
     }
 
-    @Test func `a full group makes room by ending the session that was silent longest`() throws {
+    @Test func `a full group evicts the least recently used session`() throws {
         let group = CatalogGroup()
         let limit = CatalogLimits.sessionsPerGroup
         let opening = (1...limit).map {

@@ -19,9 +19,9 @@ import Testing
         try world.ask(ItemQuery(path, version: version, in: world.drive, for: self.bob))
     }
 
-    @Test func `a role holds for the folder and all below it, and for nothing else`() throws {
+    @Test func `a role applies to a folder and its descendants, and to nothing else`() throws {
         let world = try DriveWorld()
-        try world.change(world.put(path("secret/plans/a"), makesFolders: true))
+        try world.change(world.put(path("secret/plans/a"), createsParents: true))
         try world.change(world.put(path("secret/b")))
         let plans = unwrap(try world.item(path("secret/plans"))).number
         #expect(try self.find(path("secret/plans/a"), world) == .absent)
@@ -29,7 +29,7 @@ import Testing
 
         let found = unwrap(try self.find(path("secret/plans/a"), world).found)
         #expect(found.role == .viewer)
-        // The names of folders above stay hidden.
+        // The names of the ancestors stay hidden.
         #expect(found.place.top == plans && found.place.folders.isEmpty)
         for hidden in ["", "secret", "secret/b", "secret/none"] {
             #expect(try self.find(path(hidden), world) == .absent, "\(hidden)")
@@ -44,7 +44,7 @@ import Testing
         try world.change(world.put(path("secret/plans/c"), by: self.bob))
         let delete = DeleteItem(path("secret/plans/a"), in: world.drive, by: self.bob)
         try world.change(delete)
-        // The shared folder itself belongs to the folder that it is in.
+        // Deleting the shared folder itself requires a role on its parent.
         let deleteFolder = DeleteItem(path("secret/plans"), in: world.drive, by: self.bob)
         #expect(try world.send(deleteFolder) == .driveRefused(.forbidden))
         let takeAway = MoveItem(
@@ -55,11 +55,11 @@ import Testing
         #expect(try self.find(path("secret/plans/c"), world) == .absent)
     }
 
-    @Test func `what was deleted or replaced before a user came stays hidden from them`()
+    @Test func `history from before a user got access is hidden from them`()
         throws
     {
         let world = try DriveWorld()
-        let first = try world.change(world.put(path("a/old"), makesFolders: true)).item
+        let first = try world.change(world.put(path("a/old"), createsParents: true)).item
         let letter = try world.change(world.put(path("a/letter"))).item
         let since = unwrap(try world.item(path("a"))).change
         try world.change(world.put(path("a/letter"), size: 5))
@@ -84,10 +84,10 @@ import Testing
         #expect(try world.ask(trash).found?.items.map(\.item.name) == [name("new")])
     }
 
-    @Test func `only managers share, and everybody may leave`() throws {
+    @Test func `only managers can share, and any recipient can leave`() throws {
         let world = try DriveWorld()
         let eve = user("eve")
-        try world.change(world.put(path("a/b"), makesFolders: true))
+        try world.change(world.put(path("a/b"), createsParents: true))
         try world.change(self.grant(.editor, on: path("a"), world))
         #expect(
             try world.send(self.grant(.viewer, on: path("a"), world, by: self.bob, to: eve))
@@ -119,22 +119,22 @@ import Testing
             unwrap(try other.ask(SharesQuery(with: self.bob)).found)
         }
         #expect(try other.send(RecordShare(first)) == .shareRecorded)
-        #expect(try shares().map(\.ended) == [nil])
+        #expect(try shares().map(\.revoked) == [nil])
         #expect(try other.send(RecordShare(last)) == .shareRecorded)
         #expect(try other.send(RecordShare(first)) == .shareRecorded)
-        #expect(try shares().allSatisfy { $0.ended != nil } && shares().count == 1)
+        #expect(try shares().allSatisfy { $0.revoked != nil } && shares().count == 1)
         #expect(try world.send(ConfirmNotice(first)) == .noticeConfirmed)
         #expect(try world.group.view.shareNotices(limit: 9) == [last])
         #expect(try world.send(ConfirmNotice(last)) == .noticeConfirmed)
         #expect(try world.group.view.shareNotices(limit: 9) == [])
-        // Devices have a season to learn that they must remove their copies.
+        // Sync clients have 90 days to learn that they must remove their copies.
         other.group.pass(CatalogLimits.itemTombstoneLifetime)
         try other.group.open(client)
-        try other.endRows()
+        try other.expireRows()
         #expect(try shares() == [])
     }
 
-    @Test func `a link ends by itself, by hand, or with its time`() throws {
+    @Test func `a link works until it expires or is revoked`() throws {
         let world = try DriveWorld()
         try world.change(world.put(path("a")))
         func make(_ number: UInt8, seconds: UInt32?) throws {
@@ -152,7 +152,7 @@ import Testing
         world.group.pass(.seconds(60))
         try world.change(world.put(path("b")))
         #expect(try !opens(1) && opens(2))
-        try world.endRows()
+        try world.expireRows()
         let links = DriveLinksQuery(to: path("a"), in: world.drive, for: ada)
         #expect(try world.ask(links).found?.map(\.token) == [UsersTests.token(2)])
         let all = AllDriveLinksQuery(in: world.drive, for: ada)
@@ -165,7 +165,7 @@ import Testing
         #expect(try !opens(2))
     }
 
-    @Test func `a manager changes a link, and what is left out stays`() throws {
+    @Test func `changing a link keeps the settings that are omitted`() throws {
         let world = try DriveWorld()
         try world.change(world.put(path("a")))
         let token = UsersTests.token(1)
@@ -184,12 +184,12 @@ import Testing
         let before = try #require(try link())
         try world.change(change)
         let after = try #require(try link())
-        #expect(after.label == "second" && after.ends == nil && after.terms.maxDownloads == 2)
+        #expect(after.label == "second" && after.expires == nil && after.terms.maxDownloads == 2)
         #expect(after.password == before.password && after.terms.role == before.terms.role)
 
-        // The old end counts no more.
+        // The previous expiry no longer applies.
         world.group.pass(.seconds(60))
-        try world.endRows()
+        try world.expireRows()
         #expect(try link() == after)
         changes = LinkChanges()
         changes.password = NewSetting.none
@@ -197,7 +197,7 @@ import Testing
         try world.change(ChangeDriveLink(token, in: world.drive, by: ada, changes))
         #expect(try link()?.password == nil)
         world.group.pass(.seconds(60))
-        try world.endRows()
+        try world.expireRows()
         #expect(try link() == nil)
         #expect(try world.send(change) == .driveRefused(.noSuchItem))
     }
@@ -224,10 +224,10 @@ import Testing
     @Test func `a search finds parts of names below a folder, page by page`() throws {
         let world = try DriveWorld()
         let paths = ["Berg/Tal", "Berg/tief/TALWEG", "Berg/x", "Total", "a/b/c"]
-        for file in paths { try world.change(world.put(path(file), makesFolders: true)) }
+        for file in paths { try world.change(world.put(path(file), createsParents: true)) }
         func search(_ text: String, below folder: String) throws -> Set<String> {
             var found: Set<String> = []
-            var start: [SearchPlace] = []
+            var start: [SearchPosition] = []
             repeat {
                 let page = unwrap(
                     try world.ask(

@@ -15,7 +15,7 @@ import Wire
         .clearImport(ClearImport(slots: Self.range, epoch: Epoch(2))),
         .importRows(
             ImportRows(
-                slots: Self.range, epoch: Epoch(2), piece: 1, isBehindRelease: true,
+                slots: Self.range, epoch: Epoch(2), batch: 1, isAfterRelease: true,
                 rows: [
                     ImportedRow(name: Self.row, value: [9]),
                     ImportedRow(name: Self.row, value: nil),
@@ -30,7 +30,7 @@ import Wire
         id: Epoch(6), slots: Self.range, from: GroupID(1), to: GroupID(2), attempt: Epoch(7),
         stage: .dropping)
 
-    @Test func `the bytes of the commands by which slots move are these`() {
+    @Test func `the encoding of slot move commands is stable`() {
         let slots = "0300" + "0400"
         let two = "0200000000000000"
         let six = "0600000000000000"
@@ -50,7 +50,7 @@ import Wire
                 == six + slots + "01000000" + "02000000" + "0700000000000000" + "02")
     }
 
-    @Test func `only those may move slots whose part it is`() {
+    @Test func `each slot move command is restricted to its proper proposer`() {
         let voters = [NodeID(1), NodeID(2)]
         let allowed = Self.operations.map { operation in
             [NodeID(1), NodeID(9), CommandProposer.operatorNode].map {
@@ -67,19 +67,19 @@ import Wire
             ])
     }
 
-    @Test func `rows that come behind the release are taken where nothing may grow`() {
-        func grows(isBehindRelease: Bool) -> Bool {
+    @Test func `rows sent after the release are accepted on a full disk`() {
+        func grows(isAfterRelease: Bool) -> Bool {
             CatalogOperation.importRows(
                 ImportRows(
-                    slots: Self.range, epoch: Epoch(2), piece: 0,
-                    isBehindRelease: isBehindRelease, rows: [])
+                    slots: Self.range, epoch: Epoch(2), batch: 0,
+                    isAfterRelease: isAfterRelease, rows: [])
             ).grows
         }
-        #expect(grows(isBehindRelease: false), "a piece without rows asks for room")
-        #expect(!grows(isBehindRelease: true))
+        #expect(grows(isAfterRelease: false), "an empty batch checks for free space")
+        #expect(!grows(isAfterRelease: true))
     }
 
-    /// Rows as large as the limits of what is in them allow.
+    /// Returns the largest rows that the limits allow.
     private static func largestRows() -> [(section: SlotSection, value: [UInt8])] {
         func headers(_ sizeBytes: Int) -> [ObjectHeader] {
             let each = sizeBytes / CatalogLimits.headersPerObject
@@ -118,10 +118,10 @@ import Wire
             key: longKey, version: version, completed: time, size: 1, etag: etag,
             sha256: bytes(32), checksums: checksums)
         let part = ManifestPart(
-            number: .greatest, size: 1, etag: etag, sha256: bytes(32),
+            number: .max, size: 1, etag: etag, sha256: bytes(32),
             checksums: checksums,
             modified: time, content: .chunks(chunks))
-        // No two parts behind each other are of one size.
+        // No two consecutive parts have the same size.
         let table = UploadTests.table(
             (1...Int(CatalogLimits.partsPerUpload)).map { ($0, UInt64(1 + $0 % 2)) })
         let bucket = Bucket(
@@ -137,13 +137,13 @@ import Wire
         ]
     }
 
-    /// A command is cut behind the row that passes the bound of a piece, so the bound of an entry
-    /// holds only if the largest row does.
-    @Test func `the largest rows of slots are within the bound, and travel`() throws {
+    /// A batch ends with the row that crosses its size limit, so entries are bounded only if the
+    /// largest row is.
+    @Test func `the largest slot rows are within the limit and can be imported`() throws {
         let rows = Self.largestRows()
         let largest = try #require(rows.map(\.value.count).max())
         #expect(largest <= CatalogLimits.rowValueBytes)
-        #expect(largest > CatalogLimits.rowValueBytes * 9 / 10, "or the bound says nothing")
+        #expect(largest > CatalogLimits.rowValueBytes * 9 / 10, "the limit should be tight")
         for (section, value) in rows {
             let name = SlotRowName(
                 section: section, key: [UInt8](repeating: 0, count: CatalogLimits.rowKeyBytes))
@@ -154,7 +154,7 @@ import Wire
         }
     }
 
-    @Test func `a table with moves reads back as it was written`() throws {
+    @Test func `a group table with moves survives a round trip`() throws {
         let table = GroupTable(
             version: 3, groups: [GroupDescriptor(id: GroupID(1), voters: [NodeID(1)])],
             slots: [SlotAssignment(slots: Self.range, group: GroupID(1))], epoch: Epoch(9),

@@ -6,9 +6,9 @@ import Primitives
 import Testing
 import Wire
 
-/// Two groups between which slots move, driven as the leader of the old one does.
+/// Two groups and the steps by which the source's leader moves slots between them.
 struct SlotMoveGroups {
-    /// What moves.
+    /// The slots to move.
     static let slots = SlotRange(first: Slot(rawValue: 1_000), last: Slot(rawValue: 1_199))
     static let names = ["alpha", "beta", "gamma"].map { word in
         unwrap(
@@ -48,8 +48,8 @@ struct SlotMoveGroups {
         try self.source.apply(operation: .createAccessKey(Self.accessKey))
     }
 
-    /// Random commands at whoever owns the slots, each compared with what plain dictionaries say; the
-    /// names of the rows of `slots` that they wrote.
+    /// Applies random commands and checks each against the model. Returns the rows of `slots` that
+    /// they wrote.
     mutating func work(
         _ count: Int, at group: CatalogGroup, watching slots: SlotRange
     ) throws -> [SlotRowName] {
@@ -59,7 +59,7 @@ struct SlotMoveGroups {
             let command = group.command(self.operations.operation(self.model))
             let base = try self.versionBase(in: group, of: command.operation)
             let applied = try group.apply([command])
-            let expected = self.model.carryOut(
+            let expected = self.model.apply(
                 command.operation, as: VersionID(index: group.index, ordinal: 0, base: base),
                 at: applied.position.time)
             #expect(applied.results == [expected], "\(command.operation)")
@@ -86,23 +86,23 @@ struct SlotMoveGroups {
                 == .slotsRetained(self.attempt))
     }
 
-    /// Copies rows while commands go on; the number of pieces that came.
+    /// Copies rows under concurrent writes and transfers ownership. Returns the number of batches.
     mutating func copy(_ slots: SlotRange, limitBytes: Int, work: Int) throws -> UInt64 {
         var copy = SlotCopy(of: slots)
         var written: [SlotRowName] = []
-        var piece: UInt64 = 0
+        var batch: UInt64 = 0
         while !copy.isFinished {
-            let rows = try copy.piece(
+            let rows = try copy.nextBatch(
                 over: self.source.store.snapshot(), written: written, limitBytes: limitBytes)
-            try self.send(rows, of: slots, piece)
-            piece += 1
-            guard !copy.hasPassedAll else {
+            try self.send(rows, of: slots, batch)
+            batch += 1
+            guard !copy.hasScannedAll else {
                 written = []
                 continue
             }
             written = try self.work(work, at: self.source, watching: slots)
         }
-        // The last commands before the release, and what they wrote behind the copy.
+        // The last commands before the release write rows that were already copied.
         written = try self.work(work, at: self.source, watching: slots)
         let released = try self.source.apply(
             operation: .releaseSlots(
@@ -110,15 +110,15 @@ struct SlotMoveGroups {
         let outcome = released?.read(as: ReleaseSlots.Outcome.self)
         guard case .slotsReleased(_, let floor) = outcome else {
             Issue.record("not released: \(String(describing: released))")
-            return piece
+            return batch
         }
         while true {
-            let rows = try copy.piece(
+            let rows = try copy.nextBatch(
                 over: self.source.store.snapshot(), written: written, limitBytes: limitBytes)
             written = []
             guard !rows.isEmpty else { break }
-            try self.send(rows, of: slots, piece)
-            piece += 1
+            try self.send(rows, of: slots, batch)
+            batch += 1
         }
         #expect(
             try self.target.apply(
@@ -127,21 +127,21 @@ struct SlotMoveGroups {
                         slots: slots, epoch: Epoch(self.attempt.rawValue + 1),
                         versionFloor: floor)))
                 == .slotsAdopted(Epoch(self.attempt.rawValue + 1)))
-        return piece
+        return batch
     }
 
-    func send(_ rows: [ImportedRow], of slots: SlotRange, _ piece: UInt64) throws {
+    func send(_ rows: [ImportedRow], of slots: SlotRange, _ batch: UInt64) throws {
         let command = CatalogCommand(
             operation: .importRows(
                 ImportRows(
-                    slots: slots, epoch: Epoch(self.attempt.rawValue + 1), piece: piece,
+                    slots: slots, epoch: Epoch(self.attempt.rawValue + 1), batch: batch,
                     rows: rows)))
         let decoded = try CatalogCommand(decoding: command.encoded)
         #expect(
-            try self.target.apply([decoded]).results == [.rowsImported(pieces: piece + 1)])
-        // A copy of it that the network kept changes nothing.
+            try self.target.apply([decoded]).results == [.rowsImported(batches: batch + 1)])
+        // A delayed duplicate changes nothing.
         let repeated = try self.target.apply([decoded])
-        #expect(repeated.results == [.rowsImported(pieces: piece + 1)])
+        #expect(repeated.results == [.rowsImported(batches: batch + 1)])
         #expect(repeated.batch.changes.count == 1)
     }
 
@@ -151,7 +151,7 @@ struct SlotMoveGroups {
         while try self.source.apply(operation: drop) != .rowsErased(isDone: true) {}
     }
 
-    /// Leaves one copy to be made and one to be deleted, of chunks that the model does not know.
+    /// Leaves a pending copy and a pending deletion, for chunks outside the model.
     func leaveWork(chunk number: UInt64) throws {
         let slot = Self.names[0].slot
         let (kept, lost) = (chunkKey(number, in: slot), chunkKey(number + 1, in: slot))
@@ -167,7 +167,7 @@ struct SlotMoveGroups {
             .placeChunks(
                 PlaceChunks(
                     layout: layout, uncounted: [], chunks: [PlacedChunk(key: kept, homes: homes)])),
-            .condemnChunks(CondemnChunks(holder: homes[0], chunks: [lost])),
+            .markChunksForDeletion(MarkChunksForDeletion(holder: homes[0], chunks: [lost])),
             .authoriseDeletions(
                 AuthoriseDeletions(grace: .zero, chunks: [PlacedChunk(key: lost, homes: homes)])),
         ] { #expect(try self.source.apply(operation: operation) == .chunks([.done])) }
@@ -179,17 +179,17 @@ struct SlotMoveGroups {
         try self.leaveFiles(in: "files-\(number)")
     }
 
-    /// Makes a user who is signed in, with files, versions and trash.
+    /// Creates a signed-in user with files, versions and trash.
     private func leaveFiles(in folder: String) throws {
         let world = try DriveWorld(self.source, owner: Self.user)
-        let token = unwrap(SessionToken(sha256: Array(repeating: 1, count: 32)))
+        let token = unwrap(TokenHash(sha256: Array(repeating: 1, count: 32)))
         try self.source.apply(
             operation: AnyCommand(
                 CreateUserSession(
                     user: Self.user, token: token, label: "", lifetimeSeconds: 1_000_000,
                     password: UsersTests.password.sha256)))
         for size in 1...2 as ClosedRange<UInt64> {
-            try world.change(world.put(path("\(folder)/a"), size: size, makesFolders: true))
+            try world.change(world.put(path("\(folder)/a"), size: size, createsParents: true))
         }
         try world.send(world.storeThumbnail(of: path("\(folder)/a")))
         try world.change(world.put(path("\(folder)/b")))
@@ -201,7 +201,7 @@ struct SlotMoveGroups {
         notice.recipient = Self.user
         try world.send(RecordShare(notice))
         let link = unwrap(
-            SessionToken(
+            TokenHash(
                 sha256: Array(folder.utf8) + Array(repeating: 1, count: 32 - folder.utf8.count)))
         try world.change(
             CreateDriveLink(link, to: file, in: world.drive, by: Self.user))
@@ -221,7 +221,7 @@ struct SlotMoveGroups {
             RecordAudit([DriveSamples.auditEntry(by: Self.user)], in: world.drive))
     }
 
-    /// The kinds of the rows of slots: the family, and in the family `rows` the first byte.
+    /// Returns the kinds of slot rows present, as the family and, for `rows`, the first key byte.
     static func kinds(of group: CatalogGroup) throws -> Set<[UInt8]> {
         var kinds: Set<[UInt8]> = []
         for family in CatalogFamilies.all {
@@ -235,8 +235,7 @@ struct SlotMoveGroups {
         return kinds
     }
 
-    /// Everything that a group holds of slots, indices and queues included, as text; without what
-    /// differs between groups for good reason.
+    /// Dumps a group's slot rows and index entries as text, without group-specific log indices.
     static func content(of group: CatalogGroup) throws -> [String] {
         var lines: [String] = []
         for family in CatalogFamilies.all {
@@ -248,7 +247,7 @@ struct SlotMoveGroups {
                 if family == CatalogFamilies.rows, pair.key[0] == 0x43 {
                     var chunk = try ChunkRow(decoding: value)
                     chunk.corrected = .zero
-                    chunk.repair?.toldAt = .zero
+                    chunk.repair?.instructedAt = .zero
                     value = chunk.encoded
                 }
                 lines.append("\(family) \(Hex.encode(pair.key)) \(Hex.encode(value))")

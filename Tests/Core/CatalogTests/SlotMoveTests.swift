@@ -7,17 +7,17 @@ import Wire
 
 @Suite struct SlotMoveTests {
     @Test(arguments: 1...6 as ClosedRange<UInt64>)
-    func `whatever is done meanwhile, the new group ends with every row, index and count`(
+    func `the new group gets every row, index and count despite concurrent writes`(
         seed: UInt64
     ) throws {
         var groups = try SlotMoveGroups(seed: seed)
-        // Buckets go now and then, and all that was in them.
+        // Buckets are sometimes deleted, so keep going until there is enough to move.
         repeat {
             _ = try groups.work(100, at: groups.source, watching: SlotMoveGroups.slots)
         } while try SlotMoveGroups.content(of: groups.source).count < 100
         try groups.prepare(SlotMoveGroups.slots)
-        let pieces = try groups.copy(SlotMoveGroups.slots, limitBytes: 400, work: 3)
-        #expect(pieces > 10)
+        let batches = try groups.copy(SlotMoveGroups.slots, limitBytes: 400, work: 3)
+        #expect(batches > 10)
         let content = try SlotMoveGroups.content(of: groups.source)
         #expect(content.count > 20)
         #expect(try SlotMoveGroups.content(of: groups.target) == content)
@@ -26,12 +26,12 @@ import Wire
                 == groups.target.view.masterKeys().secrets)
         let repairs = try groups.target.view.repairLedger()
         #expect(repairs.count == (try groups.source.view.repairLedger().count))
-        #expect(repairs.count.chunksUnplaced > 0 && repairs.walkWantedFrom != nil)
+        #expect(repairs.count.chunksUnplaced > 0 && repairs.scanNeededFrom != nil)
         let sums = try groups.target.audit(ReferenceSums())
         #expect(sums.differing == [] && sums.chunks > 0)
-        // Rows of slots that are another's are not counted, and nothing else is left of them.
+        // The audit ignores rows in slots that the group no longer owns.
         #expect(try groups.source.audit(ReferenceSums()).chunks == 0)
-        // Whoever believes in an earlier move, of slots that have come back since, drops nothing.
+        // A `DropRows` from an earlier move drops nothing.
         let late = CatalogOperation.dropRows(
             DropRows(slots: SlotMoveGroups.slots, epoch: groups.attempt))
         #expect(
@@ -42,7 +42,7 @@ import Wire
         #expect(try groups.source.view.masterKeys().secrets == [])
         #expect(try groups.source.view.repairLedger().count == RepairCount())
         #expect(try groups.source.view.ownedSlots() == SlotTally())
-        // Life goes on there, and comes back.
+        // Write to the new owner, then move the slots back.
         _ = try groups.work(100, at: groups.target, watching: SlotMoveGroups.slots)
         swap(&groups.source, &groups.target)
         groups.attempt = Epoch(8)
@@ -53,10 +53,10 @@ import Wire
         #expect(try groups.target.audit(ReferenceSums()).differing == [])
     }
 
-    /// A kind of row that is forgotten where slots move would stay with the old group, and be lost.
+    /// A kind of row that slot moves miss would stay in the old group and be lost.
     @Test func `rows of every kind move with their slot`() throws {
         var groups = try SlotMoveGroups(seed: 11)
-        let kinds = Set(CatalogKeys.Kind.allCases.filter(\.isOfSlots).map { [0, $0.rawValue] })
+        let kinds = Set(CatalogKeys.Kind.allCases.filter(\.belongsToSlot).map { [0, $0.rawValue] })
             .union([[1], [2]])
         var moved: Set<[UInt8]> = []
         for round in 0..<8 as Range<UInt64> where moved != kinds {
@@ -72,10 +72,10 @@ import Wire
             swap(&groups.source, &groups.target)
             groups.attempt = Epoch(groups.attempt.rawValue + 4)
         }
-        #expect(moved == kinds, "kinds of rows of which none has moved, or that are unknown")
+        #expect(moved == kinds, "some kinds of rows never moved, or are unknown")
     }
 
-    @Test func `an attempt that nobody finished is taken back, and cannot end behind its back`()
+    @Test func `an abandoned attempt is rolled back and can't complete later`()
         throws
     {
         var groups = try SlotMoveGroups(seed: 7)
@@ -85,13 +85,13 @@ import Wire
         try groups.prepare(slots)
         let lost = Epoch(3)
         var copy = SlotCopy(of: slots)
-        let rows = try copy.piece(
+        let rows = try copy.nextBatch(
             over: groups.source.store.snapshot(), written: [], limitBytes: 1 << 20)
         try groups.send(rows, of: slots, 0)
         let release = CatalogOperation.releaseSlots(ReleaseSlots(slots: slots, epoch: lost))
         let adopt = CatalogOperation.adoptSlots(AdoptSlots(slots: slots, epoch: lost))
         try groups.source.apply(operation: release)
-        // Another leader begins again: the new group first.
+        // A new leader restarts the move, beginning with the new group.
         groups.attempt = Epoch(4)
         try groups.prepare(slots)
         #expect(try groups.target.apply(operation: adopt) == .staleEpoch(Epoch(5)))
@@ -99,13 +99,13 @@ import Wire
         #expect(
             try groups.target.apply(
                 operation: .importRows(
-                    ImportRows(slots: slots, epoch: lost, piece: 1, rows: [])))
+                    ImportRows(slots: slots, epoch: lost, batch: 1, rows: [])))
                 == .staleEpoch(Epoch(5)))
         #expect(
             try groups.source.view.ownership(of: photos.slot)?.epoch == Epoch(4))
         #expect(try groups.target.view.ownership(of: photos.slot) == nil)
         _ = try groups.copy(slots, limitBytes: 1 << 20, work: 0)
-        // What comes late now meets its owner.
+        // Late commands are refused, because the slots have an owner.
         for late in [adopt, .clearImport(ClearImport(slots: slots, epoch: Epoch(5)))] {
             #expect(try groups.target.apply(operation: late) == .staleEpoch(Epoch(5)))
         }
@@ -113,15 +113,15 @@ import Wire
 
     private static let photosOnly = SlotRange(first: photos.slot, last: photos.slot)
 
-    @Test func `rows come in their order, for slots that are being taken over, and to no owner`()
+    @Test func `batches are imported in order, and only for slots being taken over`()
         throws
     {
         let target = CatalogGroup(GroupID(2))
         let slots = Self.photosOnly
-        func send(_ piece: UInt64, _ rows: [ImportedRow] = []) throws -> CommandResult? {
+        func send(_ batch: UInt64, _ rows: [ImportedRow] = []) throws -> CommandResult? {
             try target.apply(
                 operation: .importRows(
-                    ImportRows(slots: slots, epoch: Epoch(3), piece: piece, rows: rows)))
+                    ImportRows(slots: slots, epoch: Epoch(3), batch: batch, rows: rows)))
         }
         #expect(try send(0) == .slotsNotImported)
         #expect(
@@ -139,16 +139,16 @@ import Wire
             value: [9])
         #expect(try send(0, [foreign]) == .malformed)
         #expect(try send(0, [unreadable]) == .malformed)
-        #expect(try send(0) == .rowsImported(pieces: 1))
-        // Clearing again, late, does not undo what came.
+        #expect(try send(0) == .rowsImported(batches: 1))
+        // A late `ClearImport` doesn't undo the import.
         #expect(try target.apply(operation: clear) == .rowsErased(isDone: true))
-        #expect(try send(1) == .rowsImported(pieces: 2))
-        // Nobody sees them yet.
+        #expect(try send(1) == .rowsImported(batches: 2))
+        // The imported rows aren't visible yet.
         #expect(try target.view.answer(.bucket(photos)) == .slotNotOwned(Epoch(0)))
         #expect(try target.view.ownedSlots() == SlotTally())
     }
 
-    @Test func `what the old group decided it still says, and what it refused it refuses for ever`()
+    @Test func `the old group keeps returning its earlier results and refusals`()
         throws
     {
         let old = try CatalogGroup.withBucket()
@@ -163,12 +163,13 @@ import Wire
         let repeated = try old.apply([heard])
         #expect(repeated.results == first && repeated.sessionHits == 1)
         #expect(try old.apply([late]).results == [.slotNotOwned(Epoch(2))])
-        // Back again, a copy of it that the network kept is still refused.
+        // A delayed duplicate is still refused after the slots return.
         try old.apply(operation: .retainSlots(RetainSlots(slots: slots, epoch: Epoch(3))))
         #expect(try old.apply([late]).results == [.slotNotOwned(Epoch(2))])
         #expect(try old.view.head(key("b"), in: photos) == nil)
         try give(4)
-        // Without the session nobody can say; it is told so, and never as a failed condition.
+        // Without the session the outcome is unknown. It must never be reported as a failed
+        // precondition.
         old.pass(CatalogLimits.sessionLifetime + .seconds(1))
         #expect(try old.apply([heard]).results == [.sessionUnknown])
     }
@@ -183,7 +184,8 @@ import Wire
         #expect(version > VersionID(rawValue: 0))
         let holder = NodeID(1)
         try old.apply(
-            operation: .condemnChunks(CondemnChunks(holder: holder, chunks: [chunkKey(1)])))
+            operation: .markChunksForDeletion(
+                MarkChunksForDeletion(holder: holder, chunks: [chunkKey(1)])))
         let slots = Self.photosOnly
         let stages = [
             { try groups.prepare(slots) },
@@ -192,7 +194,7 @@ import Wire
         ]
         for stage in stages {
             try stage()
-            // At most one group answers for the chunk, and that one knows it.
+            // At most one group answers for the chunk, and that group has its row.
             let answers = try [groups.source, groups.target].map {
                 try $0.view.answer(.chunkStates([chunkKey(1)]))
             }
@@ -203,23 +205,25 @@ import Wire
                     Issue.record("\(answer)")
                     continue
                 }
-                #expect(row.life != .referenced(0))
+                #expect(row.lifecycle != .referenced(0))
             }
-            // A store that asks the wrong one changes nothing.
+            // A store that contacts the wrong group changes nothing.
             for group in [groups.source, groups.target]
             where try group.view.ownership(of: photos.slot)?.isOwned != true {
                 for operation in [
-                    CatalogOperation.condemnChunks(
-                        CondemnChunks(holder: NodeID(2), chunks: [chunkKey(2)])),
+                    CatalogOperation.markChunksForDeletion(
+                        MarkChunksForDeletion(holder: NodeID(2), chunks: [chunkKey(2)])),
                     .confirmDeletions(ConfirmDeletions(node: holder, chunks: [chunkKey(1)])),
                 ] {
                     #expect(try group.apply(operation: operation) == .chunks([.slotNotOwned]))
                 }
-                #expect(try group.view.oldest(in: .condemned, through: lately, limit: 9) == [])
+                #expect(
+                    try group.view.oldest(in: .markedForDeletion, through: neverStale, limit: 9)
+                        == [])
             }
         }
         #expect(
-            try groups.target.view.oldest(in: .condemned, through: lately, limit: 9)
+            try groups.target.view.oldest(in: .markedForDeletion, through: neverStale, limit: 9)
                 == [chunkKey(1)])
     }
 }
@@ -241,7 +245,7 @@ extension SlotOwnership {
                     cluster: bootstrap.cluster, firstAccessKey: bootstrap.firstAccessKey,
                     linkKey: bootstrap.linkKey, nodes: bootstrap.nodes,
                     layout: bootstrap.layout,
-                    groupTable: GroupTable(version: 1, dealingSlotsTo: groups))))
+                    groupTable: GroupTable(version: 1, dividingSlotsAmong: groups))))
         return group
     }
 
@@ -255,7 +259,7 @@ extension SlotOwnership {
         try group.apply(operation: .moveSlots(MoveSlots(slots: slots, to: GroupID(to))))
     }
 
-    @Test func `a range over two groups becomes two moves, and asking again finds them`() throws {
+    @Test func `a range across two groups becomes two moves, which a retry returns`() throws {
         let group = try self.system()
         // 65,536 slots in three runs: 0, 21,845, 43,690.
         let slots = Self.range(21_000, 22_000)
@@ -270,14 +274,14 @@ extension SlotOwnership {
         for _ in 0..<2 { #expect(try self.ask(group, slots, to: 3) == .slotMoves(moves)) }
         let table = unwrap(try group.view.groupTable())
         #expect(table.version == 2 && table.epoch == Epoch(3) && table.moves == moves)
-        #expect(try self.ask(group, slots, to: 1) == .slotsInMotion(Epoch(3)))
-        #expect(try self.ask(group, Self.range(21_100, 21_100), to: 3) == .slotsInMotion(Epoch(2)))
+        #expect(try self.ask(group, slots, to: 1) == .moveInProgress(Epoch(3)))
+        #expect(try self.ask(group, Self.range(21_100, 21_100), to: 3) == .moveInProgress(Epoch(2)))
         #expect(try self.ask(group, slots, to: 7) == .noSuchGroup)
         #expect(try self.ask(group, slots, to: 0) == .noSuchGroup)
         #expect(try self.ask(group, Self.range(0, 9), to: 1) == .slotMoves([]))
     }
 
-    @Test func `each attempt has two epochs that no other has, and the table changes at the end`()
+    @Test func `each attempt gets two unique epochs, and the table changes last`()
         throws
     {
         let group = try self.system()
@@ -290,8 +294,8 @@ extension SlotOwnership {
         var move = SlotMove(
             id: Epoch(2), slots: slots, from: GroupID(1), to: GroupID(2), attempt: Epoch(3))
         #expect(try advance(.begin(after: Epoch(2))) == .slotMoves([move]))
-        // Somebody else began since.
-        #expect(try advance(.begin(after: Epoch(2))) == .slotsInMotion(Epoch(3)))
+        // Another leader has started an attempt since.
+        #expect(try advance(.begin(after: Epoch(2))) == .moveInProgress(Epoch(3)))
         move.attempt = Epoch(5)
         #expect(try advance(.begin(after: Epoch(3))) == .slotMoves([move]))
         #expect(try advance(.end) == .slotMoves([move]))
@@ -306,7 +310,7 @@ extension SlotOwnership {
         #expect(table.tally == SlotTally(.all))
         #expect(try advance(.end) == .slotMoves([move]))
         #expect(try advance(.end) == .noSuchSlotMove)
-        // Back, and the runs join again.
+        // Moving the slots back merges the ranges again.
         _ = try self.ask(group, slots, to: 1)
         let back = unwrap(try group.view.groupTable()).moves[0]
         #expect(back.id == Epoch(7))

@@ -5,14 +5,14 @@ import Primitives
 import Testing
 
 @Suite struct SlotTests {
-    @Test func `a group that never owned the slot refuses, and so does its answer`() throws {
+    @Test func `a group that never owned a slot refuses its commands and queries`() throws {
         let group = CatalogGroup()
         try group.open(client)
         #expect(try group.send(.createBucket(create(photos))) == .slotNotOwned(Epoch(0)))
         #expect(try group.view.answer(.bucket(photos)) == .slotNotOwned(Epoch(0)))
     }
 
-    @Test func `adopting twice in one epoch is adopting once`() throws {
+    @Test func `adopting slots is idempotent within an epoch`() throws {
         let group = CatalogGroup()
         let adopt = CatalogOperation.adoptSlots(AdoptSlots(slots: photosSlots, epoch: Epoch(1)))
         #expect(try group.apply(operation: adopt) == .slotsAdopted(Epoch(1)))
@@ -22,7 +22,7 @@ import Testing
         #expect(try group.view.ownedSlots() == SlotTally(photosSlots))
     }
 
-    @Test func `an older epoch neither takes nor gives`() throws {
+    @Test func `slots can't be adopted, retained or released in a stale epoch`() throws {
         let group = CatalogGroup()
         try group.apply(operation: .adoptSlots(AdoptSlots(slots: photosSlots, epoch: Epoch(1))))
         try group.apply(operation: .retainSlots(RetainSlots(slots: photosSlots, epoch: Epoch(3))))
@@ -44,7 +44,7 @@ import Testing
                 == .staleEpoch(Epoch(3)))
     }
 
-    @Test func `what was given away in an epoch is not taken back in it`() throws {
+    @Test func `released slots can't be adopted again in the same epoch`() throws {
         let group = CatalogGroup()
         try group.apply(operation: .adoptSlots(AdoptSlots(slots: photosSlots, epoch: Epoch(1))))
         let release = CatalogOperation.releaseSlots(
@@ -56,12 +56,12 @@ import Testing
             try group.apply(
                 operation: .adoptSlots(AdoptSlots(slots: photosSlots, epoch: Epoch(2))))
                 == .staleEpoch(Epoch(2)))
-        // A repeated release answers the same floor.
+        // A repeated release returns the same floor.
         #expect(
             try group.apply(operation: release) == .slotsReleased(Epoch(2), versionFloor: 2))
     }
 
-    @Test func `versions go on growing when a slot moves to a group with a shorter log`() throws {
+    @Test func `versions keep increasing when a slot moves to a group with a shorter log`() throws {
         let old = try CatalogGroup.withBucket()
         for _ in 0..<20 { try old.send(put("a")) }
         let last = unwrap(try old.view.head(key("a"), in: photos)).version
@@ -87,7 +87,7 @@ import Testing
         #expect(unwrap(try new.view.head(key("a"), in: photos)).version > last)
     }
 
-    @Test func `who remembers names of slots hears that they changed hands`() throws {
+    @Test func `a change of ownership invalidates cached answers for the slots`() throws {
         let group = CatalogGroup()
         let adopted = try group.apply([
             CatalogCommand(
@@ -107,9 +107,9 @@ import Testing
                 == .slotNotOwned(Epoch(0)))
     }
 
-    @Test func `a table deals every slot to just one group`() {
+    @Test func `a new table assigns every slot to exactly one group`() {
         let groups = (0...4).map { GroupDescriptor(id: GroupID($0), voters: []) }
-        let table = GroupTable(version: 1, dealingSlotsTo: groups)
+        let table = GroupTable(version: 1, dividingSlotsAmong: groups)
         var counts: [GroupID: Int] = [:]
         for slot in 0..<Slot.count {
             let owner = table.group(owning: Slot(rawValue: UInt16(slot)))
@@ -122,7 +122,7 @@ import Testing
                 })
     }
 
-    @Test func `a slot that no run covers has no group`() {
+    @Test func `a slot outside all ranges has no group`() {
         let table = GroupTable(
             version: 1, groups: [],
             slots: [

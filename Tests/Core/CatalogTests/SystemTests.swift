@@ -28,17 +28,17 @@ import Wire
             nodes: nodes,
             layout: try LayoutBuilder.build(
                 version: LayoutVersion(1), nodes: nodes.map(\.descriptor), partitionBits: 6),
-            groupTable: GroupTable(version: 1, dealingSlotsTo: groups))
+            groupTable: GroupTable(version: 1, dividingSlotsAmong: groups))
     }
 
-    @Test func `a cluster is made once`() throws {
+    @Test func `a cluster is bootstrapped once`() throws {
         let group = CatalogGroup(.system)
         let bootstrap = try Self.bootstrap()
         #expect(try group.view.answer(.cluster) == .absent)
         #expect(try group.apply(operation: .bootstrap(bootstrap)) == .bootstrapped)
         #expect(
             try group.apply(operation: .bootstrap(bootstrap))
-                == .bootstrappedBefore(bootstrap.cluster))
+                == .alreadyBootstrapped(bootstrap.cluster))
         #expect(try group.view.nodes() == bootstrap.nodes)
         #expect(try group.view.answer(.groupTable) == .groupTable(bootstrap.groupTable))
         #expect(
@@ -46,7 +46,7 @@ import Wire
                 == .linkKeys([bootstrap.linkKey.withoutPrivateKey]))
     }
 
-    @Test func `of the tables only what is newer is told`() throws {
+    @Test func `only tables newer than the known versions are returned`() throws {
         let group = CatalogGroup(.system)
         let bootstrap = try Self.bootstrap()
         #expect(try group.view.answer(.tables(known: TableVersions())) == .absent)
@@ -62,7 +62,7 @@ import Wire
         #expect(try group.view.answer(.tables(known: known)) == .tables(ClusterTables()))
         #expect(CatalogAnswer.tables(ClusterTables()).encoded.count == 5)
 
-        // The same record once more is no change.
+        // Registering an identical record isn't a change.
         try group.apply(operation: .registerNode(bootstrap.nodes[0]))
         #expect(try group.view.answer(.tables(known: known)) == .tables(ClusterTables()))
         let drained = bootstrap.nodes[0].with(.draining)
@@ -71,12 +71,12 @@ import Wire
             version: 2, records: [drained] + bootstrap.nodes.dropFirst())
         #expect(
             try group.view.answer(.tables(known: known)) == .tables(ClusterTables(nodes: changed)))
-        // Who knows more than this state, which is an old leader's, is told nothing older.
+        // A requester that is ahead of a stale leader isn't sent older tables.
         known.nodes = 3
         #expect(try group.view.answer(.tables(known: known)) == .tables(ClusterTables()))
     }
 
-    @Test func `the first access key is remembered until it is delivered`() throws {
+    @Test func `the first access key is kept until it is delivered`() throws {
         let group = CatalogGroup(.system)
         let bootstrap = try Self.bootstrap()
         try group.apply(operation: .bootstrap(bootstrap))
@@ -90,7 +90,7 @@ import Wire
         }
     }
 
-    @Test func `incarnations grow and never repeat`() throws {
+    @Test func `incarnations increase and never repeat`() throws {
         let group = CatalogGroup(.system)
         let commands = (0..<3).map { _ in CatalogCommand(operation: .allocateIncarnation) }
         #expect(
@@ -101,7 +101,7 @@ import Wire
         #expect(try group.view.answer(.incarnation) == .incarnation(4))
     }
 
-    @Test func `a node's identity is never given to another`() throws {
+    @Test func `a node ID is never reused`() throws {
         let group = CatalogGroup(.system)
         try group.apply(operation: .bootstrap(try Self.bootstrap()))
         func record(_ id: UInt32, _ state: NodeState = .active) -> CatalogOperation {
@@ -118,7 +118,7 @@ import Wire
         #expect(try group.apply(operation: record(8)) == .nodeRemoved)
     }
 
-    @Test func `a node is what it was registered as, but for its state`() throws {
+    @Test func `only the state of a registered node can change`() throws {
         let group = CatalogGroup(.system)
         func register(_ address: String, _ state: NodeState = .active) throws -> CommandResult? {
             try group.apply(
@@ -134,7 +134,7 @@ import Wire
         #expect(try group.view.nodes().map(\.descriptor.state) == [.draining])
     }
 
-    @Test func `a configuration rests beside the position that it is applied at`() throws {
+    @Test func `a configuration is stored together with its applied position`() throws {
         let group = CatalogGroup(.system)
         #expect(try group.view.answer(.configuration) == .absent)
         try group.apply(operation: .allocateIncarnation)
@@ -147,7 +147,7 @@ import Wire
         #expect(try group.view.applied()?.time == before.time)
     }
 
-    @Test func `a layout replaces only the one it was made from`() throws {
+    @Test func `a layout replaces only the expected version`() throws {
         let group = CatalogGroup(.system)
         let bootstrap = try Self.bootstrap()
         try group.apply(operation: .bootstrap(bootstrap))
@@ -165,7 +165,7 @@ import Wire
                 == .layoutChanged(current: LayoutVersion(2)))
     }
 
-    @Test func `a group table replaces only the one it was made from`() throws {
+    @Test func `a group table replaces only the expected version`() throws {
         let group = CatalogGroup(.system)
         let table = GroupTable(version: 1, groups: [], slots: [])
         let set = CatalogOperation.setGroupTable(SetGroupTable(expected: 0, table: table))
@@ -179,9 +179,9 @@ import Wire
                 == .groupTableChanged(current: 1))
     }
 
-    /// A node's keys may be stolen with the node.
+    /// A node may be compromised along with its keys.
     @Test
-    func `who the nodes are, where things lie and what opens them is not for every node to say`()
+    func `ordinary nodes can't change membership, the layout or keys`()
         throws
     {
         let bootstrap = try Self.bootstrap()
@@ -196,7 +196,8 @@ import Wire
         ]
         let proposers: [CommandProposer] =
             [.operator, .leader, .operator, .anyNode] + Array(repeating: .operator, count: 5)
-        // As a meta node tells it from the bytes of a call, with a session's command or without.
+        // A meta node reads the proposer from the encoded command, with or without a session
+        // identity.
         for identity in [
             nil, CommandIdentity(session: client, sequence: 1, firstUnacknowledged: 1),
         ] {
@@ -208,7 +209,7 @@ import Wire
         }
     }
 
-    @Test func `link keys come and go, up to their limit`() throws {
+    @Test func `link keys can be added and removed, up to their limit`() throws {
         let group = CatalogGroup(.system)
         func linkKey(_ number: Int, public byte: UInt8 = 1) -> LinkKey {
             LinkKey(
@@ -224,8 +225,7 @@ import Wire
         #expect(try group.apply(operation: .addLinkKey(linkKey(1_000))) == .linkKeyAdded)
     }
 
-    @Test func `a signer's key covers the folders that it was given, and none beside them`() throws
-    {
+    @Test func `an owner's link key covers only its own prefixes`() throws {
         let folders = try #require(
             LinkKeyGrant(owner: alice, prefixes: ["photos/2026/", "music/"]))
         for name in ["photos/2026/a", "music/a/b"] { #expect(folders.covers(Array(name.utf8))) }
@@ -238,7 +238,7 @@ import Wire
         }
     }
 
-    @Test func `system commands go to group 0 alone, and the others never`() throws {
+    @Test func `only group 0 accepts system commands, and it refuses data commands`() throws {
         let data = try CatalogGroup.withBucket()
         #expect(try data.apply(operation: .allocateIncarnation) == .wrongGroup)
         let system = CatalogGroup(.system)

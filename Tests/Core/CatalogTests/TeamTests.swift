@@ -14,10 +14,10 @@ import Wire
         return subject
     }
 
-    @Test func `a role in a team holds for the drives of the team`() throws {
+    @Test func `a role in a team applies to the team's drives`() throws {
         let world = try DriveWorld()
         try world.change(world.put(path("plan")))
-        try world.send(HandOverDrive(world.drive, from: ada, to: self.design))
+        try world.send(TransferDrive(world.drive, from: ada, to: self.design))
         func role(_ subject: Subject) throws -> DriveRole? {
             try world.ask(ItemQuery(path("plan"), in: world.drive, for: subject)).found?.role
         }
@@ -30,9 +30,9 @@ import Wire
         try world.change(DeleteItem(path("plan"), in: world.drive, by: self.member(.editor)))
     }
 
-    @Test func `what is shared with a team is open to its members`() throws {
+    @Test func `members can access items shared with their team`() throws {
         let world = try DriveWorld()
-        try world.change(world.put(path("a/plan"), makesFolders: true))
+        try world.change(world.put(path("a/plan"), createsParents: true))
         try world.change(
             SetGrant(.viewer, to: self.design, on: path("a"), in: world.drive, by: ada))
         let query = ItemQuery(path("a/plan"), in: world.drive, for: self.member(.manager))
@@ -41,11 +41,11 @@ import Wire
             try world.ask(ItemQuery(path("a/plan"), in: world.drive, for: self.bob)) == .absent)
     }
 
-    @Test func `a session with a smaller scope can do no more than that, whoever it belongs to`()
+    @Test func `a scope restricts even the owner's session`()
         throws
     {
         let world = try DriveWorld()
-        let folder = try world.change(world.put(path("a/b"), makesFolders: true))
+        let folder = try world.change(world.put(path("a/b"), createsParents: true))
         try world.change(world.put(path("c")))
         var reader = Subject(ada)
         reader.scope = AccessScope(.viewer)
@@ -67,9 +67,9 @@ import Wire
                 == .driveRefused(.noSuchItem))
     }
 
-    @Test func `an uploader puts files into a folder and learns nothing of what is there`() throws {
+    @Test func `an uploader adds files to a folder without learning its contents`() throws {
         let world = try DriveWorld()
-        try world.change(world.put(path("in/plan.txt"), makesFolders: true))
+        try world.change(world.put(path("in/plan.txt"), createsParents: true))
         try world.change(
             SetGrant(.uploader, to: self.bob, on: path("in"), in: world.drive, by: ada))
         let folder = unwrap(try world.item(path("in"))).number
@@ -82,7 +82,7 @@ import Wire
                 world.put(path(name, from: folder), size: 7, by: self.bob))
             #expect(stored.role == .uploader && stored.folders.isEmpty)
         }
-        // The file that was there is as it was, and each new one has a name of its own.
+        // The existing file is unchanged, and each new one has its own name.
         #expect(try world.item(path("in/plan.txt"))?.bytes == 3)
         #expect(try world.children(folder).map(\.name.description).count == 4)
         for refused in ["plan.txt/x", "new/x"] {
@@ -95,16 +95,19 @@ import Wire
                 == .driveRefused(.noSuchItem))
     }
 
-    @Test func `an uploader's folders are found or made, and a file in their way stays`() throws {
+    @Test func `an uploader's folders are reused or created, and a conflicting file is kept`()
+        throws
+    {
         let world = try DriveWorld()
         for name in ["in/seen/plan.txt", "in/file"] {
-            try world.change(world.put(path(name), makesFolders: true))
+            try world.change(world.put(path(name), createsParents: true))
         }
         try world.change(
             SetGrant(.uploader, to: self.bob, on: path("in"), in: world.drive, by: ada))
         let folder = unwrap(try world.item(path("in"))).number
         for name in ["seen/plan.txt", "seen/a", "new/deep/a", "new/deep/b", "file/a", "file/b"] {
-            let put = world.put(path(name, from: folder), size: 7, makesFolders: true, by: self.bob)
+            let put = world.put(
+                path(name, from: folder), size: 7, createsParents: true, by: self.bob)
             let stored = try world.change(put)
             #expect(stored.role == .uploader && stored.folders.isEmpty)
         }
@@ -114,32 +117,32 @@ import Wire
         #expect(try world.item(path("in/file"))?.bytes == 3)
         let beside = try world.children(folder).first { $0.name.description.hasPrefix("file (") }
         #expect(beside?.sums?.files == 2)
-        // Nobody learns from a refusal which folders there are.
+        // A refusal doesn't reveal which folders exist.
         let long = String(repeating: "x/", count: CatalogLimits.itemDepth - 1)
         for name in [long + "x", "seen/" + long] {
-            let put = world.put(path(name, from: folder), makesFolders: true, by: self.bob)
+            let put = world.put(path(name, from: folder), createsParents: true, by: self.bob)
             #expect(try world.send(put) == .driveRefused(.noSuchItem))
         }
     }
 
     @Test func `the number of a file doesn't tell an uploader which folders are new`() throws {
         let world = try DriveWorld()
-        try world.change(world.put(path("in/seen/x"), makesFolders: true))
+        try world.change(world.put(path("in/seen/x"), createsParents: true))
         try world.change(
             SetGrant(.uploader, to: self.bob, on: path("in"), in: world.drive, by: ada))
         let folder = unwrap(try world.item(path("in"))).number
         func step(to name: String) throws -> UInt64 {
             let before = try world.change(world.put(path("a", from: folder), by: self.bob))
-            let put = world.put(path(name, from: folder), makesFolders: true, by: self.bob)
+            let put = world.put(path(name, from: folder), createsParents: true, by: self.bob)
             return try world.change(put).item.number.rawValue - before.item.number.rawValue
         }
         #expect(try step(to: "seen/a") == step(to: "new/a"))
         #expect(try step(to: "seen/seen/a") == step(to: "other/new/a"))
     }
 
-    @Test func `an uploader who may view the folder, too, still puts files into it`() throws {
+    @Test func `an uploader who is also a viewer can still add files`() throws {
         let world = try DriveWorld()
-        try world.change(world.put(path("in/seen/x"), makesFolders: true))
+        try world.change(world.put(path("in/seen/x"), createsParents: true))
         for (role, place) in [(DriveRole.uploader, "in"), (.viewer, "in/seen")] {
             try world.change(
                 SetGrant(role, to: self.bob, on: path(place), in: world.drive, by: ada))
@@ -151,26 +154,27 @@ import Wire
         #expect(try world.send(delete) == .driveRefused(.forbidden))
     }
 
-    @Test func `a folder that S3 made stays without files once it is shared`() throws {
+    @Test func `a shared implicit folder outlives its last file`() throws {
         let world = try DriveWorld()
         for name in ["plain", "shared"] {
             let put = world.put(path("\(name)/a"))
             try world.change(
                 PutFile(
                     put.file, put.content, to: put.path, in: world.drive, by: ada,
-                    missingFolders: .madeForPath))
+                    missingFolders: .implicit))
         }
         try world.change(
             SetGrant(.viewer, to: self.bob, on: path("shared"), in: world.drive, by: ada))
         for name in ["plain", "shared"] {
             try world.change(
-                DeleteItem(path("\(name)/a"), in: world.drive, by: ada, takesFolders: true))
+                DeleteItem(path("\(name)/a"), in: world.drive, by: ada, prunesImplicitParents: true)
+            )
         }
         #expect(try world.item(path("plain")) == nil)
         #expect(try world.item(path("shared")) != nil)
     }
 
-    @Test func `each code of a second factor opens one session`() throws {
+    @Test func `each two-factor code can be used only once`() throws {
         let world = try DriveWorld()
         try world.send(SetTwoFactor(DriveSamples.twoFactor, of: ada))
         func signIn(_ proof: TwoFactorProof?, _ number: UInt8) throws
@@ -200,7 +204,7 @@ import Wire
         writer.writeString("")
         writer.write(UInt64(1))
         writer.writeRaw([0, 0])
-        var terms = LinkTerms()
+        var terms = DriveLinkTerms()
         terms.maxDownloads = 1
         terms.encode(into: &writer)
         writer.write(UInt32(1))
@@ -212,7 +216,7 @@ import Wire
         #expect(reader.remaining == 0)
     }
 
-    @Test func `a link ends after as many downloads as it allows`() throws {
+    @Test func `a link enforces its download limit`() throws {
         let world = try DriveWorld()
         try world.change(world.put(path("a")))
         var create = CreateDriveLink(UsersTests.token(1), to: path("a"), in: world.drive, by: ada)

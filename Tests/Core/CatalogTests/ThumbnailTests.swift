@@ -8,17 +8,17 @@ import Testing
         try world.ask(ThumbnailQuery(of: path(name), in: world.drive, for: world.owner)).found
     }
 
-    @Test func `a picture belongs to bytes, so that copies and versions share it`() throws {
+    @Test func `copies and versions with the same content share a thumbnail`() throws {
         let world = try DriveWorld()
         try world.change(world.put(path("a")))
         guard case .missing(let file) = try self.thumbnail(of: "a", in: world) else {
-            Issue.record("nobody has made a picture yet")
+            Issue.record("expected no thumbnail yet")
             return
         }
         #expect(file.manifest != nil)
         #expect(try world.send(world.storeThumbnail(of: path("a"))) == .thumbnailStored)
         let made = try self.thumbnail(of: "a", in: world)
-        guard case .made(let thumbnail) = made else {
+        guard case .stored(let thumbnail) = made else {
             Issue.record("\(String(describing: made))")
             return
         }
@@ -26,11 +26,11 @@ import Testing
         try world.change(CopyFile(path("a"), to: path("b"), in: world.drive, by: ada))
         #expect(try self.thumbnail(of: "b", in: world) == made)
 
-        // Other bytes have no picture, and the earlier ones keep theirs.
+        // New content has no thumbnail, and the old version keeps its own.
         let before = unwrap(try world.item(path("a"))?.file).head.version
         try world.change(world.put(path("a"), size: 4))
         guard case .missing = try self.thumbnail(of: "a", in: world) else {
-            Issue.record("new bytes have the picture of the old ones")
+            Issue.record("new content has the old thumbnail")
             return
         }
         try world.change(
@@ -38,18 +38,19 @@ import Testing
         #expect(try self.thumbnail(of: "c", in: world) == made)
     }
 
-    @Test func `the first picture stays, and bytes without one are remembered`() throws {
+    @Test func `the first result is kept, even if it is that there is no thumbnail`() throws {
         let world = try DriveWorld()
         try world.change(world.put(path("a")))
         let store = try world.storeThumbnail(of: path("a"))
         #expect(
-            try world.send(StoreThumbnail(nil, of: store.manifest, in: world.drive)) == .thumbnailStored
+            try world.send(StoreThumbnail(nil, of: store.manifest, in: world.drive))
+                == .thumbnailStored
         )
         #expect(try world.send(store) == .thumbnailStored)
-        #expect(try self.thumbnail(of: "a", in: world) == .impossible)
+        #expect(try self.thumbnail(of: "a", in: world) == .unsupported)
     }
 
-    @Test func `a picture goes with the last file that has its bytes`() throws {
+    @Test func `a thumbnail is deleted with the last file that has its content`() throws {
         let world = try DriveWorld()
         try world.change(world.put(path("a")))
         let store = try world.storeThumbnail(of: path("a"))
@@ -65,7 +66,7 @@ import Testing
         #expect(try world.send(store) == .fileGone)
     }
 
-    @Test func `who may not see a file does not see its picture`() throws {
+    @Test func `a user who can't see a file can't see its thumbnail`() throws {
         let world = try DriveWorld()
         try world.change(world.put(path("a")))
         try world.send(world.storeThumbnail(of: path("a")))

@@ -6,9 +6,9 @@ import Testing
 import Wire
 
 @Suite struct UploadFormatTests {
-    @Test func `the bytes of an upload's rows are these`() {
+    @Test func `the encoding of upload rows is stable`() {
         let opened: [String] = [
-            // format, identity, key, bucket's version, opened
+            // format, ID, key, bucket's version, opened
             "01", "0500000000000000", "01000000", "75", "0600000000000000", "0700000000000000",
             // content type, no headers, no metadata
             "01", "01000000", "74", "00000000", "00000000",
@@ -20,13 +20,13 @@ import Wire
         #expect(Hex.encode(UploadTests.progress.encoded) == progress)
         let completed: [String] = [
             "01", "01000000", "75", "0100000000000000", "0200000000000000",
-            // size, tag, no SHA-256, no checksums
+            // size, ETag, no SHA-256, no checksums
             "0300000000000000", "01000000", "65", "00", "00000000",
         ]
         #expect(Hex.encode(UploadTests.completed.encoded) == completed.joined())
     }
 
-    @Test func `the bytes of a manifest in parts, and of its parts, are these`() {
+    @Test func `the encoding of multipart manifests and their parts is stable`() {
         let root = Manifest.parts(UploadTests.table([(1, 5), (2, 5), (3, 4), (9, 4)]))
         let runs: [String] = [
             // format, parts, three runs: first number, count, size of each
@@ -37,7 +37,7 @@ import Wire
         ]
         #expect(Hex.encode(root.encoded) == runs.joined())
         func part(_ number: String, _ content: [String]) -> String {
-            // format, part, number, size, tag, no SHA-256, no checksums, time
+            // format, part, number, size, ETag, no SHA-256, no checksums, time
             let head: [String] = [
                 "01", "10", number, "6400000000000000", "01000000", "70", "00", "00000000",
                 "0500000000000000",
@@ -56,7 +56,7 @@ import Wire
         #expect(UploadTests.parts.map { Hex.encode($0.encoded) } == expected)
     }
 
-    @Test func `a row of the family tells by itself what it is`() throws {
+    @Test func `a manifest row can be decoded without its key`() throws {
         let roots = [
             Manifest.chunks([chunk(1)]), .inline(name: chunk(2).name, sealed: [1]),
             .parts(UploadTests.table([(1, 5)])),
@@ -72,7 +72,7 @@ import Wire
         #expect(ManifestRow.part(UploadTests.parts[1]).chunks.isEmpty)
     }
 
-    @Test func `no bytes make a reader of rows trap, and what it reads writes back the same`() {
+    @Test func `row decoders never trap, and accepted input encodes to the same bytes`() {
         var random = SeededGenerator(seed: 5)
         let samples =
             [
@@ -95,7 +95,7 @@ import Wire
     }
 
     @Test(arguments: [0, 1, 4, 5, 9, 10, 13, 14, 20])
-    func `a position lies in the part that a walk over all parts finds`(position: UInt64) {
+    func `looking up a part by offset matches a linear search`(position: UInt64) {
         let parts: [(Int, UInt64)] = [(1, 5), (2, 5), (3, 0), (4, 4), (9, 1)]
         var start: UInt64 = 0
         var expected: (Int, UInt64)?
@@ -112,22 +112,22 @@ import Wire
         if let found { #expect(table.part(found.number) == found) }
     }
 
-    @Test func `parts that do not ascend, or are longer than an object, are no table`() {
+    @Test func `a part table rejects unordered parts and oversized objects`() {
         var table = UploadTests.table([(2, 5)])
         let before = table
         let refused = [
             table.append(unwrap(PartNumber(2)), sizeBytes: 5),
             table.append(unwrap(PartNumber(1)), sizeBytes: 5),
-            table.append(.greatest, sizeBytes: CatalogLimits.objectBytes),
+            table.append(.max, sizeBytes: CatalogLimits.objectBytes),
         ]
         #expect(refused == [false, false, false])
         #expect(table == before)
         #expect(PartNumber(0) == nil)
         #expect(PartNumber(10_001) == nil)
-        #expect(PartNumber.greatest.next == nil)
+        #expect(PartNumber.max.next == nil)
     }
 
-    @Test func `the bytes of a content in chunks are these`() throws {
+    @Test func `the encoding of chunked content is stable`() throws {
         let content = ObjectContent(
             .chunks([chunk(1)]), placedBy: LayoutVersion(2), sealedFor: VersionID(rawValue: 3),
             oldestSealed: Timestamp(milliseconds: 4), deduplication: Deduplication(shared: [0]))
@@ -148,7 +148,7 @@ import Wire
         ([3], true), ([5, 6], true), ([1, 2, 10], true), ([], true), ([4], false), ([8], false),
         ([2, 3, 4], false), ([1, 9, 10], false), ([1, 5, 7], false),
     ])
-    func `a command that leaves out a part of its object is unreadable`(
+    func `a command that both includes and omits a part is rejected`(
         leftOut: [Int], isReadable: Bool
     ) {
         let complete = CompleteUpload(
@@ -159,7 +159,7 @@ import Wire
         #expect(decoded == (isReadable ? complete : nil))
     }
 
-    @Test func `deduplication speaks of chunks that the command has, and of each once`() {
+    @Test func `deduplication positions must be in range and distinct`() {
         func isReadable(_ deduplication: Deduplication) -> Bool {
             let content = ObjectContent(
                 .chunks([chunk(1), chunk(2)]), placedBy: LayoutVersion(1),

@@ -7,7 +7,7 @@ import Testing
 import Wire
 
 @Suite struct UploadTests {
-    // What tests speak of.
+    // Fixtures.
 
     static let upload = UploadName(bucket: photos, id: UploadID(rawValue: 262_144))
     static let unreferenced = UnreferencedManifest(
@@ -58,7 +58,7 @@ import Wire
                 source: .content(
                     ObjectContent(
                         .chunks(chunks), placedBy: LayoutVersion(1), sealedFor: photosVersion,
-                        oldestSealed: lately))))
+                        oldestSealed: neverStale))))
     }
 
     private func open(
@@ -89,7 +89,7 @@ import Wire
         try group.view.chunk(chunk(number).name, in: photos.slot)?.references
     }
 
-    // The stories.
+    // Tests.
 
     @Test
     func `parts in any order become an object, with the attributes the upload was opened with`()
@@ -113,7 +113,7 @@ import Wire
         #expect(try group.view.uploads(ListUploads(bucket: photos)).entries.isEmpty)
     }
 
-    @Test func `completing changes as many rows for a thousand parts as for one`() throws {
+    @Test func `completing writes as many rows for a thousand parts as for one`() throws {
         func changes(partCount: Int) throws -> Int {
             let group = try CatalogGroup.withBucket()
             let name = try self.open(group)
@@ -137,7 +137,7 @@ import Wire
         #expect(try changes(partCount: 1_000) == changes(partCount: 1))
     }
 
-    @Test func `a part that comes again takes the place of the first, whose chunks are released`()
+    @Test func `uploading a part again replaces it and releases the old chunks`()
         throws
     {
         let group = try CatalogGroup.withBucket()
@@ -150,7 +150,7 @@ import Wire
         #expect(try self.references(group, 2) == 1)
     }
 
-    @Test func `completing is refused when a part came after the edge had read them`() throws {
+    @Test func `completing is refused if a part arrived after the edge read the parts`() throws {
         let group = try CatalogGroup.withBucket()
         let name = try self.open(group)
         try group.send(Self.putPart(name, 1, [chunk(1)]))
@@ -161,7 +161,7 @@ import Wire
         #expect(try group.view.upload(name) != nil)
     }
 
-    @Test func `parts that completing leaves out are released piece by piece`() throws {
+    @Test func `omitted parts are released in batches`() throws {
         let group = try CatalogGroup.withBucket()
         let name = try self.open(group)
         for number in 1...40 {
@@ -169,19 +169,22 @@ import Wire
         }
         try group.send(
             self.complete(name, revision: 40, [(40, 100)], leftOut: Array(1...39)))
-        let unreferenced = unwrap(try group.view.unreferencedManifests(before: group.time, limit: 5).first)
+        let unreferenced = unwrap(
+            try group.view.unreferencedManifests(before: group.time, limit: 5).first)
         #expect(
-            try group.apply(operation: .sweepManifest(unreferenced)) == .manifestSwept(isDone: false))
+            try group.apply(operation: .sweepManifest(unreferenced))
+                == .manifestSwept(isDone: false))
         #expect(try self.references(group, 16) == 0)
         #expect(try self.references(group, 17) == 1)
         try group.sweep()
         #expect(try self.references(group, 39) == 0)
         #expect(try self.references(group, 40) == 1)
         #expect(
-            try group.apply(operation: .sweepManifest(unreferenced)) == .manifestSwept(isDone: true))
+            try group.apply(operation: .sweepManifest(unreferenced)) == .manifestSwept(isDone: true)
+        )
     }
 
-    @Test func `an object in parts goes in one step, and its parts afterwards`() throws {
+    @Test func `a multipart object is deleted at once, and its parts are swept later`() throws {
         let group = try CatalogGroup.withBucket()
         let name = try self.open(group)
         for number in 1...40 {
@@ -198,10 +201,10 @@ import Wire
         try group.sweep()
         #expect(try self.references(group, 40) == 0)
         #expect(
-            try group.view.parts(of: head.manifest, in: photos, from: .least, limit: 5).isEmpty)
+            try group.view.parts(of: head.manifest, in: photos, from: .min, limit: 5).isEmpty)
     }
 
-    @Test func `completing again answers what the first time came to, for a day`() throws {
+    @Test func `completing again returns the original result for a day`() throws {
         let group = try CatalogGroup.withBucket()
         let name = try self.open(group)
         try group.send(Self.putPart(name, 1, [chunk(1)]))
@@ -211,7 +214,7 @@ import Wire
             Issue.record("not completed")
             return
         }
-        #expect(try group.send(complete) == .uploadCompletedBefore(version, at: time))
+        #expect(try group.send(complete) == .uploadAlreadyCompleted(version, at: time))
         #expect(
             try group.send(self.complete(name, "other", revision: 1, [(1, 100)]))
                 == .noSuchUpload)
@@ -228,7 +231,7 @@ import Wire
         #expect(try group.send(complete) == .noSuchUpload)
     }
 
-    @Test func `completing under a condition that does not hold leaves the upload as it was`()
+    @Test func `a failed precondition leaves the upload open`()
         throws
     {
         let group = try CatalogGroup.withBucket()
@@ -249,7 +252,7 @@ import Wire
         }
     }
 
-    @Test func `an implicit upload becomes one part of another, and goes with it`() throws {
+    @Test func `an implicit upload can become a part of another and is released with it`() throws {
         let group = try CatalogGroup.withBucket()
         let name = try self.open(group)
         let inner = try self.open(group, isImplicit: true)
@@ -259,7 +262,7 @@ import Wire
         func put(into outer: UploadName, _ id: UploadID, revision: UInt64) -> CatalogOperation {
             .putPart(
                 PutPart(
-                    upload: outer, number: .least, size: 200, etag: tag("p"),
+                    upload: outer, number: .min, size: 200, etag: tag("p"),
                     source: .upload(id, revision: revision, Self.table([(1, 100), (2, 100)]))))
         }
         #expect(
@@ -275,7 +278,7 @@ import Wire
         #expect(try self.references(group, 2) == 0)
     }
 
-    @Test func `an upload that nobody goes on with is found and aborted, one that lives is not`()
+    @Test func `an abandoned upload is aborted, and an active one isn't`()
         throws
     {
         let group = try CatalogGroup.withBucket()
@@ -302,7 +305,7 @@ import Wire
             try group.apply(operation: .abortUpload(AbortUpload(upload: silent))) == .noSuchUpload)
     }
 
-    @Test func `a bucket ends with its uploads, and another of its name knows nothing of them`()
+    @Test func `deleting a bucket aborts its uploads, which its successor doesn't see`()
         throws
     {
         let group = try CatalogGroup.withBucket()
@@ -316,7 +319,7 @@ import Wire
         #expect(try self.references(group, 1) == 0)
     }
 
-    @Test func `listings show uploads by key and age, roll up prefixes and go on where they ended`()
+    @Test func `uploads are listed by key and age, with common prefixes and paging`()
         throws
     {
         let group = try CatalogGroup.withBucket()
@@ -351,7 +354,7 @@ import Wire
         #expect(marker.entries.map(\.key) == [key("b/1"), key("b/2")])
     }
 
-    @Test func `a chunk is shared by its fingerprint only while it is there`() throws {
+    @Test func `a chunk is found by its fingerprint only while it is referenced`() throws {
         let group = try CatalogGroup.withBucket()
         let fingerprint = RandomOperations.fingerprints[1]
         func put(_ text: String, _ deduplication: Deduplication) -> CatalogOperation {
@@ -360,11 +363,12 @@ import Wire
                     bucket: photos, key: key(text), size: 100, etag: tag("e"),
                     content: ObjectContent(
                         .chunks([chunk(1)]), placedBy: LayoutVersion(1), sealedFor: photosVersion,
-                        oldestSealed: lately,
+                        oldestSealed: neverStale,
                         deduplication: deduplication)))
         }
         #expect(
-            try group.send(put("b", Deduplication(shared: [0]))) == .chunkCondemned(chunk(1).name))
+            try group.send(put("b", Deduplication(shared: [0])))
+                == .chunkMarkedForDeletion(chunk(1).name))
         #expect(try group.view.chunk(chunk(1).name, in: photos.slot) == nil)
         let entry = Deduplication.Entry(position: 0, fingerprint: fingerprint)
         try group.send(put("a", Deduplication(entries: [entry])))

@@ -8,8 +8,8 @@ import Testing
     static let other = PasswordRecord(
         salt: [3], costBits: 4, sha256: Array(repeating: 8, count: 32))
 
-    static func token(_ number: UInt8) -> SessionToken {
-        unwrap(SessionToken(sha256: Array(repeating: number, count: 32)))
+    static func token(_ number: UInt8) -> TokenHash {
+        unwrap(TokenHash(sha256: Array(repeating: number, count: 32)))
     }
 
     static func signIn(_ number: UInt8, seconds: UInt32 = 3_600) -> AnyCommand {
@@ -29,7 +29,7 @@ import Testing
         try world.ask(UserSessionQuery(Self.token(number), in: ada.slot)).found != nil
     }
 
-    @Test func `a name is given out once, to a user, a drive or a bucket`() throws {
+    @Test func `names are unique across users, drives and buckets`() throws {
         let world = try DriveWorld()
         let create = CreateUser(
             name: ada, isAdministrator: true, password: Self.other, wrappedKey: [1])
@@ -45,11 +45,11 @@ import Testing
     }
 
     @Test(arguments: ["ab", "Ada", "a_b", "-ab", "a.b", "ada ", String(repeating: "a", count: 41)])
-    func `a name that a path or a host could not have is none`(text: String) {
+    func `a user name must be valid in paths and host names`(text: String) {
         #expect(UserName(text) == nil)
     }
 
-    @Test func `a session ends with its time, by itself, and with the user's`() throws {
+    @Test func `a session can expire, be revoked, or be suspended with its user`() throws {
         let world = try DriveWorld()
         for number in 1...3 as ClosedRange<UInt8> {
             #expect(
@@ -59,10 +59,10 @@ import Testing
         }
         #expect(try self.isSignedIn(1, world))
         world.group.pass(.seconds(5))
-        try world.endRows()
+        try world.expireRows()
         #expect(try !self.isSignedIn(1, world) && self.isSignedIn(2, world))
-        #expect(try world.send(EndUserSession(Self.token(2), of: ada)) == .sessionEnded)
-        #expect(try world.send(EndUserSession(Self.token(2), of: ada)) == .noSuchSession)
+        #expect(try world.send(RevokeUserSession(Self.token(2), of: ada)) == .sessionRevoked)
+        #expect(try world.send(RevokeUserSession(Self.token(2), of: ada)) == .noSuchSession)
         #expect(try !self.isSignedIn(2, world) && self.isSignedIn(3, world))
         #expect(try world.send(Self.disable(true)) == .userChanged)
         #expect(try !self.isSignedIn(3, world))
@@ -84,13 +84,13 @@ import Testing
         world.group.pass(.seconds(900))
         #expect(try world.send(again) == .signedIn)
         let session = try #require(try world.ask(UserSessionsQuery(of: ada)).found?.first)
-        #expect(session.label == "laptop" && session.ends == session.created + .seconds(3_600))
+        #expect(session.label == "laptop" && session.expires == session.created + .seconds(3_600))
         #expect(session.isRecentlyAuthenticated(at: session.created + .seconds(1_400)))
-        #expect(try world.send(EndUserSession(Self.token(1), of: ada)) == .sessionEnded)
+        #expect(try world.send(RevokeUserSession(Self.token(1), of: ada)) == .sessionRevoked)
         #expect(try world.send(again) == .signInRefused)
     }
 
-    @Test func `a new password ends all sessions, and the old one signs nobody in`() throws {
+    @Test func `a new password revokes all sessions and invalidates the old password`() throws {
         let world = try DriveWorld()
         try world.group.apply(operation: Self.signIn(1))
         #expect(try world.send(SetPassword(Self.other, of: ada)) == .passwordSet)
@@ -100,7 +100,7 @@ import Testing
                 == .init(CreateUserSession.Outcome.signInRefused))
     }
 
-    @Test func `no edge receives what proves a password`() throws {
+    @Test func `edges never receive the password verifier`() throws {
         let world = try DriveWorld()
         let user = unwrap(try world.ask(UserQuery(ada)).found)
         #expect(user.password == Self.password)
@@ -110,7 +110,7 @@ import Testing
                     salt: [1, 2], costBits: 4, sha256: Array(repeating: 0, count: 32)))
     }
 
-    @Test func `an invitation lets a user choose a password once, and ends the former one`()
+    @Test func `an invitation revokes the old password and can be used once`()
         throws
     {
         let world = try DriveWorld()
@@ -126,49 +126,49 @@ import Testing
                 operation: AnyCommand(
                     AcceptInvitation(Self.token(token), of: ada, password: password)))
         }
-        let (set, ended) = (
+        let (set, expired) = (
             CommandResult(AcceptInvitation.Outcome.passwordSet),
-            CommandResult(AcceptInvitation.Outcome.invitationEnded)
+            CommandResult(AcceptInvitation.Outcome.invitationExpired)
         )
-        #expect(try accept(6, Self.password) == ended)
+        #expect(try accept(6, Self.password) == expired)
         #expect(try accept(5, Self.password) == set)
-        // A repetition is answered alike, and another password is refused.
+        // A retry succeeds, but a different password is refused.
         #expect(try accept(5, Self.password) == set)
-        #expect(try accept(5, Self.other) == ended)
+        #expect(try accept(5, Self.other) == expired)
         try world.group.apply(operation: Self.signIn(3))
         #expect(try self.isSignedIn(3, world))
 
         #expect(try world.send(invite) == .userInvited)
         world.group.pass(.seconds(60))
-        #expect(try accept(5, Self.other) == ended)
+        #expect(try accept(5, Self.other) == expired)
     }
 
-    @Test func `a user who is removed leaves the drive to somebody else, or nothing`() throws {
+    @Test func `removing a user transfers or deletes their drive`() throws {
         let world = try DriveWorld()
-        let file = try world.change(world.put(path("a/b"), makesFolders: true)).item
+        let file = try world.change(world.put(path("a/b"), createsParents: true)).item
         let bob = user("bob")
         #expect(try world.send(RemoveUser(ada, heir: bob)) == .userRemoved)
         #expect(try world.item(path("a/b")) == nil)
         let found = try world.ask(ItemQuery(path("a/b"), in: world.drive, for: bob)).found
         #expect(found?.item == file && found?.role == .manager)
         #expect(try world.group.view.shareNotices(limit: 9).map(\.recipient) == [bob])
-        // The heir leaves, too.
+        // The new owner is removed too.
         let eve = user("eve")
         #expect(try world.send(RemoveUser(ada, heir: eve)) == .userRemoved)
         #expect(try world.ask(ItemQuery(path("a/b"), in: world.drive, for: bob)) == .absent)
         #expect(try world.ask(ItemQuery(path("a/b"), in: world.drive, for: eve)).found != nil)
-        // The name is never given out again.
+        // The name is never reused.
         let create = CreateUser(
             name: ada, isAdministrator: false, password: Self.password, wrappedKey: [9])
         #expect(try world.send(create) == .nameTaken)
 
         let other = try DriveWorld()
         for number in 0..<300 {
-            try other.change(other.put(path("a/\(number)"), makesFolders: true))
+            try other.change(other.put(path("a/\(number)"), createsParents: true))
         }
         #expect(try other.send(RemoveUser(ada, heir: nil)) == .userRemoved)
         #expect(try other.item(path("")) == nil)
-        try other.endRows()
+        try other.expireRows()
         #expect(try other.group.manifestCount(of: other.drive) == 0)
     }
 }

@@ -2,7 +2,7 @@ import Catalog
 import CatalogNames
 import Primitives
 
-/// What commands, queries and answers say of versions, for tests of formats.
+/// Sample commands, queries and answers about versions, for format tests.
 enum VersionSamples {
     private static let id = VersionID(rawValue: 9).numbered
     private static let name = VersionName.number(id)

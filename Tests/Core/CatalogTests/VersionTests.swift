@@ -5,14 +5,14 @@ import Primitives
 import Testing
 
 @Suite struct VersionTests {
-    /// A bucket that keeps what is overwritten or deleted.
+    /// Returns a group whose bucket has versioning enabled.
     private static func keeping() throws -> CatalogGroup {
         let group = try CatalogGroup.withBucket()
         #expect(try group.send(.setVersioning(photos, .enabled)) == .versioningSet)
         return group
     }
 
-    /// What a put or copy is called by clients.
+    /// Returns the version ID that a client sees for a put or copy.
     private static func name(_ result: CommandResult?) throws -> VersionName {
         guard case .stored(let version, _) = result?.read(as: PutObject.Outcome.self) else {
             Issue.record("not stored: \(String(describing: result))")
@@ -29,7 +29,7 @@ import Testing
         .expireVersions(ExpireVersions(bucket: photos, key: key(text)))
     }
 
-    /// By key and the latest first; a delete marker has no tag.
+    /// Lists versions by key and newest first. Delete markers have no ETag.
     private static func listed(
         _ group: CatalogGroup
     ) throws -> [(name: VersionName, tag: ObjectETag?)] {
@@ -41,7 +41,7 @@ import Testing
         }
     }
 
-    @Test func `a bucket keeps nothing until it is told to`() throws {
+    @Test func `a bucket is unversioned by default`() throws {
         let group = try CatalogGroup.withBucket()
         #expect(try Self.name(group.send(put("a", tag: "t1"))) == .null)
         #expect(try Self.name(group.send(put("a", tag: "t2"))) == .null)
@@ -51,17 +51,17 @@ import Testing
         #expect(try group.send(.setVersioning(photos, .never)) == .malformed)
     }
 
-    @Test func `what was there before a bucket kept versions is kept as the null version`() throws {
+    @Test func `an object from before versioning is kept as the null version`() throws {
         let group = try CatalogGroup.withBucket()
         try group.send(put("a", tag: "t1"))
         try group.send(.setVersioning(photos, .enabled))
         let second = try Self.name(group.send(put("a", tag: "t2")))
         #expect(second != .null)
         #expect(try Self.listed(group).map(\.name) == [second, .null])
-        #expect(try group.view.version(.null, of: key("a"), in: photos)?.made == group.time)
+        #expect(try group.view.version(.null, of: key("a"), in: photos)?.created == group.time)
     }
 
-    @Test func `a suspended bucket has one null version of a key, and all that has a number`()
+    @Test func `a suspended bucket keeps one null version and all numbered ones`()
         throws
     {
         let group = try Self.keeping()
@@ -82,7 +82,7 @@ import Testing
         #expect(try Self.listed(group).map(\.name) == [first])
     }
 
-    @Test func `deleting the current version brings the one before back`() throws {
+    @Test func `deleting the current version restores the previous one`() throws {
         let group = try Self.keeping()
         let names = try (1...3).map { try Self.name(group.send(put("a", tag: "t\($0)"))) }
         #expect(try group.send(Self.remove("a", names[1])) == .versionDeleted(wasMarker: false))
@@ -93,7 +93,7 @@ import Testing
         #expect(try Self.listed(group).map(\.name) == [names[0]])
     }
 
-    @Test func `a bucket is empty when its last version has gone, not its last object`() throws {
+    @Test func `a bucket is empty only once all versions and delete markers are gone`() throws {
         let group = try Self.keeping()
         let name = try Self.name(group.send(put("a")))
         let deleted = try group.send(delete("a"))?.read(as: DeleteObject.Outcome.self)
@@ -108,7 +108,7 @@ import Testing
         #expect(try group.send(.deleteBucket(photos)) == .bucketDeleted)
     }
 
-    @Test func `the null version is found by no number, even its own`() throws {
+    @Test func `the null version can't be addressed by its number`() throws {
         let group = try CatalogGroup.withBucket()
         try group.send(put("a"))
         let id = unwrap(try group.view.head(key("a"), in: photos)).version
@@ -122,7 +122,7 @@ import Testing
         #expect(try Self.listed(group).count == 2)
     }
 
-    @Test func `whoever deletes each page before the next meets every version once`() throws {
+    @Test func `deleting each page while listing visits every version once`() throws {
         for limit in 1...4 {
             let group = try CatalogGroup.withBucket()
             for name in ["a", "b"] { try group.send(put(name)) }
@@ -153,14 +153,14 @@ import Testing
         }
     }
 
-    // Versions that go by themselves.
+    // Expiry.
 
-    @Test func `a version goes when another took its place for long enough`() throws {
+    @Test func `a version expires once it has been noncurrent for the lifetime`() throws {
         let group = try Self.keeping()
         try group.send(.setVersionLifetime(photos, .seconds(10)))
         try group.send(put("a", chunks: [chunk(1)], tag: "t1"))
         group.pass(.seconds(60))
-        // However old it was by then.
+        // The lifetime counts from when it was replaced, not from its creation.
         try group.send(put("a", tag: "t2"))
         group.pass(.seconds(9))
         #expect(try group.send(Self.expire("a")) == .versionsExpired(isDone: true))
@@ -169,13 +169,13 @@ import Testing
         #expect(try group.send(Self.expire("a")) == .versionsExpired(isDone: true))
         #expect(try Self.listed(group).map(\.tag) == [tag("t2")])
         #expect(try group.view.chunk(chunk(1).name, in: photos.slot)?.references == 0)
-        // The current version never does.
+        // The current version never expires.
         group.pass(.seconds(1_000))
         try group.send(Self.expire("a"))
         #expect(try Self.listed(group).map(\.tag) == [tag("t2")])
     }
 
-    @Test func `a delete marker goes with the last that it hides`() throws {
+    @Test func `a delete marker expires with the last version that it hides`() throws {
         let group = try Self.keeping()
         try group.send(.setVersionLifetime(photos, .seconds(10)))
         try group.send(put("a"))
@@ -189,7 +189,7 @@ import Testing
         #expect(try group.send(.deleteBucket(photos)) == .bucketDeleted)
     }
 
-    @Test func `one command expires a bounded number of versions and says that there are more`()
+    @Test func `one command expires a bounded number of versions and reports the rest`()
         throws
     {
         let group = try Self.keeping()
@@ -203,7 +203,7 @@ import Testing
         #expect(try Self.listed(group).count == 1)
     }
 
-    @Test func `versions that are due are found behind any number that are not`() throws {
+    @Test func `expired versions are found past any number of newer ones`() throws {
         let group = try Self.keeping()
         try group.send(.setVersionLifetime(photos, .seconds(1_000)))
         for round in 0..<400 {
@@ -213,7 +213,7 @@ import Testing
         let view = group.view
         let all = try view.versions(ListVersions(bucket: photos)).entries.map(\.id)
         let made = try all.map { id in
-            unwrap(try view.version(.number(id), of: key("a"), in: photos)).made
+            unwrap(try view.version(.number(id), of: key("a"), in: photos)).created
         }
         for seconds in stride(from: -5, through: 405, by: 9) {
             let end = Timestamp(milliseconds: 1_000_000) + .seconds(seconds)
@@ -223,7 +223,7 @@ import Testing
         }
     }
 
-    @Test func `whoever looks for versions that are due finds the keys of theirs alone`() throws {
+    @Test func `the expiry scan finds only keys with expired versions`() throws {
         let group = try Self.keeping()
         for name in ["a", "b", "c", "d"] { try group.send(put(name)) }
         for name in ["a", "c"] { try group.send(put(name)) }
@@ -235,7 +235,7 @@ import Testing
                 in: unwrap(group.view.bucket(photos)), after: last, at: group.time, limit: limit)
             return (found.due.map(\.key), found.next)
         }
-        #expect(try due(after: nil, limit: 10).keys.isEmpty, "versions are kept for ever")
+        #expect(try due(after: nil, limit: 10).keys.isEmpty, "versions are kept indefinitely")
         try group.send(.setVersionLifetime(photos, .seconds(10)))
         #expect(try due(after: nil, limit: 10).keys == [key("a"), key("c")])
         let first = try due(after: nil, limit: 2)

@@ -11,33 +11,33 @@ import Testing
             WriteSet(nodes: homes, spares: spares, zoneCount: 1, isReduced: false), homes: homes)
     }
 
-    @Test func `a stand-in for a home known to be down is an exception from the start`() {
+    @Test func `a stand-in for a home that is known to be down is used from the start`() {
         let set = WriteSet(nodes: nodes(1, 2, 4), spares: [], zoneCount: 2, isReduced: false)
         var write = ChunkWrite(set, homes: nodes(1, 2, 3))
         #expect(write.start() == nodes(1, 2, 4))
         for node in nodes(1, 2, 4) { _ = write.stored(by: node) }
-        #expect(write.outcome == .durable(holders: nodes(1, 2, 4), exceptions: nodes(4)))
+        #expect(write.outcome == .durable(holders: nodes(1, 2, 4), standIns: nodes(4)))
     }
 
-    @Test func `three homes that store make the chunk durable, without exceptions`() {
+    @Test func `three homes make the chunk durable without stand-ins`() {
         var write = write(homes: nodes(1, 2, 3), spares: nodes(4, 5))
         #expect(write.start() == nodes(1, 2, 3))
         #expect(write.stored(by: NodeID(2)) == [])
         #expect(write.stored(by: NodeID(1)) == [])
         #expect(write.outcome == .undecided)
         #expect(write.stored(by: NodeID(3)) == [])
-        #expect(write.outcome == .durable(holders: nodes(1, 2, 3), exceptions: []))
+        #expect(write.outcome == .durable(holders: nodes(1, 2, 3), standIns: []))
     }
 
     @Test
-    func `a home that refuses is replaced by the next of the handoff order, named as exception`() {
+    func `a home that refuses is replaced by the next node in handoff order`() {
         var write = write(homes: nodes(1, 2, 3), spares: nodes(5, 4))
         _ = write.start()
         #expect(write.failed(NodeID(1)) == nodes(5))
         _ = write.stored(by: NodeID(2))
         _ = write.stored(by: NodeID(3))
         _ = write.stored(by: NodeID(5))
-        #expect(write.outcome == .durable(holders: nodes(2, 3, 5), exceptions: nodes(5)))
+        #expect(write.outcome == .durable(holders: nodes(2, 3, 5), standIns: nodes(5)))
     }
 
     @Test func `a node that answers twice is counted once`() {
@@ -58,16 +58,16 @@ import Testing
         #expect(write.outcome == .undecided)
     }
 
-    @Test func `a late home may still be the third copy, and its failure calls nobody twice`() {
+    @Test func `a slow home that then fails is replaced only once`() {
         var write = write(homes: nodes(1, 2, 3), spares: nodes(4, 5))
         _ = write.start()
-        #expect(write.isLate(NodeID(1)) == nodes(4))
-        #expect(write.isLate(NodeID(1)) == [])
+        #expect(write.markLate(NodeID(1)) == nodes(4))
+        #expect(write.markLate(NodeID(1)) == [])
         #expect(write.failed(NodeID(1)) == [])
         _ = write.stored(by: NodeID(2))
         _ = write.stored(by: NodeID(3))
         _ = write.stored(by: NodeID(4))
-        #expect(write.outcome == .durable(holders: nodes(2, 3, 4), exceptions: nodes(4)))
+        #expect(write.outcome == .durable(holders: nodes(2, 3, 4), standIns: nodes(4)))
     }
 
     @Test func `two dead nodes of five leave just enough`() {
@@ -76,10 +76,10 @@ import Testing
         #expect(write.failed(NodeID(1)) == nodes(4))
         #expect(write.failed(NodeID(2)) == nodes(5))
         for node in nodes(3, 4, 5) { _ = write.stored(by: node) }
-        #expect(write.outcome == .durable(holders: nodes(3, 4, 5), exceptions: nodes(4, 5)))
+        #expect(write.outcome == .durable(holders: nodes(3, 4, 5), standIns: nodes(4, 5)))
     }
 
-    @Test func `with three dead of five nothing is promised`() {
+    @Test func `with three of five nodes dead, the write fails`() {
         var write = write(homes: nodes(1, 2, 3), spares: nodes(4, 5))
         _ = write.start()
         _ = write.failed(NodeID(1))
@@ -89,7 +89,7 @@ import Testing
         #expect(write.outcome == .unavailable(holders: []))
     }
 
-    @Test func `too few nodes with room are told from too few nodes`() {
+    @Test func `full disks are distinguished from unavailable nodes`() {
         var full = write(homes: nodes(1, 2, 3), spares: nodes(4, 5))
         _ = full.start()
         #expect(full.refusedFull(NodeID(1)) == nodes(4))
@@ -108,7 +108,7 @@ import Testing
     }
 
     @Test(arguments: 0..<400)
-    func `whatever order answers come in, durable means enough different nodes that were asked`(
+    func `in any order of responses, a durable chunk has enough distinct holders`(
         seed: UInt64
     ) {
         var random = SeededGenerator(seed: seed)
@@ -128,20 +128,20 @@ import Testing
                 full += 1
                 sends = write.refusedFull(node)
             case 1:
-                sends = write.isLate(node)
+                sends = write.markLate(node)
                 answers.append(node)
             default:
                 holders.insert(node)
                 sends = write.stored(by: node)
             }
-            #expect(Set(sends).isDisjoint(with: asked), "nobody is asked twice")
+            #expect(Set(sends).isDisjoint(with: asked), "no node is tried twice")
             asked += sends
             answers += sends
         }
         switch write.outcome {
-        case .durable(let found, let exceptions):
+        case .durable(let found, let standIns):
             #expect(Set(found) == holders && found.count == 3)
-            #expect(Set(exceptions) == holders.subtracting(homes))
+            #expect(Set(standIns) == holders.subtracting(homes))
         case .unavailable(let found): #expect(Set(found) == holders && found.count < 3)
         case .diskFull(let found):
             #expect(Set(found) == holders && found.count < 3)

@@ -11,11 +11,11 @@ import Wire
     func `frames and tags add up`(plain: Int, frames: Int, sealed: Int) throws {
         let layout = try #require(SealedLayout(plainBytes: plain))
         #expect(layout.frameCount == frames)
-        #expect(layout.maxSealedBytes == sealed)
+        #expect(plain + layout.frameCount * SealedLayout.tagBytes == sealed)
     }
 
     @Test(arguments: [-1, 0, (16 << 20) + 1])
-    func `a chunk that cannot be has no layout`(plain: Int) {
+    func `an invalid chunk size has no layout`(plain: Int) {
         #expect(SealedLayout(plainBytes: plain) == nil)
     }
 
@@ -45,7 +45,7 @@ import Wire
         lengths.map { SealedFrame(sealedBytes: $0, checksum: 1) }
     }
 
-    @Test func `a run of frames lies behind those before it`() {
+    @Test func `a range of frames starts after the preceding frames`() {
         let frames = self.frames([65_552, 17, 300])
         #expect(frames.sealedBytes == 65_869)
         #expect(frames.sealedRange(ofFrames: 0..<1) == 0..<65_552)
@@ -54,7 +54,7 @@ import Wire
     }
 
     @Test(arguments: [0, 16, 65_553, UInt32.max])
-    func `a length that no sealed frame has is refused`(length: UInt32) {
+    func `an invalid frame length is rejected`(length: UInt32) {
         var writer = ByteWriter()
         SealedFrame(sealedBytes: length, checksum: 7).encode(into: &writer)
         #expect(throws: FormatError.self) {
@@ -73,7 +73,7 @@ import Wire
             SealedFrame(sealedBytes: 17, checksum: 0x0506_0708),
         ])
 
-    @Test func `the bytes of a header are for ever`() {
+    @Test func `the encoding of a chunk header is stable`() {
         let header = SegmentFormat.header(of: self.record, segment: 3, offset: 8192)
         #expect(
             Hex.encode(header)
@@ -84,7 +84,7 @@ import Wire
         #expect(self.record.recordBytes == 69_632)
     }
 
-    @Test func `a header is read where it was written and nowhere else`() throws {
+    @Test func `a header is valid only at the location where it was written`() throws {
         let header = SegmentFormat.header(of: self.record, segment: 3, offset: 8192)[...]
         #expect(
             try SegmentFormat.readHeader(header, segment: 3, offset: 8192) == .chunk(self.record))
@@ -103,7 +103,7 @@ import Wire
             .init(name: ChunkName(incarnation: 1, counter: 2), slot: Slot(rawValue: 3)),
         ])
 
-    @Test func `the bytes of tombstones are for ever`() {
+    @Test func `the encoding of tombstones is stable`() {
         let record = SegmentFormat.record(of: self.tombstones, segment: 3, offset: 8192)
         #expect(
             Hex.encode(record.prefix(56))
@@ -115,7 +115,7 @@ import Wire
     }
 
     @Test(arguments: [1, 2, 199, 200])
-    func `tombstones are read back where they were written, and nowhere else`(count: Int) throws {
+    func `tombstones are valid only at the location where they were written`(count: Int) throws {
         let tombstones = SegmentFormat.Tombstones(
             deletedAt: Timestamp(milliseconds: 4),
             chunks: (0..<count).map {
@@ -134,7 +134,7 @@ import Wire
     }
 
     @Test(arguments: [false, true])
-    func `no changed byte of a header goes unseen, and no input traps`(isTombstone: Bool) {
+    func `every flipped bit in a header is detected, and no input traps`(isTombstone: Bool) {
         let record = SegmentFormat.record(of: self.tombstones, segment: 3, offset: 0)
         let header =
             isTombstone
@@ -167,7 +167,7 @@ import Wire
 @Suite struct StoreMessageTests {
     private let name = ChunkName(incarnation: 1, counter: 2)
 
-    @Test func `requests survive the wire`() throws {
+    @Test func `requests round-trip through their encoding`() throws {
         let put = PutChunkRequest(
             name: self.name, slot: Slot(rawValue: 0x0102),
             frames: [SealedFrame(sealedBytes: 17, checksum: 5)])
@@ -184,7 +184,7 @@ import Wire
     @Test(arguments: [
         PutChunkAnswer.stored, .checksumMismatch(frame: 3), .full, .overloaded, .device("EIO"),
     ])
-    func `put answers survive the wire`(answer: PutChunkAnswer) throws {
+    func `put responses round-trip through their encoding`(answer: PutChunkAnswer) throws {
         #expect(try PutChunkAnswer(decoding: answer.encoded) == answer)
     }
 
@@ -192,11 +192,11 @@ import Wire
         ReadChunkAnswer.found(chunkSealedBytes: 17, frameLengths: [17]),
         .found(chunkSealedBytes: 65_569, frameLengths: [0, 17]), .missing, .device("EIO"),
     ])
-    func `read answers survive the wire`(answer: ReadChunkAnswer) throws {
+    func `read responses round-trip through their encoding`(answer: ReadChunkAnswer) throws {
         #expect(try ReadChunkAnswer(decoding: answer.encoded) == answer)
     }
 
-    @Test func `the bytes of an answer to a read are for ever`() {
+    @Test func `the encoding of a read response is stable`() {
         let answer = ReadChunkAnswer.found(chunkSealedBytes: 65_569, frameLengths: [65_552, 0])
         #expect(
             Hex.encode(answer.encoded)
@@ -204,7 +204,7 @@ import Wire
     }
 
     @Test(arguments: [0, 257])
-    func `a put of no frames, or of more than a chunk has, is refused`(count: Int) {
+    func `a put with zero or too many frames is rejected`(count: Int) {
         let frame = SealedFrame(sealedBytes: 17, checksum: 5)
         let put = PutChunkRequest(
             name: self.name, slot: Slot(rawValue: 0),
@@ -212,7 +212,7 @@ import Wire
         #expect(throws: FormatError.self) { try PutChunkRequest(decoding: put.encoded) }
     }
 
-    @Test func `no bytes make a message's reader trap`() {
+    @Test func `no input makes a message decoder trap`() {
         var random = SeededGenerator(seed: 6)
         let put = PutChunkRequest(
             name: self.name, slot: Slot(rawValue: 0),

@@ -1,24 +1,25 @@
 import Consensus
 import Primitives
 
-/// One replica on the bench, with the test in the place of its peers, its disk and its clients.
+/// A single replica, for which the test plays the peers, the disk and the clients.
 struct Bench {
     var replica: RaftReplica
 
-    /// A voter of a group of nodes 1 to `voters`, with entries of these terms in its log.
+    /// Creates a voter in a group of nodes 1...`voters`, whose log has entries with the given
+    /// terms.
     init(
         node: UInt32 = 1, voters: UInt32 = 3, term: UInt64 = 0, vote: UInt32? = nil,
         commit: UInt64 = 0, entryTerms: [UInt64] = [], applied: UInt64 = 0,
-        adjust: (inout RaftConfiguration) -> Void = { _ in }
+        adjust: (inout RaftSettings) -> Void = { _ in }
     ) {
-        var configuration = RaftConfiguration(
+        var settings = RaftSettings(
             node: NodeID(node), voters: (1...voters).map { NodeID($0) }, seed: UInt64(node))
-        configuration.heartbeatTicks = 2
-        configuration.electionTicks = 10
-        configuration.maximumEntryBytes = 1000
-        adjust(&configuration)
+        settings.heartbeatTicks = 2
+        settings.electionTicks = 10
+        settings.maxEntryBytes = 1000
+        adjust(&settings)
         self.replica = RaftReplica(
-            configuration: configuration,
+            settings: settings,
             hardState: HardState(
                 term: Term(term), vote: vote.map { NodeID($0) }, commit: LogIndex(commit)),
             log: RestoredLog(
@@ -26,7 +27,7 @@ struct Bench {
             applied: LogIndex(applied))
     }
 
-    /// Consecutive entries of these terms behind `anchor`.
+    /// Returns consecutive entries with the given terms, following `anchor`.
     static func entries(
         _ terms: [UInt64], after anchor: LogAnchor = .zero, text: String = "x"
     ) -> [Entry] {
@@ -50,10 +51,10 @@ struct Bench {
             term: self.replica.term.rawValue)
     }
 
-    /// Answers a heartbeat.
+    /// Delivers a heartbeat response.
     mutating func answer(mayTakeOver: Bool = true, from: UInt32) {
         self.receive(
-            .heartbeatAnswer(HeartbeatAnswer(readPosition: 0, mayTakeOver: mayTakeOver)),
+            .heartbeatResponse(HeartbeatResponse(readPosition: 0, mayTakeOver: mayTakeOver)),
             from: from, term: self.replica.term.rawValue)
     }
 
@@ -66,7 +67,7 @@ struct Bench {
             from: from, term: term)
     }
 
-    /// Drains, and reports the write as durable.
+    /// Drains the effects and reports the write as durable.
     @discardableResult
     mutating func settle() -> Effects {
         let effects = self.replica.drain()
@@ -74,21 +75,21 @@ struct Bench {
         return effects
     }
 
-    /// Makes the replica the leader of its next term, with the votes of 2 and (of five) 3. Its
-    /// no-op is durable here and nowhere else.
+    /// Elects the replica in its next term, with the vote of node 2 (and 3, in a group of five).
+    /// Its no-op is durable only locally.
     mutating func lead() {
         let voters: [UInt32] = self.replica.configuredVoters > 3 ? [2, 3] : [2]
         self.replica.step(.campaign)
         let campaign = self.replica.term.next
         for voter in voters {
             self.receive(
-                .preVoteAnswer(PreVoteAnswer(campaignTerm: campaign, granted: true)),
+                .preVoteResponse(PreVoteResponse(campaignTerm: campaign, granted: true)),
                 from: voter, term: self.replica.term.rawValue)
         }
         self.settle()
         for voter in voters {
             self.receive(
-                .voteAnswer(VoteAnswer(granted: true)), from: voter, term: campaign.rawValue)
+                .voteResponse(VoteResponse(granted: true)), from: voter, term: campaign.rawValue)
         }
         self.settle()
     }
@@ -103,7 +104,7 @@ extension RaftReplica {
 }
 
 extension Effects {
-    /// All messages, with whatever is held for the disk.
+    /// All messages, including those that wait for the write.
     var allMessages: [RaftMessage.Body] {
         (self.heartbeats + self.messages + (self.write?.messages ?? [])).map(\.message.body)
     }

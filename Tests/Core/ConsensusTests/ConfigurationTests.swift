@@ -9,7 +9,7 @@ struct ConfigurationTests {
     private static let joint = Configuration(
         voters: nodes(4, 2, 1), outgoingVoters: nodes(1, 2, 3), learners: nodes(3, 7))
 
-    @Test func `a configuration has the bytes it always had`() throws {
+    @Test func `the encoding of a configuration is stable`() throws {
         let bytes: [UInt8] = [
             1,
             3, 0, 0, 0, 1, 0, 0, 0, 2, 0, 0, 0, 4, 0, 0, 0,
@@ -21,7 +21,7 @@ struct ConfigurationTests {
         #expect("\(Self.joint)" == "1,2,4 out=1,2,3 learn=3,7")
     }
 
-    @Test func `bytes that no group can have are refused, and none make the reader stop`() {
+    @Test func `malformed configurations are rejected without trapping`() {
         let good = Self.joint.encoded
         var generator = SeededGenerator(seed: 11)
         for _ in 0..<5000 {
@@ -33,13 +33,13 @@ struct ConfigurationTests {
             bytes.removeLast(Int(generator.next() % 5))
             guard let read = try? Configuration(decoding: bytes) else { continue }
             #expect(read.isWellFormed)
-            #expect(read.encoded == bytes, "one form for each configuration")
+            #expect(read.encoded == bytes, "the encoding is canonical")
         }
         let learningVoter = Configuration(voters: Self.nodes(1), learners: Self.nodes(1))
         #expect(throws: FormatError.self) { try Configuration(decoding: learningVoter.encoded) }
     }
 
-    @Test func `an entry with a configuration that no group can have is refused`() throws {
+    @Test func `an entry with a malformed configuration is rejected`() throws {
         let entry = Entry(
             after: .zero, term: Term(1), kind: .configuration,
             payload: Configuration.unknown.encoded)
@@ -52,7 +52,7 @@ struct ConfigurationTests {
         }
     }
 
-    @Test func `learners come and go in one step, voters in two`() {
+    @Test func `learners change in one step, voters in two`() {
         let now = Configuration(voters: Self.nodes(1, 2, 3), learners: Self.nodes(4))
         #expect(
             now.step(toVoters: Self.nodes(3, 2, 1), learners: Self.nodes(5))

@@ -1,34 +1,34 @@
 import Consensus
 import Primitives
 
-/// How effects read in a trace.
+/// Formats effects for the traces of test scripts.
 enum Describe {
     static func message(_ message: RaftMessage) -> String {
         switch message.body {
         case .preVoteRequest(let request):
-            "would-vote? term=\(message.term) last=\(request.last)"
-        case .preVoteAnswer(let answer):
-            "would-vote  term=\(message.term) \(answer.granted ? "yes" : "no")"
+            "pre-vote? term=\(message.term) last=\(request.last)"
+        case .preVoteResponse(let answer):
+            "pre-vote  term=\(message.term) \(answer.granted ? "yes" : "no")"
         case .voteRequest(let request):
             "vote? term=\(message.term) last=\(request.last)"
-                + (request.isHandover ? " handover" : "")
-        case .voteAnswer(let answer):
+                + (request.isTransfer ? " transfer" : "")
+        case .voteResponse(let answer):
             "vote  term=\(message.term) \(answer.granted ? "granted" : "refused")"
         case .append(let append):
             "append term=\(message.term) after=\(append.previous) commit=\(append.commit)"
                 + append.entries.map { " " + Self.entry($0) }.joined()
         case .appendAccepted(let answer):
             "accepted term=\(message.term) match=\(answer.match)"
-        case .appendRefused(let answer):
-            "refused term=\(message.term) after=\(answer.previous) hint=\(answer.hint)"
+        case .appendRejected(let answer):
+            "rejected term=\(message.term) after=\(answer.previous) hint=\(answer.hint)"
                 + (answer.hasLostEntries ? " lost" : "")
         case .heartbeat(let heartbeat):
             "heartbeat term=\(message.term) commit=\(heartbeat.commit)"
                 + (heartbeat.readPosition > 0 ? " read=\(heartbeat.readPosition)" : "")
-        case .heartbeatAnswer(let answer):
-            "alive term=\(message.term)"
+        case .heartbeatResponse(let answer):
+            "heartbeat-response term=\(message.term)"
                 + (answer.readPosition > 0 ? " read=\(answer.readPosition)" : "")
-                + (answer.mayTakeOver ? "" : " stays")
+                + (answer.mayTakeOver ? "" : " no-transfer")
         case .timeoutNow: "timeout-now term=\(message.term)"
         case .newerTerm: "newer-term term=\(message.term)"
         case .snapshotOffer(let offer): "offer term=\(message.term) state=\(offer.anchor)"
@@ -50,7 +50,7 @@ enum Describe {
             words.append("term=\(state.term)")
             if let vote = state.vote { words.append("vote=\(vote)") }
             words.append("commit=\(state.commit)")
-            if let end = state.remembered { words.append("remembered=\(end)") }
+            if let end = state.recoveryTarget { words.append("recovery-target=\(end)") }
         }
         words += write.entries.map { Self.entry($0) }
         return words.isEmpty ? [] : ["persist \(words.joined(separator: " "))"]
@@ -61,27 +61,27 @@ enum Describe {
         return "\(change.role) term=\(change.term)\(change.role == .leader ? "" : leader)"
     }
 
-    static func proposal(_ answer: ProposalAnswer) -> String {
+    static func proposal(_ answer: ProposalResult) -> String {
         switch answer.outcome {
         case .appended(_, let first): "proposal #\(answer.ticket) at \(first)"
         case .refused(let refusal): "proposal #\(answer.ticket) refused: \(Self.refusal(refusal))"
         }
     }
 
-    static func read(_ answer: ReadAnswer) -> String {
+    static func read(_ answer: ReadIndexResult) -> String {
         switch answer.outcome {
         case .ready(let index): "read #\(answer.ticket) at \(index)"
         case .refused(let refusal): "read #\(answer.ticket) refused: \(Self.refusal(refusal))"
         }
     }
 
-    private static func refusal(_ refusal: Refusal) -> String {
+    private static func refusal(_ refusal: RaftRefusal) -> String {
         switch refusal {
         case .notLeader(let hint): "not leader, \(hint.map { "perhaps \($0)" } ?? "no hint")"
-        case .handingOver(let to): "handing over to \(to)"
+        case .transferringLeadership(let to): "transferring leadership to \(to)"
         case .overloaded: "overloaded"
         case .changing: "changing"
-        case .malformedConfiguration: "no group can be so"
+        case .malformedConfiguration: "malformed configuration"
         case .tooLarge(let limit): "larger than \(limit) bytes"
         }
     }

@@ -4,14 +4,14 @@ import Testing
 import Wire
 
 struct EntryTests {
-    @Test func `the chain is the one it always was`() {
+    @Test func `the chain hash is stable`() {
         let first = Entry(after: .zero, term: Term(1), kind: .noop, payload: [])
         let second = Entry(
             after: first.anchor, term: Term(2), kind: .command, payload: Array("twelve bytes".utf8))
         #expect([first.chain, second.chain] == [0x8e6f_ebd8_4c86_b88c, 0xe11d_67b6_73bf_1da2])
     }
 
-    @Test func `an entry follows only what it was made for`() {
+    @Test func `an entry follows only its own predecessor`() {
         let first = Entry(after: .zero, term: Term(2), kind: .noop, payload: [])
         let second = Entry(after: first.anchor, term: Term(2), kind: .command, payload: [1, 2, 3])
         #expect(first.follows(.zero))
@@ -24,7 +24,7 @@ struct EntryTests {
         #expect(!second.follows(laterTerm))
     }
 
-    @Test func `every bit of an entry counts in its chain`() {
+    @Test func `every bit of an entry affects its chain hash`() {
         let payload = (0..<21).map { UInt8($0 * 11) }
         let entry = Entry(after: .zero, term: Term(1), kind: .command, payload: payload)
         for bit in 0..<payload.count * 8 {
@@ -45,7 +45,7 @@ struct EntryTests {
         #expect(!longer.follows(.zero))
     }
 
-    @Test func `an entry in a row of the log reads back as it was`() throws {
+    @Test func `an entry round-trips through its encoding`() throws {
         let entry = Entry(after: .zero, term: Term(4), kind: .command, payload: [9, 8, 7])
         var writer = ByteWriter()
         entry.encode(into: &writer)

@@ -4,9 +4,9 @@ import Testing
 import Wire
 
 struct FollowerTests {
-    @Test func `a late write does not speak for the entry that replaced its own`() {
+    @Test func `a late write acknowledgement does not count for a replaced entry`() {
         // The append ABA race: index 2 holds an entry of term 1, then one of term 2, then the first
-        // one again, and only the first write is durable.
+        // again, and only the first write is durable.
         var bench = Bench(term: 1, entryTerms: [1])
         let first = Bench.entries([1])
         let old = Bench.entries([1], after: first[0].anchor, text: "old")
@@ -27,7 +27,7 @@ struct FollowerTests {
         #expect(bench.replica.status.persisted == LogIndex(2))
     }
 
-    @Test func `one token speaks for all writes before it, an old one for nothing new`() {
+    @Test func `a token covers all earlier writes, and a stale token changes nothing`() {
         var bench = Bench(term: 1)
         let entries = Bench.entries([1, 1])
         bench.append([entries[0]], term: 1)
@@ -40,7 +40,7 @@ struct FollowerTests {
         #expect(bench.replica.status.persisted == LogIndex(2))
     }
 
-    @Test func `a late append does not cut off what came after it`() {
+    @Test func `a delayed append does not truncate later entries`() {
         var bench = Bench(term: 1)
         let entries = Bench.entries([1, 1, 1])
         bench.append(entries, term: 1)
@@ -52,7 +52,7 @@ struct FollowerTests {
         #expect(effects.allMessages == [.appendAccepted(AppendAccepted(match: LogIndex(1)))])
     }
 
-    @Test func `an acknowledgement waits for its entries, and a repeated one for the same disk`() {
+    @Test func `acknowledgements wait for the write, even for a duplicate append`() {
         var bench = Bench(term: 1)
         let entries = Bench.entries([1])
         let accepted = RaftMessage.Body.appendAccepted(AppendAccepted(match: LogIndex(1)))
@@ -68,22 +68,22 @@ struct FollowerTests {
         #expect(again.write?.messages.map(\.message.body) == [accepted])
     }
 
-    @Test func `the commit index goes no further than what the append vouches for`() {
+    @Test func `the commit index does not pass the end of the append`() {
         // The log may hold entries beyond the append that the leader does not have (thesis §3.5).
         var bench = Bench(term: 1, entryTerms: [1, 1, 1])
         bench.append([], after: Bench.entries([1])[0].anchor, commit: 3, term: 2)
         #expect(bench.replica.commit == LogIndex(1))
     }
 
-    @Test func `a refusal names the last position that the logs may share`() {
+    @Test func `a rejection names the last position at which the logs may match`() {
         var bench = Bench(term: 6, entryTerms: [1, 1, 4, 4, 5, 5])
         let previous = LogAnchor(
             position: LogPosition(term: Term(4), index: LogIndex(6)), chain: 0)
         bench.append([], after: previous, term: 6)
         #expect(
             bench.replica.drain().allMessages == [
-                .appendRefused(
-                    AppendRefused(
+                .appendRejected(
+                    AppendRejected(
                         previous: LogIndex(6),
                         hint: LogPosition(term: Term(4), index: LogIndex(4))))
             ])
@@ -91,12 +91,12 @@ struct FollowerTests {
 
     @Test func `a vote survives a restart, and is not given twice`() {
         let request = VoteRequest(
-            last: LogPosition(term: Term(9), index: LogIndex(9)), isHandover: false)
+            last: LogPosition(term: Term(9), index: LogIndex(9)), isTransfer: false)
         var bench = Bench(term: 4, vote: 2)
         bench.receive(.voteRequest(request), from: 3, term: 4)
-        #expect(bench.settle().allMessages == [.voteAnswer(VoteAnswer(granted: false))])
+        #expect(bench.settle().allMessages == [.voteResponse(VoteResponse(granted: false))])
         bench.receive(.voteRequest(request), from: 2, term: 4)
-        #expect(bench.settle().allMessages == [.voteAnswer(VoteAnswer(granted: true))])
+        #expect(bench.settle().allMessages == [.voteResponse(VoteResponse(granted: true))])
         bench.receive(.voteRequest(request), from: 3, term: 5)
         let effects = bench.replica.drain()
         #expect(
@@ -105,7 +105,7 @@ struct FollowerTests {
         #expect(effects.messages.isEmpty)
         #expect(
             effects.write?.messages.map(\.message.body)
-                == [.voteAnswer(VoteAnswer(granted: true))])
+                == [.voteResponse(VoteResponse(granted: true))])
     }
 
     @Test(arguments: [
@@ -119,37 +119,38 @@ struct FollowerTests {
     ) {
         var bench = Bench(term: 3, entryTerms: [1, 1, 2])
         bench.receive(
-            .voteRequest(VoteRequest(last: last, isHandover: false)), from: 2, term: 4)
-        #expect(bench.replica.drain().allMessages == [.voteAnswer(VoteAnswer(granted: granted))])
+            .voteRequest(VoteRequest(last: last, isTransfer: false)), from: 2, term: 4)
+        #expect(
+            bench.replica.drain().allMessages == [.voteResponse(VoteResponse(granted: granted))])
     }
 
-    @Test func `a question about a vote changes nothing`() {
+    @Test func `a pre-vote request changes no state`() {
         var bench = Bench(term: 3)
-        let request = VoteRequest(last: .zero, isHandover: false)
+        let request = VoteRequest(last: .zero, isTransfer: false)
         bench.receive(.preVoteRequest(request), from: 2, term: 8)
         let effects = bench.replica.drain()
         #expect(bench.replica.term == Term(3))
         #expect(effects.write == nil)
         #expect(
             effects.allMessages
-                == [.preVoteAnswer(PreVoteAnswer(campaignTerm: Term(9), granted: true))])
+                == [.preVoteResponse(PreVoteResponse(campaignTerm: Term(9), granted: true))])
     }
 
-    @Test func `who hears a leader answers no candidate but the leader's own`() {
+    @Test func `a follower with an active leader votes only in a leadership transfer`() {
         var bench = Bench(term: 3)
         bench.receive(.heartbeat(Heartbeat(commit: .zero, readPosition: 0)), from: 2, term: 3)
         bench.settle()
-        let request = VoteRequest(last: .zero, isHandover: false)
+        let request = VoteRequest(last: .zero, isTransfer: false)
         bench.receive(.preVoteRequest(request), from: 3, term: 3)
         bench.receive(.voteRequest(request), from: 3, term: 9)
         #expect(bench.replica.drain().isEmpty)
         #expect(bench.replica.term == Term(3))
         bench.receive(
-            .voteRequest(VoteRequest(last: .zero, isHandover: true)), from: 3, term: 9)
-        #expect(bench.replica.drain().allMessages == [.voteAnswer(VoteAnswer(granted: true))])
+            .voteRequest(VoteRequest(last: .zero, isTransfer: true)), from: 3, term: 9)
+        #expect(bench.replica.drain().allMessages == [.voteResponse(VoteResponse(granted: true))])
     }
 
-    @Test func `forgetting anybody but the leader changes nothing`() {
+    @Test func `forgetting a node other than the leader changes nothing`() {
         var bench = Bench(term: 3)
         bench.receive(.heartbeat(Heartbeat(commit: .zero, readPosition: 0)), from: 2, term: 3)
         bench.settle()
@@ -160,10 +161,9 @@ struct FollowerTests {
         #expect(bench.replica.role == .preCandidate)
     }
 
-    @Test func `a restarted replica hands out what is committed and not applied, in bounded parts`()
-    {
+    @Test func `a restarted replica emits its unapplied committed entries in bounded batches`() {
         var bench = Bench(term: 1, commit: 5, entryTerms: [1, 1, 1, 1, 1, 1], applied: 1) {
-            $0.maximumApplyingBytes = 66
+            $0.maxApplyingBytes = 66
         }
         #expect(bench.replica.drain().apply.map(\.index) == [2, 3].map { LogIndex($0) })
         #expect(bench.replica.drain().apply.isEmpty)
@@ -173,8 +173,8 @@ struct FollowerTests {
         #expect(bench.replica.drain().apply.map(\.index) == [LogIndex(5)])
     }
 
-    @Test func `a follower that cannot keep up with applying takes no more`() {
-        var bench = Bench(term: 1) { $0.maximumUnappliedBytes = 2000 }
+    @Test func `a follower drops appends while its apply backlog is too large`() {
+        var bench = Bench(term: 1) { $0.maxUnappliedBytes = 2000 }
         let large = String(repeating: "x", count: 900)
         let entries = Bench.entries([1, 1, 1, 1], text: large)
         bench.append(Array(entries[..<3]), commit: 3, term: 1)
@@ -187,7 +187,7 @@ struct FollowerTests {
         #expect(bench.replica.status.last.index == LogIndex(4))
     }
 
-    @Test func `a history that is not ours at the same position is a fault`() {
+    @Test func `a different chain hash at the same position is an error`() {
         var bench = Bench(term: 1, entryTerms: [1])
         let other = Bench.entries([1], text: "other")[0]
         bench.append([], after: other.anchor, term: 1)
@@ -195,14 +195,14 @@ struct FollowerTests {
         let error = ReplicaError.diverged(
             at: ours.position, peer: NodeID(2), ours: ours.chain, theirs: other.chain)
         let effects = bench.replica.drain()
-        #expect(effects.faults == [error])
+        #expect(effects.errors == [error])
         #expect(effects.allMessages.isEmpty)
 
         bench.append([other], term: 1)
-        #expect(bench.replica.drain().faults == [error])
+        #expect(bench.replica.drain().errors == [error])
     }
 
-    @Test func `entries that do not follow one another are not taken`() {
+    @Test func `entries with a wrong chain hash are rejected`() {
         var bench = Bench(term: 1)
         let entry = Bench.entries([1])[0]
         let forged = Entry(
@@ -210,32 +210,32 @@ struct FollowerTests {
             chain: entry.chain)
         bench.append([forged], term: 1)
         #expect(
-            bench.replica.drain().faults
+            bench.replica.drain().errors
                 == [.malformedEntries(from: NodeID(2), after: .zero)])
         #expect(bench.replica.status.last == .zero)
     }
 
-    @Test func `what is committed is not replaced, whoever asks`() {
+    @Test func `committed entries are never replaced`() {
         var bench = Bench(term: 2, commit: 1, entryTerms: [1, 1])
         let other = Bench.entries([2], text: "other")[0]
         bench.append([other], term: 2)
-        #expect(bench.replica.drain().faults.isEmpty, "behind the commit: an old message")
+        #expect(bench.replica.drain().errors.isEmpty, "a stale message below the commit index")
         #expect(bench.replica.status.last.index == LogIndex(2))
     }
 
-    @Test func `a leader that counts on entries we lost is told by a fault`() {
+    @Test func `a heartbeat that relies on lost entries is an error`() {
         var bench = Bench(term: 2, entryTerms: [1])
         bench.receive(
             .heartbeat(Heartbeat(commit: LogIndex(5), readPosition: 0)), from: 2, term: 2)
         #expect(
-            bench.replica.drain().faults == [
+            bench.replica.drain().errors == [
                 .entriesLost(
                     leader: NodeID(2), commit: LogIndex(5),
                     last: LogPosition(term: Term(1), index: LogIndex(1)))
             ])
     }
 
-    @Test func `a snapshot is installed only where the log does not lead by itself`() {
+    @Test func `a snapshot is installed only if it is ahead of the log`() {
         let entries = Bench.entries([1, 1, 2])
         let bench = Bench(term: 2, vote: 2, commit: 1, entryTerms: [1, 1, 2], applied: 1)
         #expect(bench.replica.restart(installing: entries[0].anchor) == nil, "committed here")
@@ -254,14 +254,14 @@ struct FollowerTests {
         #expect(other?.applied == LogIndex(2))
     }
 
-    @Test func `an echo is not heard`() {
+    @Test func `a replica ignores its own messages`() {
         var bench = Bench(term: 2)
         bench.receive(.newerTerm, from: 1, term: 50)
         #expect(bench.replica.term == Term(2))
         #expect(bench.replica.drain().isEmpty)
     }
 
-    @Test func `a leader from a configuration that we have not applied is followed`() {
+    @Test func `a replica follows a leader that is not in its configuration yet`() {
         var bench = Bench(term: 2)
         bench.append(Bench.entries([3]), from: 9, term: 3)
         #expect(bench.replica.leader == NodeID(9))
@@ -270,21 +270,21 @@ struct FollowerTests {
             effects.allMessages == [.appendAccepted(AppendAccepted(match: LogIndex(1)))])
     }
 
-    @Test func `answers of who has no vote decide nothing`() {
+    @Test func `votes from non-voters are not counted`() {
         var bench = Bench(term: 2)
         bench.replica.step(.campaign)
         for stranger: UInt32 in 7...9 {
             bench.receive(
-                .preVoteAnswer(PreVoteAnswer(campaignTerm: Term(3), granted: true)),
+                .preVoteResponse(PreVoteResponse(campaignTerm: Term(3), granted: true)),
                 from: stranger, term: 2)
         }
         #expect(bench.replica.role == .preCandidate)
     }
 
-    @Test func `no message makes a replica stop`() {
+    @Test func `no message crashes a replica`() {
         var generator = SeededGenerator(seed: 5)
         var bench = Bench(term: 2, entryTerms: [1, 1, 2])
-        var believed = 0
+        var handled = 0
         for round in 0..<20_000 {
             if round % 500 == 0 {
                 bench = Bench(term: 2, entryTerms: [1, 1, 2])
@@ -295,9 +295,9 @@ struct FollowerTests {
                 body, from: UInt32(generator.next() % 5),
                 term: bench.replica.term.rawValue &+ generator.next() % 3 &- 1)
             bench.tick(Int(generator.next() % 2))
-            if !bench.settle().isEmpty { believed += 1 }
+            if !bench.settle().isEmpty { handled += 1 }
         }
-        #expect(believed > 2000)
+        #expect(handled > 2000)
     }
 
     private static func anyBody(_ generator: inout SeededGenerator) -> RaftMessage.Body {
@@ -306,10 +306,10 @@ struct FollowerTests {
         func position() -> LogPosition { LogPosition(term: Term(small()), index: index()) }
         let flag = small() < 3
         switch generator.next() % 12 {
-        case 0: return .preVoteRequest(VoteRequest(last: position(), isHandover: flag))
-        case 1: return .preVoteAnswer(PreVoteAnswer(campaignTerm: Term(small()), granted: flag))
-        case 2: return .voteRequest(VoteRequest(last: position(), isHandover: flag))
-        case 3: return .voteAnswer(VoteAnswer(granted: flag))
+        case 0: return .preVoteRequest(VoteRequest(last: position(), isTransfer: flag))
+        case 1: return .preVoteResponse(PreVoteResponse(campaignTerm: Term(small()), granted: flag))
+        case 2: return .voteRequest(VoteRequest(last: position(), isTransfer: flag))
+        case 3: return .voteResponse(VoteResponse(granted: flag))
         case 4, 5:
             let known = Bench.entries([1, 1, 2])
             let previous = flag ? known[Int(small() % 3)].anchor : .zero
@@ -317,9 +317,10 @@ struct FollowerTests {
             let entries = Bench.entries(terms, after: previous)
             return .append(Append(previous: previous, entries: entries, commit: index()))
         case 6: return .appendAccepted(AppendAccepted(match: index()))
-        case 7: return .appendRefused(AppendRefused(previous: index(), hint: position()))
+        case 7: return .appendRejected(AppendRejected(previous: index(), hint: position()))
         case 8: return .heartbeat(Heartbeat(commit: index(), readPosition: small()))
-        case 9: return .heartbeatAnswer(HeartbeatAnswer(readPosition: small(), mayTakeOver: flag))
+        case 9:
+            return .heartbeatResponse(HeartbeatResponse(readPosition: small(), mayTakeOver: flag))
         case 10:
             let anchor = LogAnchor(position: position(), chain: small())
             return .snapshotOffer(SnapshotOffer(snapshot: SnapshotID(small()), anchor: anchor))

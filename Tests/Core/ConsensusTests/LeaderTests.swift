@@ -3,7 +3,7 @@ import Primitives
 import Testing
 
 struct LeaderTests {
-    @Test func `an entry of an earlier term is not committed by counting who holds it`() {
+    @Test func `an entry of an earlier term is not committed by counting replicas`() {
         // Raft paper §5.4.2 and figure 8.
         var bench = Bench(voters: 5, term: 3, entryTerms: [1, 2])
         bench.lead()
@@ -17,7 +17,7 @@ struct LeaderTests {
         #expect(bench.replica.commit == LogIndex(3))
     }
 
-    @Test func `a leader's appends travel while its own disk works, and it counts itself after`() {
+    @Test func `a leader replicates in parallel with its write, and counts itself afterwards`() {
         // Thesis §10.2.1.
         var bench = Bench()
         bench.lead()
@@ -33,13 +33,15 @@ struct LeaderTests {
         #expect(effects.write?.messages == [])
 
         bench.accept(3, from: 2)
-        #expect(bench.replica.commit == LogIndex(1), "one of three, as long as our disk works")
+        #expect(
+            bench.replica.commit == LogIndex(1), "only one of three until the local write completes"
+        )
         bench.settle()
         bench.replica.step(.persisted(WriteToken(number: .max)))
         #expect(bench.replica.commit == LogIndex(3))
     }
 
-    @Test func `two other disks commit what ours does not have yet, and it is not applied here`() {
+    @Test func `followers can commit an entry, but the leader applies it only once persisted`() {
         var bench = Bench()
         bench.lead()
         bench.replica.step(.propose(payloads: [[1]], ticket: 1))
@@ -53,7 +55,7 @@ struct LeaderTests {
     }
 
     @Test func `a proposal is refused with the reason`() {
-        var bench = Bench { $0.maximumUnappliedBytes = 2000 }
+        var bench = Bench { $0.maxUnappliedBytes = 2000 }
         bench.replica.step(.propose(payloads: [[1]], ticket: 1))
         bench.receive(
             .heartbeat(Heartbeat(commit: .zero, readPosition: 0)), from: 3, term: 1)
@@ -76,11 +78,11 @@ struct LeaderTests {
                 .refused(.tooLarge(limitBytes: 1000)),
                 .appended(term: Term(2), first: LogIndex(2)),
                 .refused(.overloaded),
-                .refused(.handingOver(to: NodeID(2))),
+                .refused(.transferringLeadership(to: NodeID(2))),
             ])
     }
 
-    @Test func `a leader goes on proposing until its successor says that it would take over`() {
+    @Test func `a leader accepts proposals until the transfer target agrees`() {
         var bench = Bench()
         bench.lead()
         bench.accept(1, from: 2)
@@ -96,26 +98,29 @@ struct LeaderTests {
                         commit: LogIndex(1), chain: bench.replica.chain(at: LogIndex(1)),
                         readPosition: 0, isUrgent: true))
             ])
-        #expect(!asked.allMessages.contains(.timeoutNow), "its word of before is not enough")
+        #expect(!asked.allMessages.contains(.timeoutNow), "an earlier response is not enough")
         #expect(asked.proposals.map(\.outcome) == [.appended(term: Term(1), first: LogIndex(2))])
 
         bench.accept(2, from: 2)
         bench.answer(from: 2)
         bench.replica.step(.propose(payloads: [[1]], ticket: 2))
-        let handingOver = bench.settle()
-        #expect(handingOver.allMessages.contains(.timeoutNow))
-        #expect(handingOver.proposals.map(\.outcome) == [.refused(.handingOver(to: NodeID(2)))])
+        let transferringLeadership = bench.settle()
+        #expect(transferringLeadership.allMessages.contains(.timeoutNow))
+        #expect(
+            transferringLeadership.proposals.map(\.outcome) == [
+                .refused(.transferringLeadership(to: NodeID(2)))
+            ])
     }
 
     @Test(arguments: [false, true])
-    func `a successor that would not take over is waited for no longer`(hasBegun: Bool) {
+    func `a transfer is aborted when its target declines`(hasBegun: Bool) {
         var bench = Bench()
         bench.lead()
         bench.accept(1, from: 2)
         bench.replica.step(.transferLeadership(to: NodeID(2)))
         if hasBegun { bench.answer(from: 2) }
         bench.answer(mayTakeOver: false, from: 2)
-        // Another's word does not bring it back.
+        // Later responses don't revive the transfer.
         bench.answer(from: 3)
         bench.answer(from: 2)
         bench.replica.step(.propose(payloads: [[1]], ticket: 1))
@@ -126,13 +131,13 @@ struct LeaderTests {
         #expect(bench.replica.status.peers.map(\.mayTakeOver) == [true, true])
     }
 
-    @Test func `a follower says whether it would take over, and says no when it is told to`() {
+    @Test func `a follower reports whether it would take over, and otherwise declines`() {
         var bench = Bench(node: 2)
         for (candidacy, mayTakeOver) in [
             (Candidacy.eager, true), (.reluctant, false), (.barred, false),
         ] {
-            let says = RaftMessage.Body.heartbeatAnswer(
-                HeartbeatAnswer(readPosition: 0, mayTakeOver: mayTakeOver))
+            let says = RaftMessage.Body.heartbeatResponse(
+                HeartbeatResponse(readPosition: 0, mayTakeOver: mayTakeOver))
             bench.replica.step(.candidacy(candidacy))
             bench.receive(
                 .heartbeat(Heartbeat(commit: .zero, readPosition: 0)), from: 1, term: 1)
@@ -146,12 +151,12 @@ struct LeaderTests {
         bench.receive(.timeoutNow, from: 1, term: 1)
         #expect(
             bench.settle().allMessages == [
-                .heartbeatAnswer(HeartbeatAnswer(readPosition: 0, mayTakeOver: false))
+                .heartbeatResponse(HeartbeatResponse(readPosition: 0, mayTakeOver: false))
             ])
     }
 
-    /// However often it is asked to hand over, and with the quorum checked all the while.
-    @Test func `a handover that does not succeed is given up after an election timeout`() {
+    /// Repeated transfer requests and quorum checks must not extend it.
+    @Test func `a stalled transfer is aborted after an election timeout`() {
         var bench = Bench()
         bench.lead()
         bench.accept(1, from: 3)
@@ -171,12 +176,12 @@ struct LeaderTests {
         bench.replica.step(.propose(payloads: [[1]], ticket: 2))
         #expect(
             bench.replica.drain().proposals.map(\.outcome) == [
-                .refused(.handingOver(to: NodeID(2))),
+                .refused(.transferringLeadership(to: NodeID(2))),
                 .appended(term: Term(1), first: LogIndex(2)),
             ])
     }
 
-    @Test func `a leader that only waits to hand over still sees that nobody answers`() {
+    @Test func `a leader with a pending transfer still steps down without a quorum`() {
         var bench = Bench()
         bench.lead()
         for _ in 0..<20 {
@@ -186,10 +191,10 @@ struct LeaderTests {
         #expect(bench.replica.role == .follower)
     }
 
-    @Test func `a probed follower gets one append, a followed one as many as its window holds`() {
+    @Test func `a probed follower gets one append, a replicating one a full window`() {
         var bench = Bench {
-            $0.maximumInflightAppends = 3
-            $0.maximumAppendBytes = 50
+            $0.maxInflightAppends = 3
+            $0.maxAppendBytes = 50
         }
         bench.lead()
         bench.accept(1, from: 2)
@@ -197,17 +202,17 @@ struct LeaderTests {
         bench.replica.step(.propose(payloads: Array(repeating: [7], count: 10), ticket: 1))
         let effects = bench.replica.drain()
         #expect(effects.appends(to: 2).map(\.last) == [2, 3, 4].map { LogIndex($0) })
-        #expect(effects.appends(to: 3).isEmpty, "its probe is still under way")
+        #expect(effects.appends(to: 3).isEmpty, "its probe is still in flight")
         bench.accept(3, from: 2)
         #expect(
             bench.replica.drain().appends(to: 2).map(\.last) == [5, 6].map { LogIndex($0) })
     }
 
-    @Test func `a refusal that comes twice is heard once`() {
+    @Test func `a duplicate rejection is ignored`() {
         var bench = Bench(term: 1, entryTerms: [1, 1, 1, 1])
         bench.lead()
-        let refusal = RaftMessage.Body.appendRefused(
-            AppendRefused(
+        let refusal = RaftMessage.Body.appendRejected(
+            AppendRejected(
                 previous: LogIndex(4), hint: LogPosition(term: Term(1), index: LogIndex(2))))
         bench.receive(refusal, from: 2, term: 2)
         #expect(bench.replica.drain().appends(to: 2).map(\.previous.index) == [LogIndex(2)])
@@ -215,10 +220,10 @@ struct LeaderTests {
         #expect(bench.replica.drain().appends(to: 2).isEmpty)
     }
 
-    @Test func `the window counts bytes as well`() {
+    @Test func `the window also limits bytes`() {
         var bench = Bench {
-            $0.maximumInflightBytes = 1500
-            $0.maximumAppendBytes = 100
+            $0.maxInflightBytes = 1500
+            $0.maxAppendBytes = 100
         }
         bench.lead()
         bench.accept(1, from: 2)
@@ -228,8 +233,8 @@ struct LeaderTests {
         #expect(bench.replica.drain().appends(to: 2).map(\.last) == [2, 3].map { LogIndex($0) })
     }
 
-    @Test func `a load that fails is asked again after a heartbeat, not before`() {
-        var bench = Bench { $0.maximumCachedBytes = 1 }
+    @Test func `a failed load is retried only after a heartbeat`() {
+        var bench = Bench { $0.maxCachedBytes = 1 }
         bench.lead()
         bench.accept(1, from: 2)
         for index in 2...4 {
@@ -239,8 +244,8 @@ struct LeaderTests {
             bench.settle()
             bench.replica.step(.applied(through: bench.replica.commit))
         }
-        let refusal = RaftMessage.Body.appendRefused(
-            AppendRefused(previous: .zero, hint: .zero))
+        let refusal = RaftMessage.Body.appendRejected(
+            AppendRejected(previous: .zero, hint: .zero))
         bench.receive(refusal, from: 3, term: 1)
         let load = LoadRequest(
             peer: NodeID(3), from: LogIndex(1), through: LogIndex(4), limitBytes: 1 << 20)
@@ -252,18 +257,19 @@ struct LeaderTests {
         #expect(bench.replica.drain().loads == [])
         bench.tick(2)
         bench.receive(
-            .heartbeatAnswer(HeartbeatAnswer(readPosition: 0, mayTakeOver: true)), from: 3, term: 1)
+            .heartbeatResponse(HeartbeatResponse(readPosition: 0, mayTakeOver: true)), from: 3,
+            term: 1)
         #expect(bench.replica.drain().loads == [load])
     }
 
-    @Test func `entries that our storage gives back changed go to nobody`() {
-        var bench = Bench { $0.maximumCachedBytes = 1 }
+    @Test func `corrupt entries from storage are not replicated`() {
+        var bench = Bench { $0.maxCachedBytes = 1 }
         bench.lead()
         bench.accept(1, from: 2)
         bench.settle()
         bench.replica.step(.applied(through: LogIndex(1)))
         bench.receive(
-            .appendRefused(AppendRefused(previous: .zero, hint: .zero)), from: 3, term: 1)
+            .appendRejected(AppendRejected(previous: .zero, hint: .zero)), from: 3, term: 1)
         #expect(bench.replica.drain().loads.count == 1)
         let forged = Bench.entries([1]).map {
             Entry(term: $0.term, index: $0.index, kind: .noop, payload: [], chain: $0.chain)
@@ -274,12 +280,12 @@ struct LeaderTests {
                     peer: NodeID(3), from: LogIndex(1),
                     outcome: .entries(previous: .zero, forged))))
         let effects = bench.replica.drain()
-        #expect(effects.faults == [.damagedStorage(after: .zero)])
+        #expect(effects.errors == [.damagedStorage(after: .zero)])
         #expect(effects.appends(to: 3).isEmpty)
     }
 
-    @Test func `reads over the bound are refused, the others share a round`() {
-        var bench = Bench { $0.maximumWaitingReads = 2 }
+    @Test func `reads over the limit are refused, and the others share a round`() {
+        var bench = Bench { $0.maxWaitingReads = 2 }
         bench.lead()
         bench.accept(1, from: 2)
         bench.settle()
@@ -290,13 +296,14 @@ struct LeaderTests {
         #expect(effects.heartbeats.map(\.to) == [NodeID(2), NodeID(3)])
 
         bench.receive(
-            .heartbeatAnswer(HeartbeatAnswer(readPosition: 1, mayTakeOver: true)), from: 2, term: 1)
+            .heartbeatResponse(HeartbeatResponse(readPosition: 1, mayTakeOver: true)), from: 2,
+            term: 1)
         let answers = bench.replica.drain().reads
         #expect(answers.map(\.ticket) == [1, 2])
         #expect(answers.allSatisfy { $0.outcome == .ready(LogIndex(1)) })
     }
 
-    @Test func `a leader that steps down answers every read it still has`() {
+    @Test func `a leader that steps down refuses its pending reads`() {
         var bench = Bench()
         bench.lead()
         bench.replica.step(.readIndex(ticket: 1))
@@ -311,7 +318,7 @@ struct LeaderTests {
         #expect(answers.allSatisfy { $0.outcome == .refused(.notLeader(hint: NodeID(3))) })
     }
 
-    @Test func `confirmations of another term's reads do not count`() {
+    @Test func `read confirmations from another term do not count`() {
         var bench = Bench()
         bench.lead()
         bench.accept(1, from: 2)
@@ -319,7 +326,8 @@ struct LeaderTests {
         bench.replica.step(.readIndex(ticket: 1))
         bench.settle()
         bench.receive(
-            .heartbeatAnswer(HeartbeatAnswer(readPosition: 1, mayTakeOver: true)), from: 2, term: 0)
+            .heartbeatResponse(HeartbeatResponse(readPosition: 1, mayTakeOver: true)), from: 2,
+            term: 0)
         #expect(bench.replica.drain().reads.isEmpty)
     }
 }

@@ -5,8 +5,8 @@ import Testing
 struct QuorumTests {
     private static func voters(_ numbers: [UInt32]) -> [NodeID] { numbers.map { NodeID($0) } }
 
-    /// A value is reached when a majority of each configuration has it or more; found by trying.
-    private static func reachedByTrying(
+    /// Returns the highest value that a majority of each configuration has reached, by brute force.
+    private static func reachedByBruteForce(
         _ configurations: [[NodeID]], _ values: [NodeID: Int]
     ) -> Int {
         let candidates = Set(values.values).union([0]).sorted(by: >)
@@ -17,7 +17,7 @@ struct QuorumTests {
         } ?? 0
     }
 
-    @Test func `what a quorum has reached is what trying every value finds`() {
+    @Test func `the quorum value matches a brute-force search`() {
         var generator = SeededGenerator(seed: 3)
         for _ in 0..<3000 {
             let nodes = (1...7).map { NodeID($0) }
@@ -29,7 +29,7 @@ struct QuorumTests {
             let quorum = Quorum(voters: incoming, leaving: outgoing)
             #expect(
                 quorum.reached { values[$0, default: 0] }
-                    == Self.reachedByTrying([incoming, outgoing], values))
+                    == Self.reachedByBruteForce([incoming, outgoing], values))
         }
     }
 
@@ -38,7 +38,7 @@ struct QuorumTests {
         ([false, false, nil], .lost), ([true, nil, nil], .open), ([nil, nil, nil], .open),
         ([true, true, false], .won), ([false, false, true], .lost),
     ])
-    func `three voters decide by two`(answers: [Bool?], verdict: Quorum.Verdict) {
+    func `two of three voters decide an election`(answers: [Bool?], verdict: Quorum.Verdict) {
         let quorum = Quorum(voters: Self.voters([1, 2, 3]))
         #expect(quorum.verdict { answers[Int($0.rawValue) - 1] } == verdict)
     }
@@ -51,7 +51,7 @@ struct QuorumTests {
         #expect(quorum.verdict { $0.rawValue <= 3 } == .lost)
     }
 
-    @Test func `a voter who is named twice is counted once`() {
+    @Test func `a duplicate voter is counted once`() {
         let quorum = Quorum(voters: Self.voters([1, 2, 2, 2]))
         #expect(quorum.incoming == Self.voters([1, 2]))
         #expect(quorum.verdict { $0.rawValue == 2 ? true : nil } == .open)

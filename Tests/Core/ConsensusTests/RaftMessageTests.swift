@@ -3,7 +3,7 @@ import Primitives
 import Testing
 import Wire
 
-/// The bytes of messages, for ever.
+/// Pins the wire format of messages.
 struct RaftMessageTests {
     private static let first = Entry(
         after: .zero, term: Term(3), kind: .noop, payload: [])
@@ -16,24 +16,24 @@ struct RaftMessageTests {
 
     private static let position = LogPosition(term: Term(2), index: LogIndex(9))
 
-    /// One message of every kind, with its bytes.
+    /// One message of every kind, with its encoding.
     static let golden: [(RaftMessage, String)] = [
         (
-            message(.preVoteRequest(VoteRequest(last: position, isHandover: false))),
+            message(.preVoteRequest(VoteRequest(last: position, isTransfer: false))),
             "0101" + "0300000000000000" + "02000000" + "0200000000000000" + "0900000000000000"
                 + "00"
         ),
         (
-            message(.preVoteAnswer(PreVoteAnswer(campaignTerm: Term(4), granted: true))),
+            message(.preVoteResponse(PreVoteResponse(campaignTerm: Term(4), granted: true))),
             "0102" + "0300000000000000" + "02000000" + "0400000000000000" + "01"
         ),
         (
-            message(.voteRequest(VoteRequest(last: position, isHandover: true))),
+            message(.voteRequest(VoteRequest(last: position, isTransfer: true))),
             "0103" + "0300000000000000" + "02000000" + "0200000000000000" + "0900000000000000"
                 + "01"
         ),
         (
-            message(.voteAnswer(VoteAnswer(granted: true))),
+            message(.voteResponse(VoteResponse(granted: true))),
             "0104" + "0300000000000000" + "02000000" + "01"
         ),
         (
@@ -51,8 +51,8 @@ struct RaftMessageTests {
         ),
         (
             message(
-                .appendRefused(
-                    AppendRefused(previous: LogIndex(12), hint: position, hasLostEntries: true))),
+                .appendRejected(
+                    AppendRejected(previous: LogIndex(12), hint: position, hasLostEntries: true))),
             "0107" + "0300000000000000" + "02000000" + "0c00000000000000" + "0200000000000000"
                 + "0900000000000000" + "01"
         ),
@@ -68,7 +68,7 @@ struct RaftMessageTests {
                 + "0101" + "0900000000000000"
         ),
         (
-            message(.heartbeatAnswer(HeartbeatAnswer(readPosition: 5, mayTakeOver: true))),
+            message(.heartbeatResponse(HeartbeatResponse(readPosition: 5, mayTakeOver: true))),
             "0109" + "0300000000000000" + "02000000" + "0500000000000000" + "01"
         ),
         (message(.timeoutNow), "010a" + "0300000000000000" + "02000000"),
@@ -86,21 +86,21 @@ struct RaftMessageTests {
         ),
     ]
 
-    @Test func `every kind of message has the bytes it always had`() throws {
+    @Test func `the encoding of every kind of message is stable`() throws {
         for (message, bytes) in Self.golden {
             #expect(Hex.encode(message.encoded) == bytes)
             #expect(try RaftMessage(decoding: message.encoded) == message)
         }
     }
 
-    @Test func `heartbeats and their answers are told apart from everything else`() {
+    @Test func `only heartbeats and their responses are classified as heartbeats`() {
         let heartbeats = Self.golden.map(\.0).filter(\.isHeartbeat)
         #expect(heartbeats.count == 3)
     }
 
     @Test(arguments: [
-        // A later version, an unknown kind, a snapshot's kind that no release writes yet, a term
-        // that could overflow, a flag that is neither, bytes behind the end.
+        // A newer version, an unknown kind, a truncated snapshot offer, a term that could overflow,
+        // an invalid flag, and trailing bytes.
         "02010300000000000000020000000200000000000000090000000000000000",
         "01630300000000000000020000000200000000000000090000000000000000",
         "010c030000000000000002000000",
@@ -108,12 +108,12 @@ struct RaftMessageTests {
         "010403000000000000000200000002",
         "010a03000000000000000200000000",
     ])
-    func `bytes that no replica writes are refused`(hex: String) throws {
+    func `malformed messages are rejected`(hex: String) throws {
         let bytes = try #require(Hex.decode(hex))
         #expect(throws: FormatError.self) { try RaftMessage(decoding: bytes) }
     }
 
-    @Test func `mutated and random bytes are read or refused, and what is read is written back`() {
+    @Test func `a mutated message is either rejected or round-trips`() {
         var generator = SeededGenerator(seed: 11)
         var readable = 0
         for round in 0..<20_000 {

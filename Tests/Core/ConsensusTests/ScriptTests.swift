@@ -1,9 +1,9 @@
 import Foundation
 import Testing
 
-/// Stories in `Scripts/*.txt`. A story is comments, then blocks of commands, each with the trace it
-/// must leave below `----`. `REWRITE=1 swift test` writes the traces anew, to be read before they
-/// are believed.
+/// Runs the scripts in `Scripts/*.txt`. A script consists of blocks of commands, each followed by
+/// `----` and its expected trace. `REWRITE=1 ops/test ConsensusTests` regenerates the traces;
+/// review the diff before committing it.
 struct ScriptTests {
     private static let folder = URL(filePath: #filePath).deletingLastPathComponent()
         .appending(path: "Scripts")
@@ -14,42 +14,42 @@ struct ScriptTests {
         return names.filter { $0.hasSuffix(".txt") }.sorted()
     }()
 
-    @Test func `there are stories to tell`() {
+    @Test func `the scripts are found`() {
         #expect(Self.names.count >= 12)
     }
 
     @Test(arguments: Self.names)
-    func `a story goes as it is written`(name: String) throws {
+    func `a script produces its expected trace`(name: String) throws {
         let file = Self.folder.appending(path: name)
         let written = try String(contentsOf: file, encoding: .utf8)
-        let told = try Self.tell(written)
+        let actual = try Self.replay(written)
         if ProcessInfo.processInfo.environment["REWRITE"] == "1" {
-            try told.write(to: file, atomically: true, encoding: .utf8)
+            try actual.write(to: file, atomically: true, encoding: .utf8)
         } else {
-            #expect(told == written)
+            #expect(actual == written)
         }
     }
 
-    /// The script with the traces that its commands leave now.
-    private static func tell(_ script: String) throws -> String {
+    /// Runs a script and returns it with the actual traces.
+    private static func replay(_ script: String) throws -> String {
         let cluster = ScriptedCluster()
-        var told: [String] = []
+        var actual: [String] = []
         var isTrace = false
         var seen = 0
         for line in script.split(separator: "\n", omittingEmptySubsequences: false) {
             if line.isEmpty || line.hasPrefix("#") {
                 isTrace = false
-                told.append(String(line))
+                actual.append(String(line))
             } else if line == "----" {
                 isTrace = true
-                told.append(String(line))
-                told += cluster.trace[seen...]
+                actual.append(String(line))
+                actual += cluster.trace[seen...]
                 seen = cluster.trace.count
             } else if !isTrace {
-                told.append(String(line))
+                actual.append(String(line))
                 try cluster.run(String(line))
             }
         }
-        return told.joined(separator: "\n")
+        return actual.joined(separator: "\n")
     }
 }

@@ -1,12 +1,12 @@
 import Consensus
 import Primitives
 
-/// A group of replicas that a script leads through a story, and the trace of what they do.
+/// A group of replicas driven by a script, which records a trace of what they do.
 ///
-/// After each command the cluster settles: messages are delivered in order, disks and state
-/// machines do their work, until nothing is left to do. What a script holds back stays where it is.
+/// After each command the cluster settles: messages are delivered in order, and disks and state
+/// machines run until idle, except for what the script holds back.
 final class ScriptedCluster {
-    struct Misunderstood: Error { let line: String }
+    struct SyntaxError: Error { let line: String }
 
     private var nodes: [TestNode] = []
     private var network: [(from: NodeID, outgoing: Outgoing)] = []
@@ -21,7 +21,7 @@ final class ScriptedCluster {
 
     // MARK: Commands
 
-    func run(_ line: String) throws(Misunderstood) {
+    func run(_ line: String) throws(SyntaxError) {
         var words = line.split(separator: " ").map(String.init)
         self.isQuiet = words.first == "given"
         if self.isQuiet { words.removeFirst() }
@@ -33,50 +33,50 @@ final class ScriptedCluster {
         }
         guard try self.runOnLinks(verb, numbers, line: line) == false else { return self.settle() }
         guard let id = numbers.first, self.index(of: id) != nil else {
-            throw Misunderstood(line: line)
+            throw SyntaxError(line: line)
         }
         try self.run(verb, on: id, words: Array(words.dropFirst()), numbers, line: line)
         self.settle()
     }
 
     /// `nodes 3 spares=1 append-bytes=100 cache-bytes=64 inflight=2 unapplied-bytes=4000`
-    private func makeNodes(_ words: [String], line: String) throws(Misunderstood) {
+    private func makeNodes(_ words: [String], line: String) throws(SyntaxError) {
         guard let count = words.first.flatMap({ UInt32($0) }), count > 0 else {
-            throw Misunderstood(line: line)
+            throw SyntaxError(line: line)
         }
         let voters = (1...count).map { NodeID($0) }
         let spares = words.compactMap { $0.hasPrefix("spares=") ? UInt32($0.dropFirst(7)) : nil }
         for node in 1...count + (spares.first ?? 0) {
-            var configuration = RaftConfiguration(
+            var settings = RaftSettings(
                 node: NodeID(node),
                 members: node <= count ? Configuration(voters: voters) : .unknown,
                 seed: UInt64(node))
-            configuration.heartbeatTicks = 2
-            configuration.electionTicks = 10
-            configuration.maximumEntryBytes = 1000
+            settings.heartbeatTicks = 2
+            settings.electionTicks = 10
+            settings.maxEntryBytes = 1000
             for option in words.dropFirst() {
                 let parts = option.split(separator: "=")
                 guard parts.count == 2, let value = Int(parts[1]) else {
-                    throw Misunderstood(line: line)
+                    throw SyntaxError(line: line)
                 }
                 switch parts[0] {
                 case "spares": break
-                case "append-bytes": configuration.maximumAppendBytes = value
-                case "cache-bytes": configuration.maximumCachedBytes = value
-                case "inflight": configuration.maximumInflightAppends = value
-                case "unapplied-bytes": configuration.maximumUnappliedBytes = value
-                default: throw Misunderstood(line: line)
+                case "append-bytes": settings.maxAppendBytes = value
+                case "cache-bytes": settings.maxCachedBytes = value
+                case "inflight": settings.maxInflightAppends = value
+                case "unapplied-bytes": settings.maxUnappliedBytes = value
+                default: throw SyntaxError(line: line)
                 }
             }
-            self.nodes.append(TestNode(configuration))
+            self.nodes.append(TestNode(settings))
         }
     }
 
-    /// `isolate 1`, `heal`, `cut 1 2` (one way), `hold 1 2`, `pass 1 2` (one message that is
-    /// held), `release`, `lose` (all that is held).
+    /// Runs a network command: `isolate 1`, `heal`, `cut 1 2` (one way), `hold 1 2`, `pass 1 2`
+    /// (delivers one held message), `release` or `lose` (drops all held messages).
     private func runOnLinks(
         _ verb: String, _ numbers: [NodeID], line: String
-    ) throws(Misunderstood) -> Bool {
+    ) throws(SyntaxError) -> Bool {
         switch verb {
         case "heal":
             self.cutLinks.removeAll()
@@ -86,12 +86,12 @@ final class ScriptedCluster {
             self.network.removeAll()
             self.heldLinks.removeAll()
         case "isolate":
-            guard let id = numbers.first else { throw Misunderstood(line: line) }
+            guard let id = numbers.first else { throw SyntaxError(line: line) }
             for other in self.nodes.map(\.id) where other != id {
                 self.cutLinks.formUnion([[id, other], [other, id]])
             }
         case "cut", "hold", "pass":
-            guard numbers.count == 2 else { throw Misunderstood(line: line) }
+            guard numbers.count == 2 else { throw SyntaxError(line: line) }
             switch verb {
             case "cut": self.cutLinks.insert(numbers)
             case "hold": self.heldLinks.insert(numbers)
@@ -105,10 +105,10 @@ final class ScriptedCluster {
 
     private func run(
         _ verb: String, on id: NodeID, words: [String], _ numbers: [NodeID], line: String
-    ) throws(Misunderstood) {
+    ) throws(SyntaxError) {
         switch verb {
         case "elect":
-            self.forgetByTime(except: id)
+            self.expireLeader(except: id)
             self.timeOut(id)
         case "timeout": self.timeOut(id)
         case "tick":
@@ -116,18 +116,18 @@ final class ScriptedCluster {
                 self.step(id, .tick)
                 self.settle()
             }
-        case "beat": self.step(id, .beat)
+        case "beat": self.step(id, .heartbeatDue)
         case "candidacy":
             let kinds: [String: Candidacy] = [
                 "eager": .eager, "reluctant": .reluctant, "barred": .barred,
             ]
             guard let candidacy = words.first.flatMap({ kinds[$0] }) else {
-                throw Misunderstood(line: line)
+                throw SyntaxError(line: line)
             }
             self.step(id, .candidacy(candidacy))
         case "tamper":
             guard let index = words.first.flatMap({ UInt64($0) }) else {
-                throw Misunderstood(line: line)
+                throw SyntaxError(line: line)
             }
             self.update(id) { $0.disk.tamper(with: LogIndex(index)) }
         case "propose":
@@ -135,10 +135,10 @@ final class ScriptedCluster {
             self.step(id, .propose(payloads: payloads, ticket: self.takeTicket()))
         case "read": self.step(id, .readIndex(ticket: self.takeTicket()))
         case "forget":
-            guard numbers.count == 2 else { throw Misunderstood(line: line) }
+            guard numbers.count == 2 else { throw SyntaxError(line: line) }
             self.step(id, .forgetLeader(numbers[1]))
         case "transfer":
-            guard numbers.count == 2 else { throw Misunderstood(line: line) }
+            guard numbers.count == 2 else { throw SyntaxError(line: line) }
             self.step(id, .transferLeadership(to: numbers[1]))
         case "change":
             let (voters, learners) = Self.members(words)
@@ -160,7 +160,7 @@ final class ScriptedCluster {
         case "truncate": self.truncate(id, through: words.first.flatMap { UInt64($0) } ?? 0)
         case "load": self.answerLoads(of: id)
         case "offer":
-            guard numbers.count == 3 else { throw Misunderstood(line: line) }
+            guard numbers.count == 3 else { throw SyntaxError(line: line) }
             self.offer(from: id, to: numbers[1], at: LogIndex(UInt64(numbers[2].rawValue)))
         case "install": self.install(on: id, LogIndex(words.first.flatMap { UInt64($0) } ?? 0))
         case "log": self.printLog(id)
@@ -169,7 +169,7 @@ final class ScriptedCluster {
             if let at = self.index(of: id) {
                 self.note(id, "members \(self.nodes[at].replica.members)")
             }
-        default: throw Misunderstood(line: line)
+        default: throw SyntaxError(line: line)
         }
     }
 
@@ -192,25 +192,24 @@ final class ScriptedCluster {
         return self.nextTicket
     }
 
-    /// Lets time pass for all followers but one, just so long that they no longer protect a leader
-    /// that they do not hear.
-    private func forgetByTime(except candidate: NodeID) {
+    /// Ticks all followers except `candidate` until they no longer consider the leader active.
+    private func expireLeader(except candidate: NodeID) {
         for node in self.nodes where node.id != candidate && node.replica.role == .follower {
-            for _ in 0..<node.configuration.electionTicks { self.step(node.id, .tick) }
+            for _ in 0..<node.settings.electionTicks { self.step(node.id, .tick) }
         }
     }
 
-    /// Lets time pass for one replica alone, until it asks for votes (again).
+    /// Ticks one replica until it campaigns.
     private func timeOut(_ id: NodeID) {
         guard let at = self.index(of: id), self.nodes[at].isUp else { return }
         guard self.nodes[at].replica.role == .follower else {
             self.nodes[at].replica.step(.campaign)
             return
         }
-        // One that is recovering goes on waiting.
-        for _ in 0..<3 * self.nodes[at].configuration.electionTicks
+        // A recovering replica never campaigns, so the loop is bounded.
+        for _ in 0..<3 * self.nodes[at].settings.electionTicks
         where self.nodes[at].replica.role == .follower { self.nodes[at].replica.step(.tick) }
-        if self.nodes[at].replica.role == .follower { self.note(id, "does not stand") }
+        if self.nodes[at].replica.role == .follower { self.note(id, "does not campaign") }
     }
 
     private func truncate(_ id: NodeID, through index: UInt64) {
@@ -222,7 +221,7 @@ final class ScriptedCluster {
         }
     }
 
-    /// `offer 1 3 5`: node 1 tells node 3 of a state as of index 5.
+    /// `offer 1 3 5`: node 1 offers node 3 a snapshot at index 5.
     private func offer(from id: NodeID, to peer: NodeID, at index: LogIndex) {
         guard let at = self.index(of: id), let anchor = self.nodes[at].disk.anchor(at: index) else {
             return
@@ -231,7 +230,7 @@ final class ScriptedCluster {
         self.step(id, .offerSnapshot(offer, to: peer))
     }
 
-    /// `install 3 5`: node 3 has fetched the state as of index 5 that it was offered.
+    /// `install 3 5`: node 3 installs the offered snapshot at index 5.
     private func install(on id: NodeID, _ index: LogIndex) {
         guard let at = self.index(of: id),
             let offered = self.nodes[at].offered.first(where: { $0.anchor.index == index })
@@ -239,10 +238,11 @@ final class ScriptedCluster {
         let leader = self.nodes.first { $0.replica.role == .leader }
         let isInstalled = self.nodes[at].install(
             offered.anchor, leader?.replica.members ?? self.nodes[at].replica.members)
-        self.note(id, isInstalled ? "goes on from \(offered.anchor)" : "drops \(offered.anchor)")
+        self.note(
+            id, isInstalled ? "installs snapshot \(offered.anchor)" : "drops \(offered.anchor)")
     }
 
-    // MARK: Carrying out
+    // MARK: Effects
 
     private func index(of id: NodeID) -> Int? { self.nodes.firstIndex { $0.id == id } }
 
@@ -262,16 +262,16 @@ final class ScriptedCluster {
         for _ in 0..<10_000 {
             var isBusy = false
             for id in self.nodes.map(\.id) {
-                if self.carryOutEffects(of: id) { isBusy = true }
+                if self.performEffects(of: id) { isBusy = true }
                 if self.writeAndApply(id) { isBusy = true }
             }
             if self.deliver() { isBusy = true }
             if !isBusy { return }
         }
-        self.note("(the cluster does not come to rest)")
+        self.note("(the cluster does not settle)")
     }
 
-    private func carryOutEffects(of id: NodeID) -> Bool {
+    private func performEffects(of id: NodeID) -> Bool {
         guard let at = self.index(of: id), self.nodes[at].isUp else { return false }
         let effects = self.nodes[at].replica.drain()
         guard !effects.isEmpty else { return false }
@@ -293,7 +293,7 @@ final class ScriptedCluster {
             self.note(id, "is offered \(offered.offer.anchor) by \(offered.from)")
             self.nodes[at].offered.append(offered.offer)
         }
-        for error in effects.faults { self.note(id, "FAULT \(error)") }
+        for error in effects.errors { self.note(id, "ERROR \(error)") }
         return true
     }
 
@@ -304,7 +304,7 @@ final class ScriptedCluster {
         self.heldLoads.removeAll { $0.node == id }
     }
 
-    /// The oldest write that a held disk holds back becomes durable.
+    /// Completes the oldest write of a held disk.
     private func syncOne(of id: NodeID) {
         guard let at = self.index(of: id), !self.nodes[at].writes.isEmpty else { return }
         self.perform(self.nodes[at].writes.removeFirst(), at)
@@ -370,7 +370,7 @@ final class ScriptedCluster {
         self.deliver(outgoing, from: from)
     }
 
-    // MARK: Looking
+    // MARK: Inspection
 
     private func printLog(_ id: NodeID) {
         guard let at = self.index(of: id) else { return }
@@ -386,7 +386,7 @@ final class ScriptedCluster {
             id,
             "\(status.role) term=\(status.term) leader=\(leader) commit=\(status.commit) "
                 + "applied=\(status.applied) last=\(status.last)"
-                + (status.remembered.map { " remembered=\($0)" } ?? ""))
+                + (status.recoveryTarget.map { " recovery-target=\($0)" } ?? ""))
         for peer in status.peers {
             self.note(
                 id, "  \(peer.node): \(peer.state) match=\(peer.match) next=\(peer.next)")

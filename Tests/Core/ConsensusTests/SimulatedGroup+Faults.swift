@@ -2,8 +2,8 @@ import Consensus
 import Primitives
 
 extension SimulatedGroup {
-    /// A promise that was not kept.
-    enum Broken: Error, Equatable {
+    /// A violated safety or liveness property.
+    enum Violation: Error, Equatable {
         case twoLeaders(Term)
         case committedDiffers(LogIndex)
         case leaderLacksCommitted(LogIndex, leader: NodeID)
@@ -13,35 +13,34 @@ extension SimulatedGroup {
         case staleRead(LogIndex, after: LogIndex)
         case appliedOutOfOrder(NodeID)
         case error(NodeID, String)
-        case boundPassed(NodeID, String)
+        case limitExceeded(NodeID, String)
         case notConverged(String)
     }
 
-    /// What disks may do to logs between a crash and the restart.
+    /// The log corruption that may occur between a crash and the restart.
     enum Damage {
         case none
-        /// Suffixes are lost, of less than half of the replicas at one time.
+        /// A minority of the replicas at a time lose a suffix of their log.
         case minority
-        /// Suffixes are lost wherever it happens; then nothing is promised but that no leader lacks
-        /// what was committed.
+        /// Any replica may lose a suffix. The only guarantee left is Leader Completeness.
         case anywhere
-        /// As `minority`, and the replicas do not know that they ever had more.
+        /// Like `minority`, but the replicas are unaware of their loss.
         case forgotten
     }
 
-    /// So small that every bound is met.
-    static func setBounds(of configuration: inout RaftConfiguration) {
-        configuration.heartbeatTicks = 2
-        configuration.electionTicks = 8
-        configuration.hurriedElectionTicks = 2
-        configuration.maximumAppendBytes = 150
-        configuration.maximumInflightAppends = 3
-        configuration.maximumInflightBytes = 400
-        configuration.maximumEntryBytes = 300
-        configuration.maximumUnappliedBytes = 1500
-        configuration.maximumApplyingBytes = 200
-        configuration.maximumCachedBytes = 300
-        configuration.maximumWaitingReads = 20
-        configuration.maximumReadRounds = 3
+    /// Sets limits that are low enough for a run to reach each of them.
+    static func setBounds(of settings: inout RaftSettings) {
+        settings.heartbeatTicks = 2
+        settings.electionTicks = 8
+        settings.fastElectionTicks = 2
+        settings.maxAppendBytes = 150
+        settings.maxInflightAppends = 3
+        settings.maxInflightBytes = 400
+        settings.maxEntryBytes = 300
+        settings.maxUnappliedBytes = 1500
+        settings.maxApplyingBytes = 200
+        settings.maxCachedBytes = 300
+        settings.maxWaitingReads = 20
+        settings.maxReadRounds = 3
     }
 }

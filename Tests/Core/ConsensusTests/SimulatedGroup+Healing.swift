@@ -2,8 +2,8 @@ import Consensus
 import Primitives
 
 extension SimulatedGroup {
-    /// All faults end; then everybody must agree, and soon.
-    mutating func heal() throws(Broken) {
+    /// Clears all faults, and checks that the group converges promptly.
+    mutating func heal() throws(Violation) {
         self.cut.removeAll()
         for at in self.nodes.indices { self.restart(at) }
         for round in 0..<400 {
@@ -17,11 +17,11 @@ extension SimulatedGroup {
             }
         }
         guard let leader = self.nodes.first(where: { $0.replica.role == .leader }) else {
-            let standings = self.nodes.map { "\($0.replica.status)" }
-            throw .notConverged("nobody leads: \(standings.joined(separator: "; "))")
+            let statuses = self.nodes.map { "\($0.replica.status)" }
+            throw .notConverged("no leader: \(statuses.joined(separator: "; "))")
         }
         let members = leader.replica.members
-        if members.isJoint { throw .notConverged("\(members) is not left") }
+        if members.isJoint { throw .notConverged("\(members) is still joint") }
         for node in self.nodes where members.members.contains(node.id) {
             guard node.replica.leader == leader.id,
                 node.replica.applied == leader.disk.last.index,
@@ -30,11 +30,11 @@ extension SimulatedGroup {
         }
     }
 
-    private mutating func settleOnce() throws(Broken) {
+    private mutating func settleOnce() throws(Violation) {
         for at in self.nodes.indices {
             try self.syncSome(at)
             try self.applySome(at)
-            try self.installWhatWasOffered(at)
+            try self.installOfferedSnapshot(at)
             try self.drain(at)
         }
         while !self.loads.isEmpty { try self.answerLoad() }

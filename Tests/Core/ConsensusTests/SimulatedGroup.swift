@@ -2,43 +2,43 @@ import Consensus
 import Primitives
 import Testing
 
-/// A group under a seed: messages are lost, repeated and reordered, links cut, disks and state
-/// machines late, replicas crash and lose what was not synced. After every step the promises of
-/// Raft (thesis figure 3.2) are checked against what the whole group ever did.
+/// A seeded simulation of a Raft group. Messages are lost, duplicated and reordered, links are cut,
+/// disks and state machines lag, and replicas crash and lose unsynced writes. After every step,
+/// Raft's safety properties (thesis figure 3.2) are checked against the group's whole history.
 struct SimulatedGroup {
-    private(set) var marks = Marks()
+    private(set) var coverage = Coverage()
     var generator: SeededGenerator
     var nodes: [TestNode] = []
     var network: [(from: NodeID, outgoing: Outgoing)] = []
     var loads: [(at: Int, answer: LoadedEntries)] = []
-    /// The state that each replica was offered last and has not installed yet.
+    /// The last snapshot offered to each replica that it has not installed yet.
     private var offered: [SnapshotOffer?]
     var cut: Set<[NodeID]> = []
     private var ticket: UInt64 = 0
 
-    // What the whole group has seen.
+    // The history of the whole group.
     private var leaders: [Term: NodeID] = [:]
     private var committed: [UInt64] = [0]
     private var readFloors: [UInt64: LogIndex] = [:]
     private var lastPersistedTerm: [Term] = []
     private var commits: [LogIndex] = []
-    /// Who led at the last look.
+    /// Whether each replica was the leader at the last check.
     private var wasLeading: [Bool] = []
     private let changesMembers: Bool
-    /// The configurations that were applied anywhere, by their indices.
+    /// The configurations applied on any replica, by index.
     private var configurations: [LogIndex: Configuration]
-    /// One in so many messages is lost; a property of the run.
+    /// One in this many messages is lost. It is fixed per run.
     private let lossRate: UInt64
-    /// How often each happening comes, in the order of its cases; each run has its own temper (slow
-    /// disks, many readers, little peace), which finds more than one average of them all.
+    /// The relative frequency of each `Event`. Each run draws its own mix (slow disks, many
+    /// readers, frequent faults), which finds more bugs than one average mix.
     private let weights: [Int]
 
-    private static let maximumMessages = 600
+    private static let maxMessages = 600
 
     private let damage: Damage
 
-    /// - Parameter spares: nodes that belong to no configuration at first; with any, the group's
-    ///   members change.
+    /// Creates a group. `spares` are nodes outside the initial configuration; if there are any, the
+    /// run changes the membership.
     init(seed: UInt64, nodes count: Int, spares: Int = 0, damage: Damage = .none) {
         self.damage = damage
         self.generator = SeededGenerator(seed: seed)
@@ -55,12 +55,12 @@ struct SimulatedGroup {
         let voters = (1...UInt32(count)).map { NodeID($0) }
         self.configurations = [.zero: Configuration(voters: voters)]
         for number in 1...UInt32(count + spares) {
-            var configuration = RaftConfiguration(
+            var settings = RaftSettings(
                 node: NodeID(number),
                 members: number <= count ? Configuration(voters: voters) : .unknown,
                 seed: seed << 8 | UInt64(number))
-            Self.setBounds(of: &configuration)
-            self.nodes.append(TestNode(configuration))
+            Self.setBounds(of: &settings)
+            self.nodes.append(TestNode(settings))
             self.lastPersistedTerm.append(.zero)
             self.commits.append(.zero)
             self.wasLeading.append(false)
@@ -71,15 +71,15 @@ struct SimulatedGroup {
         Int(self.generator.next() % UInt64(count))
     }
 
-    // MARK: One step of the world
+    // MARK: Stepping
 
-    private enum Happening: CaseIterable {
-        case delivery, tick, sync, apply, proposal, read, load, disturbance
+    private enum Event: CaseIterable {
+        case delivery, tick, sync, apply, proposal, read, load, fault
     }
 
-    mutating func step() throws(Broken) {
+    mutating func step() throws(Violation) {
         let at = self.draw(self.nodes.count)
-        switch self.drawHappening() {
+        switch self.drawEvent() {
         case .delivery: try self.deliverOne()
         case .tick: try self.input(.tick, at)
         case .sync: try self.syncSome(at)
@@ -87,20 +87,20 @@ struct SimulatedGroup {
         case .proposal: try self.propose(at)
         case .read: try self.read(at)
         case .load: try self.answerLoad()
-        case .disturbance: try self.disturb(at)
+        case .fault: try self.disturb(at)
         }
     }
 
-    private mutating func drawHappening() -> Happening {
+    private mutating func drawEvent() -> Event {
         var left = self.draw(self.weights.reduce(0, +))
-        for (happening, weight) in zip(Happening.allCases, self.weights) {
-            if left < weight { return happening }
+        for (event, weight) in zip(Event.allCases, self.weights) {
+            if left < weight { return event }
             left -= weight
         }
         return .tick
     }
 
-    private mutating func disturb(_ at: Int) throws(Broken) {
+    private mutating func disturb(_ at: Int) throws(Violation) {
         let other = self.nodes[self.draw(self.nodes.count)].id
         let leader = self.nodes.firstIndex { $0.isUp && $0.replica.role == .leader } ?? at
         switch self.draw(64) {
@@ -112,20 +112,20 @@ struct SimulatedGroup {
         case 20..<28: self.cut.removeAll()
         case 28..<32: try self.input(.forgetLeader(other), at)
         case 32..<35:
-            self.marks.handovers += self.nodes[at].replica.role == .leader ? 1 : 0
+            self.coverage.transfers += self.nodes[at].replica.role == .leader ? 1 : 0
             try self.input(.transferLeadership(to: other), at)
         case 35..<38: try self.input(.unreachable(other), at)
         case 38..<43: try self.truncate(at)
         case 43..<45: try self.input(.campaign, at)
-        case 45..<51: try self.installWhatWasOffered(at)
+        case 45..<51: try self.installOfferedSnapshot(at)
         case 51..<60 where self.changesMembers: try self.changeMembers(leader)
         default: self.loseOrRepeat()
         }
     }
 
-    private mutating func deliverOne() throws(Broken) {
+    private mutating func deliverOne() throws(Violation) {
         guard !self.network.isEmpty else { return }
-        // Mostly near the front: order is disturbed, not destroyed.
+        // Usually pick near the front, so that messages are reordered but not shuffled.
         let span = self.draw(4) == 0 ? self.network.count : min(3, self.network.count)
         let (from, outgoing) = self.network.remove(at: self.draw(span))
         guard !self.cut.contains([from, outgoing.to]), self.draw(Int(self.lossRate)) != 0,
@@ -164,7 +164,7 @@ struct SimulatedGroup {
 
     private mutating func crash(_ at: Int) {
         guard self.nodes[at].isUp else { return }
-        self.marks.crashes += 1
+        self.coverage.crashes += 1
         self.nodes[at].crash()
         self.loads.removeAll { $0.at == at }
         self.offered[at] = nil
@@ -177,21 +177,21 @@ struct SimulatedGroup {
         self.commits[at] = .zero
     }
 
-    /// Every third restart finds that the log has lost its end, or an entry and so all behind it.
+    /// On one restart in three, drops a suffix of the log.
     private mutating func damage(_ at: Int) {
         let disk = self.nodes[at].disk
         let count = disk.last.index.rawValue - disk.applied.rawValue
         guard count > 0, self.draw(3) == 0 else { return }
         let others = self.nodes.indices.count {
-            $0 != at && self.nodes[$0].disk.hardState.remembered != nil
+            $0 != at && self.nodes[$0].disk.hardState.recoveryTarget != nil
         }
         guard self.damage == .anywhere || others + 1 <= (self.nodes.count - 1) / 2 else { return }
-        self.marks.damages += 1
+        self.coverage.damages += 1
         let first = LogIndex(disk.applied.rawValue + 1 + UInt64(self.draw(Int(count))))
         self.nodes[at].disk.loseEntries(from: first, isRemembered: self.damage != .forgotten)
     }
 
-    mutating func propose(_ at: Int) throws(Broken) {
+    mutating func propose(_ at: Int) throws(Violation) {
         self.ticket += 1
         let payloads = (0...self.draw(3)).map { _ in
             [UInt8](repeating: UInt8(truncatingIfNeeded: self.ticket), count: self.draw(60))
@@ -199,9 +199,9 @@ struct SimulatedGroup {
         try self.input(.propose(payloads: payloads, ticket: self.ticket), at)
     }
 
-    /// One voter comes or goes, or any nodes come to vote, the leader among them or not; some others
-    /// learn.
-    private mutating func changeMembers(_ leader: Int) throws(Broken) {
+    /// Adds or removes one voter, or picks a random set of voters that may exclude the leader. Some
+    /// other nodes become learners.
+    private mutating func changeMembers(_ leader: Int) throws(Violation) {
         let all = self.nodes.map(\.id)
         let one = all[self.draw(all.count)]
         let now = self.nodes[leader].replica.members.voters
@@ -216,13 +216,13 @@ struct SimulatedGroup {
             .changeConfiguration(voters: voters, learners: learners, ticket: self.ticket), leader)
     }
 
-    private mutating func read(_ at: Int) throws(Broken) {
+    private mutating func read(_ at: Int) throws(Violation) {
         self.ticket += 1
         self.readFloors[self.ticket] = LogIndex(UInt64(self.committed.count - 1))
         try self.input(.readIndex(ticket: self.ticket), at)
     }
 
-    private mutating func truncate(_ at: Int) throws(Broken) {
+    private mutating func truncate(_ at: Int) throws(Violation) {
         let durable = self.nodes[at].disk.applied
         let truncated = self.nodes[at].disk.truncated.index
         guard self.nodes[at].isUp, durable.rawValue > truncated.rawValue + 3,
@@ -232,15 +232,15 @@ struct SimulatedGroup {
         try self.input(.truncated(through: anchor), at)
     }
 
-    mutating func answerLoad() throws(Broken) {
+    mutating func answerLoad() throws(Violation) {
         guard !self.loads.isEmpty else { return }
         let (at, answer) = self.loads.remove(at: self.draw(self.loads.count))
-        self.marks.loads += 1
+        self.coverage.loads += 1
         try self.input(.loaded(answer), at)
     }
 
-    /// The state as it is durable now is held ready for a follower.
-    private mutating func offerSnapshot(from leader: Int, to peer: NodeID) throws(Broken) {
+    /// Offers a follower a snapshot of the leader's durable state.
+    private mutating func offerSnapshot(from leader: Int, to peer: NodeID) throws(Violation) {
         let source = self.nodes[leader].disk
         guard let anchor = source.anchor(at: source.applied) else { return }
         self.ticket += 1
@@ -248,8 +248,8 @@ struct SimulatedGroup {
         try self.input(.offerSnapshot(offer, to: peer), leader)
     }
 
-    /// The state was fetched, and by now the log may have come as far by itself.
-    mutating func installWhatWasOffered(_ at: Int) throws(Broken) {
+    /// Installs the offered snapshot, unless the log has caught up in the meantime.
+    mutating func installOfferedSnapshot(_ at: Int) throws(Violation) {
         guard self.nodes[at].isUp, let offer = self.offered[at].take() else { return }
         while !self.nodes[at].writes.isEmpty || !self.nodes[at].applying.isEmpty {
             try self.syncSome(at)
@@ -257,10 +257,10 @@ struct SimulatedGroup {
             try self.drain(at)
         }
         let crashesInBetween = self.draw(3) == 0
-        guard self.nodes[at].isUp, self.nodes[at].replica.isQuiet,
+        guard self.nodes[at].isUp, self.nodes[at].replica.isIdle,
             self.nodes[at].install(offer.anchor, self.members(at: offer.anchor.index))
         else { return }
-        self.marks.snapshots += 1
+        self.coverage.snapshots += 1
         self.lastPersistedTerm[at] = self.nodes[at].disk.hardState.term
         self.loads.removeAll { $0.at == at }
         if crashesInBetween {
@@ -269,26 +269,26 @@ struct SimulatedGroup {
         }
     }
 
-    /// The group's configuration once the entry at `index` is applied.
+    /// Returns the configuration after the entry at `index` is applied.
     private func members(at index: LogIndex) -> Configuration {
-        let behind = self.configurations.keys.filter { $0 <= index }.max()
-        return behind.flatMap { self.configurations[$0] } ?? .unknown
+        let latest = self.configurations.keys.filter { $0 <= index }.max()
+        return latest.flatMap { self.configurations[$0] } ?? .unknown
     }
 
     // MARK: Replicas and their disks
 
-    mutating func input(_ input: RaftInput, _ at: Int) throws(Broken) {
+    mutating func input(_ input: RaftInput, _ at: Int) throws(Violation) {
         guard self.nodes[at].isUp else { return }
         self.nodes[at].replica.step(input)
-        try self.lookAtLeader(at)
-        // Some drains serve many inputs.
+        try self.observeLeader(at)
+        // Sometimes let one drain cover several inputs.
         if self.draw(4) != 0 { try self.drain(at) }
     }
 
-    mutating func drain(_ at: Int) throws(Broken) {
+    mutating func drain(_ at: Int) throws(Violation) {
         let id = self.nodes[at].id
         let effects = self.nodes[at].replica.drain()
-        if let error = effects.faults.first, self.damage != .forgotten {
+        if let error = effects.errors.first, self.damage != .forgotten {
             throw .error(id, "\(error)")
         }
         for outgoing in effects.heartbeats + effects.messages { try self.send(outgoing, at) }
@@ -296,7 +296,7 @@ struct SimulatedGroup {
             if let first = write.entries.first,
                 first.index <= self.nodes[at].expectedDisk.last.index
             {
-                self.marks.replacedSuffixes += 1
+                self.coverage.replacedSuffixes += 1
             }
             self.nodes[at].writes.append(write)
         }
@@ -313,24 +313,24 @@ struct SimulatedGroup {
         try self.checkLeadership(at)
         try self.checkCommit(at)
         if self.draw(20) == 0, self.nodes[at].replica.status.unappliedBytes > 10_000 {
-            throw .boundPassed(id, "unapplied bytes")
+            throw .limitExceeded(id, "unapplied bytes")
         }
         if let offered = effects.snapshotOffered { self.offered[at] = offered.offer }
         for peer in effects.snapshotsNeeded { try self.offerSnapshot(from: at, to: peer) }
     }
 
-    mutating func syncSome(_ at: Int) throws(Broken) {
+    mutating func syncSome(_ at: Int) throws(Violation) {
         guard self.nodes[at].isUp, !self.nodes[at].writes.isEmpty else { return }
         let count = 1 + self.draw(self.nodes[at].writes.count)
         let done = self.nodes[at].writes.prefix(count)
         self.nodes[at].writes.removeFirst(count)
         for write in done {
-            let wasRecovering = self.nodes[at].disk.hardState.remembered != nil
+            let wasRecovering = self.nodes[at].disk.hardState.recoveryTarget != nil
             self.nodes[at].disk.perform(write)
-            let (term, remembered) = (
-                self.nodes[at].disk.hardState.term, self.nodes[at].disk.hardState.remembered
+            let (term, recoveryTarget) = (
+                self.nodes[at].disk.hardState.term, self.nodes[at].disk.hardState.recoveryTarget
             )
-            if wasRecovering, remembered == nil { self.marks.recoveries += 1 }
+            if wasRecovering, recoveryTarget == nil { self.coverage.recoveries += 1 }
             if term < self.lastPersistedTerm[at] { throw .termWentBack(self.nodes[at].id) }
             self.lastPersistedTerm[at] = term
         }
@@ -341,7 +341,7 @@ struct SimulatedGroup {
         try self.input(.persisted(token), at)
     }
 
-    mutating func applySome(_ at: Int) throws(Broken) {
+    mutating func applySome(_ at: Int) throws(Violation) {
         guard self.nodes[at].isUp, !self.nodes[at].applying.isEmpty else { return }
         let count = 1 + self.draw(self.nodes[at].applying.count)
         let last = self.nodes[at].applying[count - 1].index
@@ -351,27 +351,27 @@ struct SimulatedGroup {
             }
         }
         if self.nodes[at].replica.role == .leader {
-            self.marks.changes += self.nodes[at].applying.prefix(count).count {
+            self.coverage.changes += self.nodes[at].applying.prefix(count).count {
                 $0.configuration?.isJoint == false
             }
         }
         self.nodes[at].applying.removeFirst(count)
-        // Now and then the state machine flushes.
+        // The state machine flushes occasionally.
         if self.draw(3) == 0 { self.nodes[at].disk.flush(through: last) }
         try self.input(.applied(through: last), at)
     }
 
-    // MARK: The promises
+    // MARK: Safety checks
 
-    /// What a message claims must be on the sender's disk when it leaves (thesis §3.8).
-    private mutating func send(_ outgoing: Outgoing, _ at: Int) throws(Broken) {
+    /// Sends a message, checking that what it claims is durable on the sender (thesis §3.8).
+    private mutating func send(_ outgoing: Outgoing, _ at: Int) throws(Violation) {
         let disk = self.nodes[at].disk
         let message = outgoing.message
         let isLater = disk.hardState.term > message.term
         let isNow = disk.hardState.term == message.term
         let holds =
             switch message.body {
-            case .voteAnswer(let answer):
+            case .voteResponse(let answer):
                 !answer.granted || isLater || (isNow && disk.hardState.vote == outgoing.to)
             case .voteRequest:
                 isLater || (isNow && disk.hardState.vote == self.nodes[at].id)
@@ -379,18 +379,19 @@ struct SimulatedGroup {
                 isLater || (isNow && disk.last.index >= answer.match)
             case .append, .heartbeat:
                 isLater || isNow
-            case .preVoteRequest, .preVoteAnswer, .appendRefused, .heartbeatAnswer, .timeoutNow,
+            case .preVoteRequest, .preVoteResponse, .appendRejected, .heartbeatResponse,
+                .timeoutNow,
                 .newerTerm, .snapshotOffer:
                 true
             }
         if !holds { throw .sentBeforePersisted(self.nodes[at].id, "\(message)") }
-        if self.network.count < Self.maximumMessages {
+        if self.network.count < Self.maxMessages {
             self.network.append((self.nodes[at].id, outgoing))
         }
     }
 
-    /// Election safety and leader completeness (thesis figure 3.2).
-    private mutating func checkLeadership(_ at: Int) throws(Broken) {
+    /// Checks Election Safety and Leader Completeness (thesis figure 3.2).
+    private mutating func checkLeadership(_ at: Int) throws(Violation) {
         let replica = self.nodes[at].replica
         guard replica.role == .leader else { return }
         if let other = self.leaders[replica.term] {
@@ -398,29 +399,29 @@ struct SimulatedGroup {
             return
         }
         self.leaders[replica.term] = replica.node
-        self.marks.leaders += 1
-        if replica.members.isJoint { self.marks.leadersInJoint += 1 }
+        self.coverage.leaders += 1
+        if replica.members.isJoint { self.coverage.leadersInJoint += 1 }
         let log = self.nodes[at].expectedDisk
-        // Chains make one comparison enough: equal here is equal up to here.
+        // Equal chain hashes imply equal prefixes, so one comparison suffices.
         let last = LogIndex(UInt64(self.committed.count - 1))
         guard last <= log.truncated.index || log.anchor(at: last)?.chain == self.committed.last
         else { throw .leaderLacksCommitted(last, leader: replica.node) }
     }
 
-    /// A leader's commits are looked at before anything else can happen to its configuration.
-    private mutating func lookAtLeader(_ at: Int) throws(Broken) {
+    /// Checks a leader's commits before its configuration can change.
+    private mutating func observeLeader(_ at: Int) throws(Violation) {
         let replica = self.nodes[at].replica
         let isLeading = replica.role == .leader
         if isLeading { try self.checkCommit(at) }
         if self.wasLeading[at], !isLeading, !replica.members.quorum.contains(replica.node) {
-            self.marks.leadersRemoved += 1
+            self.coverage.leadersRemoved += 1
         }
         self.wasLeading[at] = isLeading
     }
 
-    /// Whatever a replica believes committed is so for ever, and was durable on a majority when a
-    /// leader first said so.
-    private mutating func checkCommit(_ at: Int) throws(Broken) {
+    /// Checks that a committed entry never changes, and was durable on a majority when it was first
+    /// committed.
+    private mutating func checkCommit(_ at: Int) throws(Violation) {
         let commit = self.nodes[at].replica.commit
         guard commit > self.commits[at] else { return }
         self.commits[at] = commit
@@ -437,7 +438,7 @@ struct SimulatedGroup {
                 throw .committedDiffers(LogIndex(index))
             }
             self.committed.append(anchor.chain)
-            self.marks.commits += 1
+            self.coverage.commits += 1
         }
         let holders = Set(
             self.nodes.filter { $0.disk.held(commit, self.committed.last) }.map(\.id))
@@ -449,7 +450,7 @@ struct SimulatedGroup {
         }
     }
 
-    private func check(_ apply: [Entry], _ at: Int) throws(Broken) {
+    private func check(_ apply: [Entry], _ at: Int) throws(Violation) {
         guard let first = apply.first else { return }
         let previous = self.nodes[at].applying.last?.index ?? self.nodes[at].replica.applied
         guard first.index == previous.next else { throw .appliedOutOfOrder(self.nodes[at].id) }
@@ -460,19 +461,19 @@ struct SimulatedGroup {
         }
     }
 
-    private mutating func checkAnswers(_ effects: Effects) throws(Broken) {
+    private mutating func checkAnswers(_ effects: Effects) throws(Violation) {
         for answer in effects.reads {
             let floor = self.readFloors.removeValue(forKey: answer.ticket) ?? .zero
             switch answer.outcome {
             case .ready(let index):
-                self.marks.readsAnswered += 1
+                self.coverage.readsAnswered += 1
                 if index < floor { throw .staleRead(index, after: floor) }
             case .refused:
-                self.marks.readsRefused += 1
+                self.coverage.readsRefused += 1
             }
         }
         for answer in effects.proposals where answer.outcome == .refused(.overloaded) {
-            self.marks.overloads += 1
+            self.coverage.overloads += 1
         }
     }
 }

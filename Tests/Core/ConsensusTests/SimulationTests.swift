@@ -1,27 +1,24 @@
 import Foundation
 import Primitives
+import TestSupport
 import Testing
 
-/// Seeded runs of whole groups. `SEEDS=5000` runs more of them, `FIRST_SEED=…` others.
+/// Seeded simulations of whole groups. Set `SEEDS=5000` to run more seeds, or `FIRST_SEED` to run
+/// others.
 struct SimulationTests {
-    /// What fits in two seconds or three.
-    #if DEBUG
-    private static let defaultSeeds: UInt64 = 30
-    #else
-    private static let defaultSeeds: UInt64 = 300
-    #endif
+    private static let defaultSeeds: UInt64 = Tier.pick(30, long: 300)
 
     private static func number(_ name: String, otherwise: UInt64) -> UInt64 {
         ProcessInfo.processInfo.environment[name].flatMap { UInt64($0) } ?? otherwise
     }
 
     @Test(arguments: [3, 5])
-    func `a group keeps every promise under every seed, and agrees when it is healed`(
+    func `a group stays safe under random faults, and converges once they end`(
         nodes: Int
     ) throws {
         let first = Self.number("FIRST_SEED", otherwise: 1)
         let count = Self.number("SEEDS", otherwise: Self.defaultSeeds)
-        var marks = SimulatedGroup.Marks()
+        var coverage = SimulatedGroup.Coverage()
         for seed in first..<first + count {
             var group = SimulatedGroup(seed: seed, nodes: nodes)
             do {
@@ -31,30 +28,30 @@ struct SimulationTests {
                 Issue.record("seed \(seed), \(nodes) nodes: \(error)")
                 return
             }
-            marks = marks + group.marks
+            coverage = coverage + group.coverage
         }
-        if count != Self.defaultSeeds { print("\(nodes) nodes, \(count) seeds: \(marks)") }
+        if count != Self.defaultSeeds { print("\(nodes) nodes, \(count) seeds: \(coverage)") }
 
-        // The rare paths must still be reached, or the run says nothing about them.
-        #expect(marks.leaders > Int(count))
-        #expect(marks.commits > Int(count) * 10)
-        #expect(marks.readsAnswered > Int(count))
-        #expect(marks.readsRefused > Int(count))
-        #expect(marks.crashes > Int(count))
-        #expect(marks.replacedSuffixes > Int(count) / 5)
-        #expect(marks.loads > Int(count))
-        #expect(marks.snapshots > 0)
-        #expect(marks.overloads > 0)
-        #expect(marks.handovers > 0)
+        // The run proves nothing about rare paths unless it reaches them.
+        #expect(coverage.leaders > Int(count))
+        #expect(coverage.commits > Int(count) * 10)
+        #expect(coverage.readsAnswered > Int(count))
+        #expect(coverage.readsRefused > Int(count))
+        #expect(coverage.crashes > Int(count))
+        #expect(coverage.replacedSuffixes > Int(count) / 5)
+        #expect(coverage.loads > Int(count))
+        #expect(coverage.snapshots > 0)
+        #expect(coverage.overloads > 0)
+        #expect(coverage.transfers > 0)
     }
 
     @Test(arguments: [1, 3])
-    func `a group whose members change under all of that keeps every promise`(
+    func `a group stays safe under random faults and membership changes`(
         voters: Int
     ) throws {
         let first = Self.number("FIRST_SEED", otherwise: 1)
         let count = Self.number("SEEDS", otherwise: Self.defaultSeeds)
-        var marks = SimulatedGroup.Marks()
+        var coverage = SimulatedGroup.Coverage()
         for seed in first..<first + count {
             var group = SimulatedGroup(seed: seed, nodes: voters, spares: 6 - voters)
             do {
@@ -64,68 +61,70 @@ struct SimulationTests {
                 Issue.record("seed \(seed), \(voters) voters at first: \(error)")
                 return
             }
-            marks = marks + group.marks
+            coverage = coverage + group.coverage
         }
-        if count != Self.defaultSeeds { print("from \(voters) voters, \(count) seeds: \(marks)") }
+        if count != Self.defaultSeeds {
+            print("from \(voters) voters, \(count) seeds: \(coverage)")
+        }
 
-        #expect(marks.changes > Int(count) / 3)
-        #expect(marks.leaders > Int(count))
-        #expect(marks.commits > Int(count) * 10)
-        #expect(marks.readsAnswered > Int(count))
-        #expect(marks.leadersInJoint > 0)
-        #expect(marks.leadersRemoved > 0)
-        #expect(marks.snapshots > 0)
-        #expect(marks.handovers > 0)
+        #expect(coverage.changes > Int(count) / 3)
+        #expect(coverage.leaders > Int(count))
+        #expect(coverage.commits > Int(count) * 10)
+        #expect(coverage.readsAnswered > Int(count))
+        #expect(coverage.leadersInJoint > 0)
+        #expect(coverage.leadersRemoved > 0)
+        #expect(coverage.snapshots > 0)
+        #expect(coverage.transfers > 0)
     }
 
     @Test(arguments: [3, 5])
-    func `logs that lose entries of a minority at restarts lose nothing that was committed`(
+    func `no committed entry is lost if a minority of the logs lose entries`(
         nodes: Int
     ) throws {
-        let marks = try Self.run(nodes: nodes, damage: .minority) {
-            (group: inout SimulatedGroup) throws(SimulatedGroup.Broken) in try group.heal()
+        let coverage = try Self.run(nodes: nodes, damage: .minority) {
+            (group: inout SimulatedGroup) throws(SimulatedGroup.Violation) in try group.heal()
         }
         let count = Int(Self.number("SEEDS", otherwise: Self.defaultSeeds))
-        #expect(marks.damages > count / 2)
-        #expect(marks.recoveries > count / 2)
-        #expect(marks.commits > count * 10)
+        #expect(coverage.damages > count / 2)
+        #expect(coverage.recoveries > count / 2)
+        #expect(coverage.commits > count * 10)
     }
 
     @Test(arguments: [3, 5])
-    func `whoever leads holds what was committed, even where every log has lost entries`(
+    func `every leader has all committed entries, even if all logs lose entries`(
         nodes: Int
     ) throws {
-        let marks = try Self.run(nodes: nodes, damage: .anywhere) { _ in }
-        #expect(marks.damages > Int(Self.number("SEEDS", otherwise: Self.defaultSeeds)))
-        #expect(marks.recoveries > 0)
+        let coverage = try Self.run(nodes: nodes, damage: .anywhere) { _ in }
+        #expect(coverage.damages > Int(Self.number("SEEDS", otherwise: Self.defaultSeeds)))
+        #expect(coverage.recoveries > 0)
     }
 
-    /// What the two tests above would say of replicas that vote by what they happen to hold.
-    @Test func `replicas that vote as if they never had what they lost elect who lacks it`() {
-        let firstBroken = (1...200 as ClosedRange<UInt64>).first { seed in
+    /// Shows that the two tests above would fail without the recovery target.
+    @Test func `replicas that are unaware of lost entries elect an incomplete leader`() {
+        let firstFailingSeed = (1...200 as ClosedRange<UInt64>).first { seed in
             var group = SimulatedGroup(seed: seed, nodes: 3, damage: .forgotten)
-            do throws(SimulatedGroup.Broken) {
+            do throws(SimulatedGroup.Violation) {
                 for _ in 0..<3000 { try group.step() }
                 return false
             } catch {
                 switch error {
                 case .leaderLacksCommitted, .committedDiffers: return true
                 case .twoLeaders, .committedWithoutMajority, .termWentBack, .sentBeforePersisted,
-                    .staleRead, .appliedOutOfOrder, .error, .boundPassed, .notConverged:
+                    .staleRead, .appliedOutOfOrder, .error, .limitExceeded, .notConverged:
                     return false
                 }
             }
         }
-        #expect(firstBroken != nil)
+        #expect(firstFailingSeed != nil)
     }
 
     private static func run(
         nodes: Int, damage: SimulatedGroup.Damage,
-        then finish: (inout SimulatedGroup) throws(SimulatedGroup.Broken) -> Void
-    ) throws -> SimulatedGroup.Marks {
+        then finish: (inout SimulatedGroup) throws(SimulatedGroup.Violation) -> Void
+    ) throws -> SimulatedGroup.Coverage {
         let first = Self.number("FIRST_SEED", otherwise: 1)
         let count = Self.number("SEEDS", otherwise: Self.defaultSeeds)
-        var marks = SimulatedGroup.Marks()
+        var coverage = SimulatedGroup.Coverage()
         for seed in first..<first + count {
             var group = SimulatedGroup(seed: seed, nodes: nodes, damage: damage)
             do {
@@ -135,17 +134,17 @@ struct SimulationTests {
                 Issue.record("seed \(seed), \(nodes) nodes: \(error)")
                 break
             }
-            marks = marks + group.marks
+            coverage = coverage + group.coverage
         }
-        if count != Self.defaultSeeds { print("\(nodes) nodes, \(count) seeds: \(marks)") }
-        return marks
+        if count != Self.defaultSeeds { print("\(nodes) nodes, \(count) seeds: \(coverage)") }
+        return coverage
     }
 
-    @Test func `the same seed is the same run`() throws {
-        func run() throws -> SimulatedGroup.Marks {
+    @Test func `a run is deterministic for its seed`() throws {
+        func run() throws -> SimulatedGroup.Coverage {
             var group = SimulatedGroup(seed: 7, nodes: 3)
             for _ in 0..<2000 { try group.step() }
-            return group.marks
+            return group.coverage
         }
         #expect(try "\(run())" == "\(run())")
     }

@@ -6,9 +6,9 @@ struct TestDisk {
     var hardState = HardState.initial
     var truncated = LogAnchor.zero
     var entries: [Entry] = []
-    /// What the state machine has durably applied, and the configuration that it holds there.
+    /// The state machine's durable applied index.
     var applied = LogIndex.zero
-    /// What it once had and lost, by index: the last chain there.
+    /// The chain hashes of lost entries, by index.
     var lost: [LogIndex: UInt64] = [:]
     var members: Configuration
 
@@ -27,8 +27,8 @@ struct TestDisk {
         self.entries.replaceSubrange(kept..., with: write.entries)
     }
 
-    /// Another command stands in the entry's place, and everything behind it agrees with that: no
-    /// check of this log alone can tell.
+    /// Replaces an entry's payload and recomputes the chain, so that the corruption can't be
+    /// detected from this log alone.
     mutating func tamper(with index: LogIndex) {
         var anchor = self.truncated
         self.entries = self.entries.map { entry in
@@ -40,7 +40,7 @@ struct TestDisk {
         }
     }
 
-    /// The state machine flushes what it has applied.
+    /// Makes the state machine durable through `index`.
     mutating func flush(through index: LogIndex) {
         for entry in self.entries where entry.index > self.applied && entry.index <= index {
             if let configuration = entry.configuration { self.members = configuration }
@@ -54,11 +54,11 @@ struct TestDisk {
         self.entries.removeAll { $0.index <= index }
     }
 
-    /// Loses the entries from `first` on, which must not be applied yet. What is left is what a
-    /// restart finds: the good prefix, and where the log had ended.
+    /// Drops the entries from `first` on, which must be unapplied. A restart then finds the intact
+    /// prefix and the position where the log ended.
     mutating func loseEntries(from first: LogIndex, isRemembered: Bool = true) {
         guard first > self.applied, first <= self.last.index else { return }
-        let end = max(self.hardState.remembered ?? .zero, self.last.position)
+        let end = max(self.hardState.recoveryTarget ?? .zero, self.last.position)
         for entry in self.entries where entry.index >= first {
             self.lost[entry.index] = entry.chain
         }
@@ -66,10 +66,10 @@ struct TestDisk {
         self.hardState = HardState(
             term: self.hardState.term, vote: self.hardState.vote,
             commit: min(self.hardState.commit, self.last.index),
-            remembered: isRemembered ? end : nil)
+            recoveryTarget: isRemembered ? end : nil)
     }
 
-    /// Whether it holds, or held before its damage, the entry that `chain` ends with.
+    /// Returns whether the disk has, or had before it was damaged, the entry with this chain hash.
     func held(_ index: LogIndex, _ chain: UInt64?) -> Bool {
         self.truncated.index >= index || self.anchor(at: index)?.chain == chain
             || self.lost[index] == chain
@@ -92,12 +92,12 @@ struct TestDisk {
             outcome: .entries(previous: previous, entries))
     }
 
-    func restore(_ configuration: RaftConfiguration) -> RaftReplica {
+    func restore(_ settings: RaftSettings) -> RaftReplica {
         let before = self.anchor(at: self.applied) ?? self.truncated
-        var configuration = configuration
-        configuration.members = self.members
+        var settings = settings
+        settings.members = self.members
         return RaftReplica(
-            configuration: configuration, hardState: self.hardState,
+            settings: settings, hardState: self.hardState,
             log: RestoredLog(
                 truncated: self.truncated, before: before,
                 entries: self.entries.filter { $0.index > before.index }),
@@ -105,24 +105,24 @@ struct TestDisk {
     }
 }
 
-/// A replica, its disk, and what is on the way to the disk.
+/// A replica with its disk and pending writes.
 struct TestNode {
-    let configuration: RaftConfiguration
+    let settings: RaftSettings
     var replica: RaftReplica
     var isUp = true
     var disk: TestDisk
     var writes: [LogWrite] = []
     var applying: [Entry] = []
-    /// The states that this node was offered.
+    /// The snapshots offered to this node.
     var offered: [SnapshotOffer] = []
 
-    init(_ configuration: RaftConfiguration) {
-        self.configuration = configuration
-        self.disk = TestDisk(members: configuration.members)
-        self.replica = self.disk.restore(configuration)
+    init(_ settings: RaftSettings) {
+        self.settings = settings
+        self.disk = TestDisk(members: settings.members)
+        self.replica = self.disk.restore(settings)
     }
 
-    var id: NodeID { self.configuration.node }
+    var id: NodeID { self.settings.node }
 
     mutating func crash() {
         self.isUp = false
@@ -132,11 +132,10 @@ struct TestNode {
 
     mutating func restart() {
         self.isUp = true
-        self.replica = self.disk.restore(self.configuration)
+        self.replica = self.disk.restore(self.settings)
     }
 
-    /// Takes over a state as of `anchor`, and the log's beginning behind it, in one write; false
-    /// when the log has come as far meanwhile.
+    /// Installs a snapshot at `anchor` atomically. Returns `false` if the log has since caught up.
     mutating func install(_ anchor: LogAnchor, _ members: Configuration) -> Bool {
         guard let restart = self.replica.restart(installing: anchor) else { return false }
         self.disk.hardState = restart.hardState
@@ -144,11 +143,11 @@ struct TestNode {
         self.disk.entries = []
         self.disk.applied = restart.applied
         self.disk.members = members
-        self.replica = self.disk.restore(self.configuration)
+        self.replica = self.disk.restore(self.settings)
         return true
     }
 
-    /// The log as it will be on the disk once everything is written.
+    /// The disk as it will be once all pending writes complete.
     var expectedDisk: TestDisk {
         self.writes.reduce(into: self.disk) { $0.perform($1) }
     }

@@ -20,7 +20,7 @@ import Testing
         ]
     }
 
-    @Test func `what a tar archive was made of comes out of it`() throws {
+    @Test func `a tar archive round-trips`() throws {
         var archive: [UInt8] = []
         for (entry, bytes) in Self.entries {
             archive += TarWriter.header(of: entry) + bytes
@@ -32,7 +32,7 @@ import Testing
         #expect(try Self.steps(of: archive) == Self.entries.map { .entry($0.0) })
     }
 
-    /// The entries of an archive, including the skipped ones.
+    /// Returns the entries of an archive, including skipped ones.
     private static func steps(of archive: [UInt8]) throws -> [TarReader.Step] {
         var reader = TarReader()
         var found: [TarReader.Step] = []
@@ -45,8 +45,8 @@ import Testing
             let step = try reader.read(header: take(512))
             switch step {
             case .next: continue
-            case .readDetails(let count):
-                try reader.read(details: take(count))
+            case .readExtendedHeader(let count):
+                try reader.read(extendedHeader: take(count))
                 continue
             case .entry(let entry): _ = take(Int(entry.sizeBytes))
             case .skip(_, let size, _): _ = take(Int(size))
@@ -56,7 +56,7 @@ import Testing
         }
     }
 
-    /// `Archives/create` made these with GNU tar and bsdtar.
+    /// `Archives/create` generated these with GNU tar and bsdtar.
     @Test(arguments: ["gnu", "oldgnu", "pax-0.0", "pax-0.1", "pax-1.0", "bsdtar"])
     func `every entry of a real archive is read correctly or skipped with a reason`(
         format: String
@@ -67,7 +67,7 @@ import Testing
             switch step {
             case .entry(let entry): "\(entry.path) \(entry.kind) \(entry.sizeBytes)"
             case .skip(let path, _, let reason): "\(path) \(reason)"
-            case .next, .readDetails, .end: ""
+            case .next, .readExtendedHeader, .end: ""
             }
         }
         let long = String(repeating: "n", count: 200)
@@ -97,7 +97,7 @@ import Testing
             ("volume", "M", .skip(path: "volume", sizeBytes: 1 << 40, .unsupportedType)),
             (".", "0", .skip(path: ".", sizeBytes: 1 << 40, .invalidName)),
         ] as [(String, Unicode.Scalar, TarReader.Step)])
-    func `the bytes of an entry with a base-256 size are never taken for headers`(
+    func `the data of an entry with a base-256 size is never parsed as headers`(
         path: String, type: Unicode.Scalar, expected: TarReader.Step
     ) throws {
         var reader = TarReader()
@@ -123,7 +123,7 @@ import Testing
     }
 
     @Test(arguments: [0, 148, 257] as [Int])
-    func `a damaged header is no header`(place: Int) {
+    func `a corrupt header is rejected`(place: Int) {
         var block = TarWriter.header(of: ArchiveEntry("a", .file))
         block[place] ^= 1
         var reader = TarReader()
@@ -147,7 +147,7 @@ import Testing
         #expect(try reader.read(header: block) == .entry(entry))
     }
 
-    @Test func `a zip archive says where each file will be before it is read`() {
+    @Test func `a zip layout predicts the offset of each file`() {
         var layout = ZipLayout()
         for (entry, bytes) in Self.entries where entry.path != "link" {
             layout.append(entry, crc32: CRC32.of(bytes))

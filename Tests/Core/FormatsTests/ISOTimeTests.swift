@@ -20,7 +20,7 @@ import Testing
         "", "2001-02-03", "2001-02-03 04:05:06Z", "2001-02-03T04:05:06", "2001-13-03T04:05:06Z",
         "2001-02-03T04:05:06.Z", "2001-02-03T04:05:06Zx", "2001-02-03T04:05:06+0100",
     ])
-    func `what is no time that a file can have is refused`(text: String) {
+    func `a malformed time is rejected`(text: String) {
         #expect(ISOTime.nanoseconds(of: text) == nil)
     }
 }

@@ -8,7 +8,7 @@ import Testing
     }
 
     @Test(arguments: ["", "a", " a ", "\u{1f98a}\u{fe0f}", "-"])
-    func `a text with one visible character is not`(text: String) {
+    func `text with a visible character is not invisible`(text: String) {
         #expect(!InvisibleText.matches(text))
     }
 }

@@ -15,7 +15,7 @@ import Testing
             (#""a\"\\\/\b\f\n\r\té\u00e9\ud83d\ude00""#, "a\"\\/\u{8}\u{c}\n\r\téé😀"),
             (#"{"b":1,"a":[{},"x"]}"#, ["b": .integer(1), "a": [[:], "x"]]),
         ] as [(String, JSONValue)])
-    func `a document is read as what it says`(text: String, value: JSONValue) {
+    func `valid documents are parsed`(text: String, value: JSONValue) {
         #expect(Self.read(text) == value)
     }
 
@@ -25,12 +25,12 @@ import Testing
         "+1", "-", "1e", "'a'", "\"a", "\"\u{1}\"", #""\x""#, #""\ud800""#, #""\udc00""#, "1 1",
         #"{"a":1,"a":2}"#,
     ])
-    func `what is no document, or could be read in two ways, is refused`(text: String) {
+    func `malformed or ambiguous documents are rejected`(text: String) {
         #expect(Self.read(text) == nil)
     }
 
     @Test(arguments: [1, 16, 17, 40])
-    func `a name that comes twice is found among any number of others`(count: Int) {
+    func `a duplicate name is detected in objects of any size`(count: Int) {
         let members = (0..<count).map { #""\#($0)":1"# }.joined(separator: ",")
         #expect(Self.read("{\(members)}")?.names?.count == count)
         for twice in 0..<count { #expect(Self.read(#"{\#(members),"\#(twice)":2}"#) == nil) }
@@ -41,7 +41,7 @@ import Testing
         #expect(Self.read("[[[[[[[[]]]]]]]]") != nil)
     }
 
-    @Test func `a value is written without blanks, in its order, escaped`() {
+    @Test func `a value is written compactly, in order and escaped`() {
         let value: JSONValue = [
             "b": [.integer(-1), .number("0.5"), .null, false], "a\"": "\u{1}\u{1f}\t/\u{7f}é\\",
         ]
@@ -69,7 +69,7 @@ import Testing
         list: [.init(size: .max, name: nil), .init(size: 0, name: "b")],
         table: ["z": "1", "y": "2"])
 
-    @Test func `a value of Swift is written by the names of its members and read back`() throws {
+    @Test func `a Codable value round-trips, with members sorted by name`() throws {
         let value = try JSONValue(encoding: Self.sample)
         #expect(
             Self.write(value)
@@ -82,11 +82,11 @@ import Testing
         "{}", "[]", "7", #"{"size":-1}"#, #"{"size":1.5}"#, #"{"size":"1"}"#,
         #"{"size":1,"name":2}"#, #"{"size":18446744073709551616}"#,
     ])
-    func `a member that is missing or of another type is no value`(text: String) throws {
+    func `decoding fails if a member is missing or has the wrong type`(text: String) throws {
         #expect(try #require(Self.read(text)).decode(as: Sample.Inner.self) == nil)
     }
 
-    @Test func `mutated documents are read or refused, and written as they were read`() {
+    @Test func `a mutated document is either rejected or round-trips`() {
         var random = SeededGenerator(seed: 5)
         let whole = Array(#"{"a":[1,-2.5e3,"x\n\u00e9"],"b":{"c":null,"d":true}}"#.utf8)
         var taken = 0

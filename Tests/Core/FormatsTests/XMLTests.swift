@@ -18,15 +18,16 @@ import Testing
         #expect(root.first("B") == root.all("B").first && root.first("C") == nil)
     }
 
-    @Test func `a value means the same in another document`() throws {
+    @Test func `an element keeps its namespaces when embedded in another document`() throws {
         let tree = try Self.read(
             "<a xmlns='one:' xmlns:t='two:'><t:b c='1' t:d='&lt;' xml:lang='de'>x<e/><f xmlns=''/>"
                 + "</t:b></a>")
         let value = try #require(tree.children.first)
         #expect(value.fullName == XMLName("two:", "b"))
         #expect(value.children.map(\.fullName) == [XMLName("one:", "e"), XMLName("", "f")])
-        #expect(try Self.read(value.xml) == value)
-        #expect(try Self.read("<g xmlns='three:'>\(value.xml)</g>").children == [value])
+        let written = XMLWriter.fragment { $0.element(value) }
+        #expect(try Self.read(written) == value)
+        #expect(try Self.read("<g xmlns='three:'>\(written)</g>").children == [value])
     }
 
     @Test(arguments: [
@@ -34,7 +35,7 @@ import Testing
         "<a>&nothing;</a>", "<a b='1' b='2'/>", "<!DOCTYPE a><a/>", "<1/>", "<a:b:c xmlns:a='x'/>",
         "<a>&#0;</a>", "<a>&#x110000;</a>", "<a", "<a b='", "<!-- <a/>",
     ])
-    func `what is malformed is refused`(text: String) {
+    func `malformed documents are rejected`(text: String) {
         #expect(throws: XMLElement.Failure.self) { try Self.read(text) }
     }
 
@@ -65,7 +66,7 @@ import Testing
         #expect(try Self.read("<a>x<!---->y<![CDATA[z]]></a>").contents == [.text("xyz")])
     }
 
-    @Test func `what is written is read back`() throws {
+    @Test func `a written document round-trips`() throws {
         var xml = XMLWriter()
         xml.element("Root", namespace: "urn:x", attributes: "a=\"1\"") { xml in
             xml.element("Text", "a & <b> \"c\"\r\n\u{1}é")
@@ -77,6 +78,23 @@ import Testing
         var bare = XMLWriter(hasDeclaration: false)
         bare.element("A", "")
         #expect(bare.bytes == Array("<A></A>".utf8))
+    }
+
+    @Test func `invalid characters can be replaced`() {
+        let text = "a\r\u{1}\u{fffe}\u{ffff}ÿ".escapedForXML
+        #expect(text == "a&#13;\u{fffd}\u{fffd}\u{fffd}ÿ")
+    }
+
+    @Test func `a streamed document uses its prefixes and declares other namespaces in place`() {
+        var xml = XMLWriter(hasDeclaration: false, prefixes: ["d": "DAV:"])
+        xml.open("d:root")
+        #expect(xml.takeBytes() == Array("<d:root xmlns:d=\"DAV:\">".utf8))
+        xml.element(XMLName("DAV:", "a")) { $0.element("d:b") }
+        xml.element(XMLName("urn:&", "c")) { $0.text("") }
+        xml.element(XMLName("", "e")) { $0.text("<") }
+        xml.close("d:root")
+        let rest = "<d:a><d:b/></d:a><x:c xmlns:x=\"urn:&amp;\"/><e>&lt;</e></d:root>"
+        #expect(xml.takeBytes() == Array(rest.utf8))
     }
 
     @Test func `control characters are written as references`() {

@@ -3,30 +3,30 @@ import Primitives
 import Testing
 
 @Suite struct BodyDecoderTests {
-    @Test func `a run may be read past the decoder`() {
+    @Test func `a run may be read without the decoder`() {
         var decoder = BodyDecoder(.length(10))
         #expect(decoder.run == 10)
         #expect(decoder.remaining == 10)
-        decoder.tookRun(4)
+        decoder.consumeRun(4)
         let step = Array("abcdefGET".utf8).withUnsafeBytes { decoder.step($0) }
         #expect(step == .bytes(0..<6))
         #expect(decoder.isEnded)
         #expect(Array("GET".utf8).withUnsafeBytes { decoder.step($0) } == .end(consumed: 0))
     }
 
-    @Test func `a chunk's bytes may be read past the decoder`() {
+    @Test func `a chunk's data may be read without the decoder`() {
         var decoder = BodyDecoder(.chunked)
         #expect(decoder.remaining == nil)
         #expect(Array("a\r\n".utf8).withUnsafeBytes { decoder.step($0) } == .needMore(consumed: 3))
         #expect(decoder.run == 10)
-        decoder.tookRun(10)
+        decoder.consumeRun(10)
         #expect(decoder.run == 0)
         #expect(
             Array("\r\n0\r\n\r\nX".utf8).withUnsafeBytes { decoder.step($0) } == .end(consumed: 7))
         #expect(decoder.isEnded)
     }
 
-    @Test func `only a body without a stated end may end with the stream`() {
+    @Test func `only a close-delimited body may end with the stream`() {
         var open = BodyDecoder(.untilClose)
         #expect(Array("ab".utf8).withUnsafeBytes { open.step($0) } == .bytes(0..<2))
         let openEnded = open.streamEnded()
@@ -57,7 +57,7 @@ import Testing
     }
 
     @Test(arguments: [
-        // One byte a chunk is fair, extensions beside large chunks are, and a few long ones.
+        // One-byte chunks, extensions on large chunks, and a few long extensions are allowed.
         ("1\r\na\r\n", 100_000, true),
         (
             "400;chunk-signature=0123456789abcdef\r\n\(String(repeating: "d", count: 1_024))\r\n",
@@ -67,7 +67,7 @@ import Testing
         ("1;\(String(repeating: "x", count: 1_000))\r\na\r\n", 17, false),
         ("1;\(String(repeating: "x", count: 30))\r\na\r\n", 10_000, false),
     ])
-    func `chunk lines may not outweigh the body by much`(chunk: String, count: Int, isTaken: Bool) {
+    func `the overhead of chunk framing is limited`(chunk: String, count: Int, isTaken: Bool) {
         var decoder = BodyDecoder(.chunked)
         let bytes = Array(chunk.utf8)
         for _ in 0..<count {
@@ -80,7 +80,7 @@ import Testing
                 case .bytes(let range): rest = rest.dropFirst(range.upperBound)
                 case .end: Issue.record("the body has no end")
                 case .refused(let refusal):
-                    #expect(refusal == .chunkLinesOutweighBody && !isTaken)
+                    #expect(refusal == .excessiveChunkOverhead && !isTaken)
                     return
                 }
             }
@@ -88,7 +88,7 @@ import Testing
         #expect(isTaken)
     }
 
-    @Test func `what the encoder writes the decoder reads`() {
+    @Test func `a chunked body round-trips`() {
         var generator = SeededGenerator(seed: 7)
         for _ in 0..<200 {
             var text: [UInt8] = []
@@ -113,7 +113,7 @@ import Testing
                     text.removeFirst(consumed)
                     break reading
                 case .needMore, .refused:
-                    Issue.record("the encoder wrote what the decoder does not take")
+                    Issue.record("the decoder rejected the encoder's output")
                     break reading
                 }
             }

@@ -5,7 +5,7 @@ import Testing
 private let before = "Sun, 06 Nov 1994 08:49:36 GMT"
 private let same = "Sun, 06 Nov 1994 08:49:37 GMT"
 
-/// Fields, method, whether the object exists (with tag "a" as of `same`), and the verdict.
+/// Headers, method, whether the object exists (with ETag "a", modified at `same`), and the verdict.
 private let table: [(String, Method, Bool, Conditions.Verdict)] = [
     ("", .get, true, .proceed),
     ("If-Match: \"a\"", .get, true, .proceed),
@@ -30,7 +30,7 @@ private let table: [(String, Method, Bool, Conditions.Verdict)] = [
     ("If-Unmodified-Since: \(same)", .get, true, .proceed),
     ("If-Unmodified-Since: \(before)", .get, true, .failed),
     ("If-Unmodified-Since: \(before)", .get, false, .proceed),
-    // If-Match hides If-Unmodified-Since, and If-None-Match hides If-Modified-Since.
+    // If-Match overrides If-Unmodified-Since, and If-None-Match overrides If-Modified-Since.
     ("If-Match: \"a\"\r\nIf-Unmodified-Since: \(before)", .get, true, .proceed),
     ("If-None-Match: \"b\"\r\nIf-Modified-Since: \(same)", .get, true, .proceed),
     ("If-None-Match: \"a\"\r\nIf-Modified-Since: \(before)", .get, true, .notModified),
@@ -55,14 +55,14 @@ private let table: [(String, Method, Bool, Conditions.Verdict)] = [
     }
 
     @Test(arguments: table)
-    func `conditions are judged in the order of the standard`(
+    func `preconditions are evaluated in the order of RFC 9110`(
         headers: String, method: Method, exists: Bool, verdict: Conditions.Verdict
     ) throws {
         let conditions = try #require(self.conditions(headers))
         #expect(conditions.verdict(for: method, current: exists ? self.current : nil) == verdict)
     }
 
-    @Test func `a malformed tag list is not a condition to be ignored`() {
+    @Test func `a malformed ETag list is rejected rather than ignored`() {
         #expect(self.conditions("If-Match: \"a") == nil)
         #expect(self.conditions("If-None-Match: \"a\" x") == nil)
     }
@@ -72,7 +72,7 @@ private let table: [(String, Method, Bool, Conditions.Verdict)] = [
         ("If-Range: W/\"a\"", false), ("If-Range: \(same)", false), ("If-Range: \(before)", false),
         ("If-Range: \"a", false),
     ])
-    func `a range counts only for the state that it was meant for`(headers: String, counts: Bool)
+    func `a range is honored only if If-Range matches`(headers: String, counts: Bool)
         throws
     {
         let conditions = try #require(self.conditions(headers))

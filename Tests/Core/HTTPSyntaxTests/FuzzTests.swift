@@ -10,12 +10,12 @@ private let seeds: [String] = [
     "OPTIONS * HTTP/1.1\r\nHost: [::1]:80\r\nConnection: close, x\r\n\r\n",
 ]
 
-private let spice: [[UInt8]] = [
+private let fragments: [[UInt8]] = [
     "\r\n", "\n", "\r", "\0", " ", "\t", ":", ",", "Content-Length: 3\r\n", "Host: b\r\n",
     "Transfer-Encoding: chunked\r\n", "0\r\n\r\n", "fffffffffffffff\r\n", "HTTP/1.1", "?", "%", ";",
 ].map { Array($0.utf8) }
 
-/// One to three messages of the seeds, with up to three pieces changed.
+/// Returns one to three seed messages with up to three mutations.
 private func stream(_ generator: inout SeededGenerator) -> [UInt8] {
     var bytes: [UInt8] = []
     for _ in 0..<Int.random(in: 1...3, using: &generator) {
@@ -27,7 +27,7 @@ private func stream(_ generator: inout SeededGenerator) -> [UInt8] {
         case 0: bytes[position] = UInt8.random(in: 0...255, using: &generator)
         case 1: bytes.remove(at: position)
         case 2:
-            let piece = spice[Int.random(in: 0..<spice.count, using: &generator)]
+            let piece = fragments[Int.random(in: 0..<fragments.count, using: &generator)]
             bytes.insert(contentsOf: piece, at: position)
         default: bytes.removeSubrange(position..<min(bytes.count, position + 7))
         }
@@ -36,7 +36,7 @@ private func stream(_ generator: inout SeededGenerator) -> [UInt8] {
 }
 
 @Suite struct FuzzTests {
-    @Test func `bytes mean the same however they are cut`() {
+    @Test func `the result does not depend on how the input is split`() {
         var generator = SeededGenerator(seed: 1)
         var refusals: Set<HTTPRefusal> = []
         var complete = 0
@@ -57,7 +57,7 @@ private func stream(_ generator: inout SeededGenerator) -> [UInt8] {
         #expect(complete > 3_000)
     }
 
-    @Test func `noise of any bytes is read without a trap`() {
+    @Test func `random bytes never make a parser trap`() {
         var generator = SeededGenerator(seed: 2)
         for _ in 0..<5_000 {
             let count = Int.random(in: 0...200, using: &generator)
@@ -65,16 +65,16 @@ private func stream(_ generator: inout SeededGenerator) -> [UInt8] {
             let halves = read(bytes, cuts: [count / 2])
             #expect(halves == read(bytes, cuts: []))
             var parser = ResponseParser()
-            _ = bytes.withUnsafeBytes { parser.parse($0, answering: .get) }
+            _ = bytes.withUnsafeBytes { parser.parse($0, respondingTo: .get) }
             _ = HTTPDate.parse(bytes[...])
-            _ = RangeRequest(bytes[...])?.answer(size: 100)
+            _ = RangeRequest(bytes[...])?.resolve(size: 100)
             _ = ContentRange(bytes[...])
             _ = ETagList(bytes[...])
             if let decoded = PercentCoding.decode(bytes[...]) { #expect(decoded.count <= count) }
         }
     }
 
-    @Test func `values of the small grammars survive any change of their text`() {
+    @Test func `mutated header values are rejected or parsed consistently`() {
         var generator = SeededGenerator(seed: 3)
         let texts = [
             "bytes=0-99,200-,-5", "bytes 0-9/100", "Sun, 06 Nov 1994 08:49:37 GMT",
@@ -86,7 +86,7 @@ private func stream(_ generator: inout SeededGenerator) -> [UInt8] {
                 let position = Int.random(in: 0..<bytes.count, using: &generator)
                 bytes[position] = UInt8.random(in: 0x20...0x7e, using: &generator)
             }
-            if case .partial(let range) = RangeRequest(bytes[...])?.answer(size: 50) {
+            if case .partial(let range) = RangeRequest(bytes[...])?.resolve(size: 50) {
                 #expect(range.upperBound <= 50 && !range.isEmpty)
             }
             if case .bytes(let range, let size) = ContentRange(bytes[...]) {

@@ -19,7 +19,7 @@ private func bytes(_ text: String) -> ArraySlice<UInt8> { Array(text.utf8)[...] 
         "Sun, 06 Nov 1994 08:49:37 UTC", "Sun, 06 nov 1994 08:49:37 GMT",
         "Sun, 00 Nov 1994 08:49:37 GMT",
     ])
-    func `what is no date is none`(text: String) {
+    func `malformed dates are rejected`(text: String) {
         #expect(HTTPDate.parse(bytes(text)) == nil)
     }
 
@@ -41,49 +41,49 @@ private func bytes(_ text: String) -> ArraySlice<UInt8> { Array(text.utf8)[...] 
             ("bytes=4-2", nil), ("bytes=", nil), ("bytes=a-b", nil), ("bytes=1", nil),
             ("bytes=-", nil),
             ("items=0-4", nil), ("bytes=0-1-2", nil), ("bytes 0-4", nil), ("bytes=0--1", nil),
-        ] as [(String, RangeRequest.Answer?)])
-    func `a range asks for bytes that exist or is ignored`(
-        text: String, answer: RangeRequest.Answer?
+        ] as [(String, RangeRequest.Resolution?)])
+    func `a range is resolved against the size, or ignored if malformed`(
+        text: String, expected: RangeRequest.Resolution?
     ) {
-        #expect(RangeRequest(bytes(text))?.answer(size: 10) == answer)
+        #expect(RangeRequest(bytes(text))?.resolve(size: 10) == expected)
     }
 
     @Test(
         arguments: [
-            // Apart, in the order asked for; joined, in ascending order.
+            // Disjoint ranges stay in request order; coalesced ones are sorted.
             ("bytes=900-,0-9", .several([900..<1_000, 0..<10])),
             ("bytes=900-,0-9,5-20", .several([0..<21, 900..<1_000])),
             ("bytes=0-0,81-81", .several([0..<1, 81..<82])), ("bytes=0-0,80-80", .partial(0..<81)),
             ("bytes=0-,0-,0-,0-", .partial(0..<1_000)),
-        ] as [(String, RangeRequest.Answer?)])
-    func `no byte is sent twice however often it is asked for`(
-        text: String, answer: RangeRequest.Answer?
+        ] as [(String, RangeRequest.Resolution?)])
+    func `overlapping and nearby ranges are coalesced`(
+        text: String, expected: RangeRequest.Resolution?
     ) {
-        #expect(RangeRequest(bytes(text))?.answer(size: 1_000) == answer)
+        #expect(RangeRequest(bytes(text))?.resolve(size: 1_000) == expected)
     }
 
     @Test func `too many ranges are ignored and an empty representation has none`() {
         let many = (0...RangeRequest.maxRanges).map { "\($0)-\($0)" }.joined(separator: ",")
         #expect(RangeRequest(bytes("bytes=" + many)) == nil)
-        #expect(RangeRequest(bytes("bytes=0-"))?.answer(size: 0) == .unsatisfiable)
-        #expect(RangeRequest(bytes("bytes=-0"))?.answer(size: 0) == .unsatisfiable)
-        // Its last five bytes are all that it has.
-        #expect(RangeRequest(bytes("bytes=-5"))?.answer(size: 0) == .whole)
+        #expect(RangeRequest(bytes("bytes=0-"))?.resolve(size: 0) == .unsatisfiable)
+        #expect(RangeRequest(bytes("bytes=-0"))?.resolve(size: 0) == .unsatisfiable)
+        // A suffix longer than the representation selects all of it.
+        #expect(RangeRequest(bytes("bytes=-5"))?.resolve(size: 0) == .whole)
     }
 
     @Test(arguments: [
         ContentRange.bytes(0..<5, size: 10), .bytes(3..<4, size: nil), .unsatisfied(size: 7),
     ])
-    func `a content range is read as it was written`(range: ContentRange) {
+    func `a content range round-trips`(range: ContentRange) {
         #expect(ContentRange(bytes(range.description)) == range)
     }
 
     @Test(arguments: ["bytes 5-4/10", "bytes 0-10/10", "bytes */*", "bytes 0-4", "0-4/10"])
-    func `a content range that contradicts itself is none`(text: String) {
+    func `an invalid content range is rejected`(text: String) {
         #expect(ContentRange(bytes(text)) == nil)
     }
 
-    @Test func `tags are read with quotes, weak marks, and without quotes`() throws {
+    @Test func `quoted, weak and unquoted ETags are parsed`() throws {
         let a = try #require(ETag("a"))
         let weak = try #require(ETag("b,c", isWeak: true))
         #expect(ETagList(bytes("\"a\" ,, W/\"b,c\"")) == .tags([a, weak]))
@@ -98,7 +98,7 @@ private func bytes(_ text: String) -> ArraySlice<UInt8> { Array(text.utf8)[...] 
     @Test(arguments: [
         ("abc-_.~XYZ019", "abc-_.~XYZ019"), ("a b/c+", "a%20b%2Fc%2B"), ("ü*", "%C3%BC%2A"),
     ])
-    func `all but the unreserved bytes is escaped`(plain: String, escaped: String) {
+    func `all bytes except unreserved ones are escaped`(plain: String, escaped: String) {
         #expect(string(PercentCoding.encode(plain.utf8)[...]) == escaped)
         #expect(PercentCoding.decode(bytes(escaped)) == Array(plain.utf8))
     }
@@ -110,7 +110,7 @@ private func bytes(_ text: String) -> ArraySlice<UInt8> { Array(text.utf8)[...] 
         for text in ["%", "%4", "%zz", "a%"] { #expect(PercentCoding.decode(bytes(text)) == nil) }
     }
 
-    @Test func `a query falls into its parameters as they were sent`() {
+    @Test func `a query is split into its parameters without decoding`() {
         let parameters = QueryParameter.split(bytes("delete&a=%20b=+&&=x&c="))
         #expect(parameters.map { string($0.name) } == ["delete", "a", "", "c"])
         #expect(parameters.map { $0.value.map(string) } == [nil, "%20b=+", "x", ""])

@@ -17,11 +17,11 @@ import Testing
         ("attachment; filename*=UTF-8''é.txt", "attachment; filename*=UTF-8''%C3%A9.txt"),
         ("attachment; filename=é", "attachment; filename=_; filename*=UTF-8''%C3%A9"),
     ])
-    func `text beyond ASCII leaves as ASCII`(text: String, expected: String) {
+    func `non-ASCII text is encoded as ASCII`(text: String, expected: String) {
         #expect(HeaderText.ascii(text) == expected)
     }
 
-    @Test func `a long text becomes words that end between characters`() {
+    @Test func `long text is split into encoded words at character boundaries`() {
         let words = HeaderText.ascii(String(repeating: "€", count: 40)).split(separator: " ")
         #expect(words.count == 3)
         #expect(words.allSatisfy { $0.utf8.count <= 75 && $0.hasPrefix("=?UTF-8?B?4oKs") })

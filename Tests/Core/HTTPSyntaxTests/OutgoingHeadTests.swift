@@ -3,7 +3,7 @@ import Primitives
 import Testing
 
 @Suite struct OutgoingHeadTests {
-    @Test func `a response is written as it is read`() throws {
+    @Test func `a response round-trips`() throws {
         var response = OutgoingResponse(.partialContent)
         try response.headers.add("Server", "holdfast")
         response.headers.add(ContentRange.bytes(0..<5, size: 10))
@@ -18,7 +18,7 @@ import Testing
                 + "Server: holdfast\r\nContent-Range: bytes 0-4/10\r\nETag: \"abc\"\r\nAge: 7\r\n"
                 + "Content-Length: 5\r\nConnection: close\r\n\r\n")
         var parser = ResponseParser()
-        let outcome = output.withUnsafeBytes { parser.parse($0, answering: .get) }
+        let outcome = output.withUnsafeBytes { parser.parse($0, respondingTo: .get) }
         guard case .head(let head, let consumed) = outcome else {
             Issue.record("\(outcome)")
             return
@@ -30,7 +30,7 @@ import Testing
         #expect(head.headers.text("etag") == "\"abc\"")
     }
 
-    @Test func `a request is written as it is read`() throws {
+    @Test func `a request round-trips`() throws {
         var request = try OutgoingRequest(.put, target: "/b/k%20?x=1", host: "h:80")
         try request.headers.add("X-A", "1")
         var output: [UInt8] = []
@@ -42,9 +42,9 @@ import Testing
     }
 
     @Test(arguments: ["a\r\nX: y", "a\nb", "a\rb", "a\0b", "\u{7f}"])
-    func `a value cannot write fields of its own`(value: String) {
+    func `a value cannot inject headers`(value: String) {
         var headers = HeaderBlock()
-        #expect(throws: HeaderError.forbiddenByte(field: "X-A")) { try headers.add("X-A", value) }
+        #expect(throws: HeaderError.forbiddenByte(in: "X-A")) { try headers.add("X-A", value) }
         #expect(headers.isEmpty)
     }
 
@@ -55,16 +55,16 @@ import Testing
     }
 
     @Test(arguments: ["Content-Length", "transfer-encoding", "CONNECTION", "Date"])
-    func `framing fields cannot be set from outside`(name: String) {
+    func `framing headers are reserved`(name: String) {
         var headers = HeaderBlock()
         #expect(throws: HeaderError.reserved(name.lowercased())) { try headers.add(name, "x") }
     }
 
     @Test func `a target or host cannot end the request line`() {
-        #expect(throws: HeaderError.forbiddenByte(field: "target")) {
+        #expect(throws: HeaderError.forbiddenByte(in: "target")) {
             try OutgoingRequest(.get, target: "/a HTTP/1.1\r\nX: y", host: "h")
         }
-        #expect(throws: HeaderError.forbiddenByte(field: "Host")) {
+        #expect(throws: HeaderError.forbiddenByte(in: "Host")) {
             try OutgoingRequest(.get, target: "/", host: "h\r\nX: y")
         }
         #expect(throws: HeaderError.malformedName("G T")) {
@@ -80,11 +80,11 @@ import Testing
         ("HTTP/1.1 200 \r\nTransfer-Encoding: chunked\r\n\r\n", .get, .chunked),
         ("HTTP/1.1 200 OK\r\n\r\n", .get, .untilClose), ("HTTP/1.1 100 C\r\n\r\n", .put, .none),
     ])
-    func `a response's framing follows from method, status and fields`(
+    func `a response's framing follows from the method, status and headers`(
         text: String, method: Method, framing: BodyFraming
     ) {
         var parser = ResponseParser()
-        let outcome = Array(text.utf8).withUnsafeBytes { parser.parse($0, answering: method) }
+        let outcome = Array(text.utf8).withUnsafeBytes { parser.parse($0, respondingTo: method) }
         guard case .head(let head, _) = outcome else {
             Issue.record("\(outcome)")
             return
@@ -106,7 +106,7 @@ import Testing
     ])
     func `a response that cannot be trusted is refused`(text: String, expected: HTTPRefusal) {
         var parser = ResponseParser()
-        let outcome = Array(text.utf8).withUnsafeBytes { parser.parse($0, answering: .get) }
+        let outcome = Array(text.utf8).withUnsafeBytes { parser.parse($0, respondingTo: .get) }
         guard case .refused(let refusal) = outcome else {
             Issue.record("\(outcome)")
             return

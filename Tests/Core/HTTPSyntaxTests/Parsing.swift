@@ -1,11 +1,10 @@
 import HTTPSyntax
 
-/// What a whole stream of requests comes to, however its bytes are cut: the text of each head and
-/// body, and how it ended.
+/// The result of parsing a stream of requests: the text of each head and body, and any refusal.
 struct Reading: Equatable {
     var requests: [String] = []
     var refusal: HTTPRefusal?
-    /// Bytes that belong to no finished message.
+    /// The number of bytes that belong to no complete message.
     var leftover = 0
 }
 

@@ -2,7 +2,7 @@ import HTTPSyntax
 import Testing
 
 @Suite struct RequestParserTests {
-    @Test func `a head gives its parts as they were sent`() throws {
+    @Test func `a head returns its parts as they were sent`() throws {
         let head = try #require(
             requestHead(
                 "PUT /b//a/../%7e%41+b?x=%20&y HTTP/1.1\r\nHost: s3.example:9000\r\n"
@@ -27,7 +27,7 @@ import Testing
         #expect(head.host.map(string) == "A")
     }
 
-    @Test func `fields of one name are found in order and join into one list`() throws {
+    @Test func `repeated headers are returned in order and join into one list`() throws {
         let head = try #require(
             requestHead("GET / HTTP/1.1\r\nHost: a\r\nAccept: x\r\nB: 1\r\naccept: y\r\n\r\n"))
         #expect(head.headers.all("accept").map(string) == ["x", "y"])
@@ -63,21 +63,21 @@ import Testing
         ("HTTP/1.1", "Connection: keep-alive\r\nConnection: close\r\n", false),
         ("HTTP/1.0", "", false), ("HTTP/1.0", "Connection: Keep-Alive\r\n", true),
     ])
-    func `the version and the connection options say whether the connection lives on`(
-        version: String, field: String, keepsAlive: Bool
+    func `the version and the Connection header determine persistence`(
+        version: String, header: String, keepsAlive: Bool
     ) throws {
-        let head = try #require(requestHead("GET / \(version)\r\nHost: a\r\n\(field)\r\n"))
+        let head = try #require(requestHead("GET / \(version)\r\nHost: a\r\n\(header)\r\n"))
         #expect(head.keepsAlive == keepsAlive)
     }
 
-    @Test func `an old client neither needs a host nor waits for a continue`() throws {
+    @Test func `an HTTP/1.0 client needs no Host and does not wait for 100 Continue`() throws {
         let head = try #require(requestHead("GET / HTTP/1.0\r\nExpect: 100-continue\r\n\r\n"))
         #expect(head.host == nil)
         #expect(!head.expectsContinue)
     }
 
     @Test(arguments: ["", "gold", "100-continued", "gold\r\nExpect: "])
-    func `an expectation that is empty or unknown is none`(value: String) throws {
+    func `an empty or unknown expectation is ignored`(value: String) throws {
         let head = try #require(
             requestHead("GET / HTTP/1.1\r\nHost: a\r\nExpect: \(value)\r\n\r\n"))
         #expect(!head.expectsContinue)
@@ -105,8 +105,8 @@ import Testing
         #expect(reading.leftover == 0)
     }
 
-    @Test func `each bound is met exactly at its edge`() {
-        let limits = HeadLimits(startLineBytes: 20, headBytes: 60, fieldCount: 3)
+    @Test func `each limit is exact`() {
+        let limits = HeadLimits(startLineBytes: 20, headBytes: 60, headerCount: 3)
         func refused(_ text: String) -> HTTPRefusal? {
             read(Array(text.utf8), cuts: [], limits: limits).refusal
         }
@@ -118,12 +118,12 @@ import Testing
         #expect(refused(fits + "x\r\n\r\n") == .headTooLarge)
         #expect(refused("GET / HTTP/1.1\r\nHost: a\r\nB: 1\r\nC: 2\r\n\r\n") == nil)
         #expect(
-            refused("GET / HTTP/1.1\r\nHost: a\r\nB: 1\r\nC: 2\r\nD: 3\r\n\r\n") == .tooManyFields)
+            refused("GET / HTTP/1.1\r\nHost: a\r\nB: 1\r\nC: 2\r\nD: 3\r\n\r\n") == .tooManyHeaders)
     }
 
-    @Test func `a refusal tells the client which limit it met`() {
+    @Test func `a refusal's status tells which limit was exceeded`() {
         #expect(HTTPRefusal.requestLineTooLong.status == .targetTooLong)
-        #expect(HTTPRefusal.tooManyFields.status == .headTooLarge)
+        #expect(HTTPRefusal.tooManyHeaders.status == .headTooLarge)
         #expect(HTTPRefusal.unknownTransferCoding.status == .notImplemented)
         #expect(HTTPRefusal.unsupportedVersion.status == .versionNotSupported)
         for refusal in HTTPRefusal.allCases { #expect(400..<600 ~= refusal.status.rawValue) }

@@ -1,8 +1,8 @@
 import HTTPSyntax
 import Testing
 
-/// Requests on whose end two readers could differ (RFC 9112 §11.2; Linhart, Klein, Heled and Orrin,
-/// "HTTP Request Smuggling", 2005; Kettle, "HTTP Desync Attacks", 2019).
+/// Requests whose end two parsers could disagree on (RFC 9112 §11.2; Linhart, Klein, Heled and
+/// Orrin, "HTTP Request Smuggling", 2005; Kettle, "HTTP Desync Attacks", 2019).
 private let smugglers: [(String, HTTPRefusal)] = [
     ("Content-Length: 5\r\nTransfer-Encoding: chunked", .contentLengthWithTransferEncoding),
     ("Transfer-Encoding: chunked\r\nContent-Length: 5", .contentLengthWithTransferEncoding),
@@ -17,11 +17,11 @@ private let smugglers: [(String, HTTPRefusal)] = [
     ("Content-Length: 5.0", .malformedContentLength),
     ("Content-Length:", .malformedContentLength),
     ("Content-Length: 18446744073709551621", .malformedContentLength),
-    ("Content-Length : 5", .malformedFieldName),
-    ("Content-Length\t: 5", .malformedFieldName),
-    (" Content-Length: 5", .foldedField),
-    ("X: y\r\n Content-Length: 5", .foldedField),
-    ("X: y\r\n\tz", .foldedField),
+    ("Content-Length : 5", .malformedHeaderName),
+    ("Content-Length\t: 5", .malformedHeaderName),
+    (" Content-Length: 5", .foldedHeader),
+    ("X: y\r\n Content-Length: 5", .foldedHeader),
+    ("X: y\r\n\tz", .foldedHeader),
     ("Transfer-Encoding: xchunked", .unknownTransferCoding),
     ("Transfer-Encoding: chunked, identity", .unknownTransferCoding),
     ("Transfer-Encoding: gzip, chunked", .unknownTransferCoding),
@@ -30,28 +30,28 @@ private let smugglers: [(String, HTTPRefusal)] = [
     ("Transfer-Encoding: \"chunked\"", .unknownTransferCoding),
     ("Transfer-Encoding: chunked;q=1", .unknownTransferCoding),
     ("Transfer-Encoding:", .unknownTransferCoding),
-    ("Transfer-Encoding: \u{b}chunked", .forbiddenByteInField),
-    ("Transfer-Encoding : chunked", .malformedFieldName),
+    ("Transfer-Encoding: \u{b}chunked", .forbiddenByteInHeader),
+    ("Transfer-Encoding : chunked", .malformedHeaderName),
     ("Transfer-Encoding: chunked\r\nTransfer-Encoding: chunked", .repeatedTransferEncoding),
     ("Transfer-Encoding: chunked\r\nTransfer-Encoding: x", .repeatedTransferEncoding),
-    ("X: a\rTransfer-Encoding: chunked", .forbiddenByteInField),
+    ("X: a\rTransfer-Encoding: chunked", .forbiddenByteInHeader),
     ("X: a\nTransfer-Encoding: chunked", .bareLineFeed),
-    ("X: a\r\r", .forbiddenByteInField),
-    ("X: a\0b", .forbiddenByteInField),
-    ("X: a\u{7f}b", .forbiddenByteInField),
-    ("X\0: a", .malformedFieldName),
-    ("X(: a", .malformedFieldName),
-    ("X\u{e9}: a", .malformedFieldName),
-    (": a", .malformedFieldName),
-    ("no colon", .malformedFieldName),
-    ("nocolon", .malformedFieldName),
+    ("X: a\r\r", .forbiddenByteInHeader),
+    ("X: a\0b", .forbiddenByteInHeader),
+    ("X: a\u{7f}b", .forbiddenByteInHeader),
+    ("X\0: a", .malformedHeaderName),
+    ("X(: a", .malformedHeaderName),
+    ("X\u{e9}: a", .malformedHeaderName),
+    (": a", .malformedHeaderName),
+    ("no colon", .malformedHeaderName),
+    ("nocolon", .malformedHeaderName),
     ("Host: b", .repeatedHost),
-    ("\rX: a", .malformedFieldName),
+    ("\rX: a", .malformedHeaderName),
 ]
 
 @Suite struct SmugglingTests {
     @Test(arguments: smugglers)
-    func `a head on which two readers could differ is refused`(
+    func `an ambiguous head is refused`(
         headers: String, refusal expected: HTTPRefusal
     ) {
         #expect(refusal("POST / HTTP/1.1\r\nHost: a\r\n\(headers)\r\n\r\nhello") == expected)
@@ -75,16 +75,16 @@ private let smugglers: [(String, HTTPRefusal)] = [
             ("PRI * HTTP/2.0", .unsupportedVersion), ("GET / HTTP/1.2", .unsupportedVersion),
             ("GET / HTTP/0.9", .unsupportedVersion),
         ] as [(String, HTTPRefusal)])
-    func `a request line in no known form is refused`(line: String, refusal expected: HTTPRefusal) {
+    func `a malformed request line is refused`(line: String, refusal expected: HTTPRefusal) {
         #expect(refusal("\(line)\r\nHost: a\r\n\r\n") == expected)
     }
 
     @Test(arguments: ["a b", "a/b", "u@h", "a?b", "a\"b", "h\\"])
-    func `a host that is no host is refused`(host: String) {
+    func `an invalid host is refused`(host: String) {
         #expect(refusal("GET / HTTP/1.1\r\nHost: \(host)\r\n\r\n") == .malformedHost)
     }
 
-    @Test func `the new version needs a host and the old one has no transfer codings`() {
+    @Test func `HTTP/1.1 requires Host, and HTTP/1.0 has no transfer codings`() {
         #expect(refusal("GET / HTTP/1.1\r\nX: y\r\n\r\n") == .missingHost)
         #expect(
             refusal("POST / HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n")
@@ -105,11 +105,11 @@ private let smugglers: [(String, HTTPRefusal)] = [
             ("10000000000000005\r\nhello\r\n", .malformedChunkSize), ("G\r\n", .malformedChunkSize),
             ("5;a\nb\r\nhello\r\n", .bareLineFeed), ("5;a\rb\r\nhello\r\n", .malformedChunkSize),
             ("5\r\nhelloX", .unterminatedChunk), ("5\r\nhello\n0\r\n\r\n", .unterminatedChunk),
-            ("5\r\nhello\rX", .unterminatedChunk), ("0\r\n X: y\r\n\r\n", .foldedField),
-            ("0\r\nX : y\r\n\r\n", .malformedFieldName), ("0\r\nX: y\n\r\n", .bareLineFeed),
+            ("5\r\nhello\rX", .unterminatedChunk), ("0\r\n X: y\r\n\r\n", .foldedHeader),
+            ("0\r\nX : y\r\n\r\n", .malformedHeaderName), ("0\r\nX: y\n\r\n", .bareLineFeed),
             ("0\r\n\n", .bareLineFeed),
         ] as [(String, HTTPRefusal)])
-    func `a chunk on which two readers could differ is refused`(
+    func `ambiguous chunk framing is refused`(
         body: String, refusal expected: HTTPRefusal
     ) {
         let head = "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n"

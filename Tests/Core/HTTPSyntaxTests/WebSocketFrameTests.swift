@@ -11,7 +11,7 @@ import Testing
         0x81, 0x85, 0x37, 0xfa, 0x21, 0x3d, 0x7f, 0x9f, 0x4d, 0x51, 0x58,
     ]
 
-    @Test func `a client's frame is read once it is whole`() {
+    @Test func `a client's frame is parsed once it is complete`() {
         let frame = WebSocketFrame(.text, Array("Hello".utf8))
         for count in 0..<self.hello.count {
             #expect(self.parse(Array(self.hello[..<count])) == .needMore)
@@ -26,14 +26,14 @@ import Testing
             [0x83, 0x80, 0, 0, 0, 0],
             [0x81, 0xff, 0, 0, 0, 0, 0, 0, 0, 1], [0x81, 0xfe, 0xff, 0xff],
         ] as [[UInt8]])
-    func `a frame without a mask, of another kind, in pieces, or too long ends the connection`(
+    func `an unmasked, unknown, fragmented or oversized frame is refused`(
         bytes: [UInt8]
     ) {
         #expect(self.parse(bytes) == .refused)
     }
 
     @Test(arguments: [0, 125, 126, 65_535, 65_536])
-    func `the length of a frame has as many bytes as it needs`(count: Int) {
+    func `a frame's length uses the shortest encoding`(count: Int) {
         let head = WebSocketFrame(.binary, [UInt8](repeating: 1, count: count)).bytes.count - count
         #expect(head == (count < 126 ? 2 : count < 65_536 ? 4 : 10))
     }

@@ -2,7 +2,7 @@ import Placement
 import Primitives
 import Testing
 
-/// Nodes 1, 2, 3… dealt to zones of the given sizes.
+/// Returns nodes 1, 2, 3… distributed over zones of the given sizes.
 func nodes(zones sizes: [Int], weight: UInt32 = 1) -> [NodeDescriptor] {
     var nodes: [NodeDescriptor] = []
     for (zone, size) in sizes.enumerated() {
@@ -15,7 +15,7 @@ func nodes(zones sizes: [Int], weight: UInt32 = 1) -> [NodeDescriptor] {
     return nodes
 }
 
-/// How many partitions each node keeps.
+/// Returns the number of partitions on each node.
 func load(of layout: Layout) -> [NodeID: Int] {
     var partitions = [Int](repeating: 0, count: layout.homeSets.count)
     for position in layout.assignment { partitions[Int(position)] += 1 }
@@ -32,7 +32,7 @@ func load(of layout: Layout) -> [NodeID: Int] {
         [1, 1, 1, 1],
         [10, 10, 10], [4, 3, 2, 1], [40, 1, 1],
     ])
-    func `every partition has three different homes, in as many zones as there can be`(
+    func `every partition has three distinct homes in as many zones as possible`(
         sizes: [Int]
     ) throws {
         let nodes = nodes(zones: sizes)
@@ -59,7 +59,7 @@ func load(of layout: Layout) -> [NodeID: Int] {
     }
 
     @Test(arguments: [[10, 10, 10], [5], [2, 2], [1, 1, 1, 1, 1]])
-    func `equal nodes in equal zones keep equal shares`(sizes: [Int]) throws {
+    func `equal nodes in equal zones get equal shares`(sizes: [Int]) throws {
         let layout = try LayoutBuilder.build(
             version: LayoutVersion(1), nodes: nodes(zones: sizes))
         let share = 3 * layout.partitionCount / sizes.reduce(0, +)
@@ -69,7 +69,7 @@ func load(of layout: Layout) -> [NodeID: Int] {
         }
     }
 
-    @Test func `a node of twice the weight keeps twice the share`() throws {
+    @Test func `a node with twice the weight gets twice the share`() throws {
         var nodes = nodes(zones: [3, 3, 3])
         nodes[0] = NodeDescriptor(id: nodes[0].id, zone: nodes[0].zone, weight: 2)
         let layout = try LayoutBuilder.build(version: LayoutVersion(1), nodes: nodes)
@@ -93,13 +93,13 @@ func load(of layout: Layout) -> [NodeID: Int] {
         #expect(forward == backward)
     }
 
-    @Test func `one node keeps one copy`() throws {
+    @Test func `a single node stores one copy`() throws {
         let layout = try LayoutBuilder.build(version: LayoutVersion(1), nodes: nodes(zones: [1]))
         #expect(layout.replicaCount == 1)
         #expect(layout.homeSets == [[NodeID(1)]])
     }
 
-    @Test func `two nodes are refused, and none`() {
+    @Test func `a layout of zero or two nodes is refused`() {
         #expect(throws: LayoutError.twoNodes) {
             try LayoutBuilder.build(version: LayoutVersion(1), nodes: nodes(zones: [1, 1]))
         }

@@ -5,19 +5,19 @@ import Wire
 
 @Suite struct LayoutFormatTests {
     @Test(arguments: [[1], [2, 2, 1], [20, 20, 20]])
-    func `a layout reads back as it was written`(sizes: [Int]) throws {
+    func `a layout round-trips through its encoding`(sizes: [Int]) throws {
         let layout = try LayoutBuilder.build(
             version: LayoutVersion(3), nodes: nodes(zones: sizes, weight: 931))
         #expect(try Layout(decoding: layout.encoded) == layout)
     }
 
-    @Test func `a small cluster's table takes a byte a partition`() throws {
+    @Test func `a small cluster's table takes one byte per partition`() throws {
         let layout = try LayoutBuilder.build(
             version: LayoutVersion(1), nodes: nodes(zones: [2, 2, 1]))
         #expect(layout.encoded.count < 65_536 + 256)
     }
 
-    @Test func `the bytes of a layout are these`() throws {
+    @Test func `the encoding of a layout is stable`() throws {
         let layout = try Layout(
             version: LayoutVersion(2), replicaCount: 1, partitionBits: 1,
             nodes: [
@@ -32,7 +32,7 @@ import Wire
                 + "02000000" + "02000000" + "01000000" + "0100")
     }
 
-    @Test func `no bytes make the reader trap, and what it reads is whole`() throws {
+    @Test func `a mutated layout is either rejected or round-trips`() throws {
         let golden = try LayoutBuilder.build(
             version: LayoutVersion(1), nodes: nodes(zones: [2, 2, 1]), partitionBits: 4
         ).encoded
@@ -51,7 +51,7 @@ import Wire
         }
     }
 
-    @Test func `a table that names a stranger is refused`() {
+    @Test func `a table with an unknown node is refused`() {
         #expect(throws: LayoutError.unknownNode(NodeID(9))) {
             try Layout(
                 version: LayoutVersion(1), replicaCount: 1, partitionBits: 1,

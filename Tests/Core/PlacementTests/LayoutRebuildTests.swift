@@ -50,10 +50,10 @@ import Testing
                 name: "a third zone opens", before: nodes(zones: [2, 2]),
                 after: nodes(zones: [2, 2]) + [node(5, "zone-3")]),
             Instance(
-                name: "a node moves house", before: four,
+                name: "a node changes zone", before: four,
                 after: [node(1, "zone-2")] + four.dropFirst()),
             Instance(
-                name: "weights turn round", before: four,
+                name: "all weights change", before: four,
                 after: four.enumerated().map {
                     node(UInt32($0 + 1), $1.zone, weight: UInt32($0 + 1))
                 }
@@ -61,7 +61,7 @@ import Testing
         ]
     }()
 
-    /// What a rebuild keeps to: a node's share, give or take one partition or 2 %.
+    /// Returns the bounds that a rebuild must respect: each node's share, ± one partition or 2%.
     private static func bounds(of layout: Layout, shares: [NodeID: Int]) -> [NodeID: ClosedRange<
         Int
     >] {
@@ -71,7 +71,7 @@ import Testing
         }
     }
 
-    /// The shares of a new layout, whose balance other tests count.
+    /// Returns the shares in a fresh layout, whose balance other tests verify.
     private static func shares(_ nodes: [NodeDescriptor], partitionBits: Int) throws -> [NodeID:
         Int]
     {
@@ -81,7 +81,7 @@ import Testing
     }
 
     @Test(arguments: Self.instances)
-    func `a small table moves no more copies than trying everything finds`(
+    func `a small table moves about as few copies as an exhaustive search`(
         instance: Instance
     ) throws {
         let old = try LayoutBuilder.build(
@@ -89,16 +89,17 @@ import Testing
         let new = try LayoutBuilder.rebuild(from: old, nodes: instance.after)
         let change = try LayoutChange(from: old, to: new)
         let shares = try Self.shares(instance.after, partitionBits: 3)
-        let least = try #require(
+        let minimum = try #require(
             NaivePlacement.minMoves(
                 from: old, to: instance.after.filter { $0.state == .active },
                 bounds: Self.bounds(of: old, shares: shares)))
-        #expect(change.minMoves <= least)
-        #expect(change.copiesMoved <= least + 2)
+        #expect(change.minMoves <= minimum)
+        #expect(change.copiesMoved <= minimum + 2)
     }
 
     @Test(arguments: Self.instances)
-    func `a rebuild keeps the rules, the balance and most copies`(instance: Instance) throws {
+    func `a rebuild respects zones, stays balanced and moves few copies`(instance: Instance) throws
+    {
         let old = try LayoutBuilder.build(
             version: LayoutVersion(1), nodes: instance.before, partitionBits: 12)
         let new = try LayoutBuilder.rebuild(from: old, nodes: instance.after)
@@ -121,13 +122,13 @@ import Testing
         #expect(new.version == LayoutVersion(2))
     }
 
-    @Test func `nodes may come and go for years and the table stays good`() throws {
+    @Test func `the table stays balanced through many membership changes`() throws {
         var generator = SeededGenerator(seed: 7)
         var nodes = nodes(zones: [8, 8, 8])
         var layout = try LayoutBuilder.build(
             version: LayoutVersion(1), nodes: nodes, partitionBits: 11)
         var moved = 0
-        var least = 0
+        var minimum = 0
         for step in 0..<100 {
             let position = Int.random(in: 0..<nodes.count, using: &generator)
             switch Int.random(in: 0..<3, using: &generator) {
@@ -143,17 +144,17 @@ import Testing
             let next = try LayoutBuilder.rebuild(from: layout, nodes: nodes)
             let change = try LayoutChange(from: layout, to: next)
             moved += change.copiesMoved
-            least += change.minMoves
-            // A share is some hundred partitions, of which two are 2 %.
-            #expect(change.after.fullestByShare <= 1.025)
+            minimum += change.minMoves
+            // A share is about a hundred partitions, so rounding adds to the 2% tolerance.
+            #expect(change.after.maxLoadByShare <= 1.025)
             #expect(change.after.homeSetCount <= Self.homeSetLimit(of: nodes))
             layout = next
         }
-        #expect(Double(moved) <= 1.25 * Double(least), "moved \(moved), least \(least)")
+        #expect(Double(moved) <= 1.25 * Double(minimum), "moved \(moved), least \(minimum)")
     }
 
     @Test(arguments: 1...300 as ClosedRange<UInt64>)
-    func `who leaves keeps nothing, whatever zones and disks there are`(seed: UInt64) throws {
+    func `a departing node keeps no partition, for any zones and weights`(seed: UInt64) throws {
         var generator = SeededGenerator(seed: seed)
         func some(_ ids: ClosedRange<UInt32>) -> [NodeDescriptor] {
             ids.map {
@@ -176,7 +177,7 @@ import Testing
         LayoutBuilder.homeSetsPerNodeLimit * (nodes.count + 3)
     }
 
-    @Test func `a table with too many sets of homes comes back below the limit`() throws {
+    @Test func `a rebuild merges home sets down to the limit`() throws {
         var generator = SeededGenerator(seed: 11)
         let nodes = nodes(zones: [20])
         var homeSets: [[NodeID]] = []
@@ -192,12 +193,12 @@ import Testing
                 homeSets: homeSets,
                 assignment: (0..<1_024).map { UInt16($0 % homeSets.count) }),
             nodes: nodes)
-        #expect(layout.figures.homeSetCount <= limit)
-        #expect(layout.figures.fullestByShare <= 1.025)
+        #expect(layout.statistics.homeSetCount <= limit)
+        #expect(layout.statistics.maxLoadByShare <= 1.025)
     }
 
     @Test(arguments: [([1], [1, 1, 1]), ([1], [2, 2, 1]), ([1, 1, 1], [1]), ([2, 2, 1], [1])])
-    func `between one home and three nothing moves that need not`(
+    func `changing between one and three replicas moves no unnecessary copies`(
         before: [Int], after: [Int]
     ) throws {
         let old = try LayoutBuilder.build(
@@ -207,7 +208,7 @@ import Testing
         #expect(change.copiesMoved <= change.minMoves + change.nodes.count * 5)
     }
 
-    @Test func `a change says what moves, from where and to where`() throws {
+    @Test func `a change lists each move with its source and destination`() throws {
         let before = try Layout(
             version: LayoutVersion(3), replicaCount: 3, partitionBits: 2,
             nodes: nodes(zones: [1, 1, 1, 1]),
@@ -231,11 +232,11 @@ import Testing
             ])
         #expect(change.copiesMoved == 2)
         #expect(change.fractionMoved == 2.0 / 12.0)
-        #expect(change.before.oddsOfLossOfThree == 1)
-        #expect(change.after.oddsOfLossOfThree == 0.5)
+        #expect(change.before.threeNodeLossProbability == 1)
+        #expect(change.after.threeNodeLossProbability == 0.5)
     }
 
-    @Test func `tables with different numbers of partitions are of different clusters`() throws {
+    @Test func `layouts with different partition counts cannot be compared`() throws {
         let nodes = nodes(zones: [1, 1, 1])
         let small = try LayoutBuilder.build(
             version: LayoutVersion(1), nodes: nodes, partitionBits: 2)
@@ -246,7 +247,7 @@ import Testing
         }
     }
 
-    @Test func `a node named twice is refused`() throws {
+    @Test func `a duplicate node is refused`() throws {
         let nodes = nodes(zones: [1, 1, 1])
         let layout = try LayoutBuilder.build(
             version: LayoutVersion(1), nodes: nodes, partitionBits: 2)

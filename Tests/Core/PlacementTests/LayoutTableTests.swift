@@ -2,24 +2,24 @@ import Placement
 import Primitives
 import Testing
 
-/// The figures at the sizes that matter, with all 65,536 partitions.
+/// Checks layout statistics at realistic cluster sizes, with all 65,536 partitions.
 @Suite struct LayoutTableTests {
     struct Size: CustomTestStringConvertible, Sendable {
         let zones: [Int]
-        /// What the partitions of the busiest node are over the mean: one zone of a single node
-        /// keeps a copy of everything; equal zones leave only what rounding leaves.
-        let fullestByWeight: Double
-        /// The most sets that the table may have: eight lines of (nodes + 3), or all there can be.
+        /// The maximum load relative to the mean. A single-node zone stores a copy of everything;
+        /// with equal zones, only rounding remains.
+        let maxLoadByWeight: Double
+        /// The maximum number of home sets: eight lines of (nodes + 3), or all possible sets.
         let homeSets: Int
         var testDescription: String { "\(self.zones.reduce(0, +)) nodes" }
     }
 
     private static let sizes = [
-        Size(zones: [1, 1, 1, 1, 1], fullestByWeight: 1.001, homeSets: 10),
-        Size(zones: [2, 2, 1], fullestByWeight: 1.667, homeSets: 4),
-        Size(zones: [10, 10, 10], fullestByWeight: 1.002, homeSets: 8 * 33),
-        Size(zones: [25, 25, 25, 25], fullestByWeight: 1.005, homeSets: 8 * 103),
-        Size(zones: [200, 200, 200, 200, 200], fullestByWeight: 1.02, homeSets: 8 * 1_003),
+        Size(zones: [1, 1, 1, 1, 1], maxLoadByWeight: 1.001, homeSets: 10),
+        Size(zones: [2, 2, 1], maxLoadByWeight: 1.667, homeSets: 4),
+        Size(zones: [10, 10, 10], maxLoadByWeight: 1.002, homeSets: 8 * 33),
+        Size(zones: [25, 25, 25, 25], maxLoadByWeight: 1.005, homeSets: 8 * 103),
+        Size(zones: [200, 200, 200, 200, 200], maxLoadByWeight: 1.02, homeSets: 8 * 1_003),
     ]
 
     enum Change: String, CaseIterable, Sendable {
@@ -54,43 +54,44 @@ import Testing
         }
     }
 
-    /// How many copies a change may move over the least that any must: a rebuild brings whoever is
-    /// short up to its share, of which the least leaves 2 % out, and at 1,000 nodes a copy is half
-    /// a percent of a share.
-    private static let movesOverLeast = 1.12
+    /// The allowed ratio of moved copies to the lower bound. A rebuild fills underloaded nodes to
+    /// their full share, while the bound stops 2% short, and at 1,000 nodes one copy is 0.5% of a
+    /// share.
+    private static let maxMoveRatio = 1.12
 
     @Test(arguments: Self.sizes)
-    func `the figures hold at every size`(size: Size) throws {
+    func `the statistics hold at every cluster size`(size: Size) throws {
         let nodes = nodes(zones: size.zones)
         let fresh = try LayoutBuilder.build(version: LayoutVersion(1), nodes: nodes)
-        let figures = fresh.figures
-        var rows = [Self.row(nodes.count, "new", figures)]
-        #expect(figures.fullestByWeight <= size.fullestByWeight)
-        #expect(figures.homeSetCount <= size.homeSets)
+        let statistics = fresh.statistics
+        var rows = [Self.row(nodes.count, "new", statistics)]
+        #expect(statistics.maxLoadByWeight <= size.maxLoadByWeight)
+        #expect(statistics.homeSetCount <= size.homeSets)
         for change in Change.allCases {
             let layout = try LayoutBuilder.rebuild(from: fresh, nodes: change.applied(to: nodes))
             let plan = try LayoutChange(from: fresh, to: layout)
             rows.append(Self.row(nodes.count, change.rawValue, plan.after, plan))
-            #expect(plan.after.fullestByShare <= 1.02)
-            // Within a tenth of what a new table would have, so the odds stay what they were.
+            #expect(plan.after.maxLoadByShare <= 1.02)
+            // Within 10% of a fresh table, so the loss probability barely changes.
             #expect(plan.after.homeSetCount <= max(size.homeSets * 11 / 10, 10))
-            #expect(plan.after.oddsOfLossOfTwo == 0)
+            #expect(plan.after.twoNodeLossProbability == 0)
             #expect(plan.copiesMoved >= plan.minMoves)
-            #expect(Double(plan.copiesMoved) <= Self.movesOverLeast * Double(plan.minMoves))
+            #expect(Double(plan.copiesMoved) <= Self.maxMoveRatio * Double(plan.minMoves))
         }
         print(rows.joined(separator: "\n"))
     }
 
-    /// One row of the table: nodes, what happened, fullest by weight and by share, sets of homes,
-    /// odds of loss of two and of three, copies moved, the least that must, part of all copies.
+    /// Formats a table row: nodes, change, maximum load by weight and by share, home sets, loss
+    /// probability for two and three nodes, copies moved, their lower bound, and fraction moved.
     private static func row(
-        _ nodeCount: Int, _ change: String, _ figures: LayoutFigures, _ plan: LayoutChange? = nil
+        _ nodeCount: Int, _ change: String, _ statistics: LayoutStatistics,
+        _ plan: LayoutChange? = nil
     ) -> String {
         var cells = [
-            "\(nodeCount)", change, Self.text(figures.fullestByWeight, decimals: 3),
-            Self.text(figures.fullestByShare, decimals: 3), "\(figures.homeSetCount)",
-            Self.text(figures.oddsOfLossOfTwo, decimals: 0),
-            "1 in \(Self.text(1 / figures.oddsOfLossOfThree, decimals: 1))",
+            "\(nodeCount)", change, Self.text(statistics.maxLoadByWeight, decimals: 3),
+            Self.text(statistics.maxLoadByShare, decimals: 3), "\(statistics.homeSetCount)",
+            Self.text(statistics.twoNodeLossProbability, decimals: 0),
+            "1 in \(Self.text(1 / statistics.threeNodeLossProbability, decimals: 1))",
         ]
         if let plan {
             cells += [

@@ -1,9 +1,9 @@
 import Placement
 import Primitives
 
-/// Slow and obviously right computations, which the layouts are held against.
+/// Slow but obviously correct oracles for the layout tests.
 enum NaivePlacement {
-    /// Goes through the partitions one by one.
+    /// Counts each node's partitions one by one.
     static func load(of layout: Layout) -> [NodeID: Int] {
         var load: [NodeID: Int] = [:]
         for partition in 0..<layout.partitionCount {
@@ -14,7 +14,7 @@ enum NaivePlacement {
         return load
     }
 
-    /// Copies that stand on a node where the partition had none before.
+    /// Counts the copies on nodes that did not have the partition before.
     static func copiesMoved(from old: Layout, to new: Layout) -> Int {
         (0..<old.partitionCount).reduce(0) { sum, partition in
             let partition = Partition(UInt32(partition))
@@ -22,8 +22,8 @@ enum NaivePlacement {
         }
     }
 
-    /// Loses every set of `count` nodes in turn, and looks at every partition.
-    static func oddsOfLoss(of layout: Layout, ofNodes count: Int) -> Double {
+    /// Tries the loss of every set of `count` nodes against every partition.
+    static func lossProbability(of layout: Layout, ofNodes count: Int) -> Double {
         let homes = (0..<layout.partitionCount).map {
             Set(layout.homes(of: Partition(UInt32($0))))
         }
@@ -41,10 +41,9 @@ enum NaivePlacement {
         }
     }
 
-    /// The fewest copies that must move so that every partition has homes in as many zones as there
-    /// can be and every node keeps what `bounds` allow: tries every set of homes for every
-    /// partition, and remembers only the loads that the partitions so far add up to (four bits a
-    /// node, so at most 15 partitions).
+    /// Returns the minimum number of copies to move so that every partition spans as many zones as
+    /// possible and every node is within `bounds`. It uses dynamic programming over the nodes'
+    /// loads, at four bits each, so it supports at most 15 partitions.
     static func minMoves(
         from old: Layout, to active: [NodeDescriptor], bounds: [NodeID: ClosedRange<Int>]
     ) -> Int? {
@@ -64,14 +63,14 @@ enum NaivePlacement {
                 isWithin(Int(loads >> UInt64(4 * $0) & 15), bounds[nodes[$0]] ?? 0...0)
             }
         }
-        var leastOfLoads: [UInt64: Int] = [0: 0]
+        var minMovesByLoads: [UInt64: Int] = [0: 0]
         for partition in 0..<old.partitionCount {
             let homes = old.homes(of: Partition(UInt32(partition)))
             let steps = choices.map {
                 (loads: bits($0), moves: Set($0).subtracting(homes).count)
             }
             var next: [UInt64: Int] = [:]
-            for (loads, moves) in leastOfLoads {
+            for (loads, moves) in minMovesByLoads {
                 for step in steps {
                     let total = moves + step.moves
                     if total < next[loads + step.loads] ?? .max {
@@ -79,8 +78,8 @@ enum NaivePlacement {
                     }
                 }
             }
-            leastOfLoads = next.filter { isWithin($0.key) { $0 <= $1.upperBound } }
+            minMovesByLoads = next.filter { isWithin($0.key) { $0 <= $1.upperBound } }
         }
-        return leastOfLoads.filter { isWithin($0.key) { $0 >= $1.lowerBound } }.values.min()
+        return minMovesByLoads.filter { isWithin($0.key) { $0 >= $1.lowerBound } }.values.min()
     }
 }

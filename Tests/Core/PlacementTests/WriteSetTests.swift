@@ -3,7 +3,7 @@ import Primitives
 import Testing
 
 @Suite struct WriteSetTests {
-    /// Every way to pick `count` of `nodes`.
+    /// Returns all combinations of `count` nodes.
     private func combinations(of nodes: [NodeID], count: Int) -> [[NodeID]] {
         guard count > 0 else { return [[]] }
         return nodes.indices.flatMap { first in
@@ -12,7 +12,7 @@ import Testing
         }
     }
 
-    @Test func `a write takes every live home and as many zones as any choice could`() throws {
+    @Test func `a write uses every live home and as many zones as possible`() throws {
         let layout = try LayoutBuilder.build(
             version: LayoutVersion(1), nodes: nodes(zones: [3, 2, 2]), partitionBits: 8)
         let zones = Dictionary(uniqueKeysWithValues: layout.nodes.map { ($0.id, $0.zone) })
@@ -28,7 +28,7 @@ import Testing
                 continue
             }
             guard case .write(let set) = choice else {
-                Issue.record("three live nodes must do; \(choice)")
+                Issue.record("three live nodes must suffice; \(choice)")
                 continue
             }
             let homes = Set(layout.homes(of: partition).filter { live.contains($0) })
@@ -45,7 +45,7 @@ import Testing
         }
     }
 
-    @Test func `with all alive a write goes to the homes alone`() throws {
+    @Test func `with all nodes live, a write goes only to the homes`() throws {
         let layout = try LayoutBuilder.build(
             version: LayoutVersion(1), nodes: nodes(zones: [2, 2, 1]), partitionBits: 8)
         for partition in 0..<256 {
@@ -60,8 +60,7 @@ import Testing
         }
     }
 
-    @Test func `the order of handoffs differs between partitions, so that the load spreads`() throws
-    {
+    @Test func `the handoff order differs between partitions, to spread the load`() throws {
         let layout = try LayoutBuilder.build(
             version: LayoutVersion(1), nodes: nodes(zones: [4, 4, 4]), partitionBits: 8)
         let first = (0..<256).compactMap {
@@ -70,7 +69,7 @@ import Testing
         #expect(Set(first).count == 12)
     }
 
-    @Test func `three nodes go on with two copies while one is down, and stop at one`() throws {
+    @Test func `three nodes accept writes with one down, but not with two`() throws {
         let layout = try LayoutBuilder.build(
             version: LayoutVersion(1), nodes: nodes(zones: [1, 1, 1]), partitionBits: 4)
         #expect(
@@ -83,14 +82,14 @@ import Testing
                 == .refused(liveCount: 1, neededCount: 2))
     }
 
-    @Test func `four nodes go on with three copies while one is down, and stop at two`() throws {
+    @Test func `four nodes write three copies with one down, and refuse with two down`() throws {
         let layout = try LayoutBuilder.build(
             version: LayoutVersion(1), nodes: nodes(zones: [2, 1, 1]), partitionBits: 4)
         guard
             case .write(let set) = layout.chooseWriteSet(
                 for: Partition(0), isLive: { $0 != NodeID(3) })
         else {
-            Issue.record("three of four must do")
+            Issue.record("three of four nodes must suffice")
             return
         }
         #expect(Set(set.nodes) == [NodeID(1), NodeID(2), NodeID(4)])

@@ -3,7 +3,7 @@ import Primitives
 import Signing
 import Testing
 
-/// Signatures that a stock signer made for CloudFront.
+/// Tests with signatures from a stock CloudFront signer.
 @Suite struct CloudFrontTests {
     private static func request(
         _ path: String = CloudFrontVectors.path, host: String = CloudFrontVectors.host,
@@ -20,8 +20,8 @@ import Testing
         return try #require(read)
     }
 
-    /// The texts that the signature is one of, by either hash.
-    private static func proven(
+    /// Returns the candidate texts for which the signature verifies with the given hash.
+    private static func verified(
         _ claim: CloudFrontClaim, _ request: CloudFrontRequest, _ hash: SignerPublicKey.Hash
     ) throws -> [String] {
         let key = try SignerPublicKey(pem: CloudFrontVectors.publicKey)
@@ -30,38 +30,38 @@ import Testing
         }.map { String(decoding: $0, as: UTF8.self) }
     }
 
-    @Test func `a canned policy is written anew from the URL, byte for byte`() throws {
+    @Test func `a canned policy is reconstructed exactly from the URL`() throws {
         for (query, hash) in [
             (CloudFrontVectors.cannedSHA1, SignerPublicKey.Hash.sha1),
             (CloudFrontVectors.cannedSHA256, .sha256),
         ] {
             let claim = try Self.claim(query: query)
             #expect(claim.keyID == CloudFrontVectors.keyID)
-            #expect(claim.namesSHA256 == (hash == .sha256))
+            #expect(claim.usesSHA256 == (hash == .sha256))
             #expect(
-                try Self.proven(claim, Self.request(), hash) == [CloudFrontVectors.cannedPolicy])
-            #expect(try Self.proven(claim, Self.request(), hash == .sha1 ? .sha256 : .sha1) == [])
-            #expect(try Self.proven(claim, Self.request("/b/images/other.jpg"), hash) == [])
-            #expect(try Self.proven(claim, Self.request(host: "example.com"), hash) == [])
+                try Self.verified(claim, Self.request(), hash) == [CloudFrontVectors.cannedPolicy])
+            #expect(try Self.verified(claim, Self.request(), hash == .sha1 ? .sha256 : .sha1) == [])
+            #expect(try Self.verified(claim, Self.request("/b/images/other.jpg"), hash) == [])
+            #expect(try Self.verified(claim, Self.request(host: "example.com"), hash) == [])
             let policy = try claim.policy()
             #expect(policy.expirySeconds == CloudFrontVectors.expirySeconds)
             #expect(claim.refusal(of: Self.request(), by: policy) == nil)
         }
     }
 
-    @Test func `the query that a URL had before it was signed is signed with it`() throws {
+    @Test func `the signature covers the URL's original query`() throws {
         let claim = try Self.claim(
             query: CloudFrontVectors.cannedSHA1.replacing("size=large", with: "size=small"))
-        #expect(try Self.proven(claim, Self.request(), .sha1) == [])
+        #expect(try Self.verified(claim, Self.request(), .sha1) == [])
     }
 
-    @Test func `a custom policy says for what, from when, until when and from where`() throws {
+    @Test func `a custom policy restricts the resource, time and network`() throws {
         for (query, hash) in [
             (CloudFrontVectors.customSHA1, SignerPublicKey.Hash.sha1),
             (CloudFrontVectors.customSHA256, .sha256),
         ] {
             let claim = try Self.claim(query: query)
-            #expect(try Self.proven(claim, Self.request(), hash).count == 1)
+            #expect(try Self.verified(claim, Self.request(), hash).count == 1)
             let policy = try claim.policy()
             #expect(policy.resource?.text == "https://edge.example.com/b/images/*")
             func refusal(_ request: CloudFrontRequest) -> LinkRefusal? {
@@ -81,13 +81,13 @@ import Testing
         }
     }
 
-    @Test func `cookies do the same as parameters, and give way to them`() throws {
+    @Test func `cookies work like parameters, which take precedence`() throws {
         let canned = try Self.claim(
             query: "size=large&license=yes", cookies: CloudFrontVectors.cannedCookies)
         #expect(
-            try Self.proven(canned, Self.request(), .sha1) == [CloudFrontVectors.cannedPolicy])
+            try Self.verified(canned, Self.request(), .sha1) == [CloudFrontVectors.cannedPolicy])
         let custom = try Self.claim(query: nil, cookies: CloudFrontVectors.customCookies)
-        #expect(try Self.proven(custom, Self.request(), .sha1).count == 1)
+        #expect(try Self.verified(custom, Self.request(), .sha1).count == 1)
         #expect(try custom.policy().resource?.text == "https://edge.example.com/b/images/*")
         let both = try Self.claim(
             query: CloudFrontVectors.cannedSHA1, cookies: CloudFrontVectors.customCookies)
@@ -98,10 +98,10 @@ import Testing
         )
     }
 
-    @Test func `what was signed has one number, whichever way it comes`() throws {
+    @Test func `a signed policy has the same revocation ID in every form`() throws {
         func number(_ query: String, _ path: String) throws -> UInt64 {
             try Self.claim(query: "\(query)&Key-Pair-Id=K&Signature=AAAA")
-                .number(for: Self.request(path, host: "h"), sha256: SHA256.hash)
+                .revocationID(for: Self.request(path, host: "h"), sha256: SHA256.hash)
         }
         func custom(_ text: String) -> String {
             "Policy=" + Base64.encode(Array(text.utf8)).replacing("=", with: "_")
@@ -124,7 +124,7 @@ import Testing
         "Key-Pair-Id=K&Signature=AAAA&Expires=5&Hash-Algorithm=MD5",
         "Key-Pair-Id=K&Signature=AAAA&Expires=99999999999999999999",
     ])
-    func `a signature that lacks something, or says it twice, is none`(query: String) {
+    func `a signature with a missing or repeated parameter is malformed`(query: String) {
         #expect(throws: LinkRefusal.malformed) { try Self.claim(query: query) }
     }
 
@@ -137,35 +137,35 @@ import Testing
     private static let inTime = "\"DateLessThan\":{\"AWS:EpochTime\":1893456000}"
 
     @Test(arguments: [
-        ("", CloudFrontPolicyFlaw.notAPolicy), ("{}", .notAPolicy), ("[]", .notAPolicy),
-        ("{\"Statement\":[]}", .severalStatements),
-        ("{\"Statement\":[{},{}]}", .severalStatements),
+        ("", CloudFrontPolicyError.notAPolicy), ("{}", .notAPolicy), ("[]", .notAPolicy),
+        ("{\"Statement\":[]}", .wrongStatementCount),
+        ("{\"Statement\":[{},{}]}", .wrongStatementCount),
         ("{\"Statement\":[{}],\"Statement\":[{}]}", .notAPolicy),
         ("{\"Statement\":[{\"Condition\":{\(inTime)}}]}", .noResource),
         (document("", inTime), .noResource),
-        ("{\"Statement\":[{\"Resource\":\"a\"}]}", .unreadableCondition("DateLessThan")),
-        (document("a", ""), .unreadableCondition("DateLessThan")),
+        ("{\"Statement\":[{\"Resource\":\"a\"}]}", .invalidCondition("DateLessThan")),
+        (document("a", ""), .invalidCondition("DateLessThan")),
         (
             document("a", "\"DateLessThan\":{\"AWS:EpochTime\":1.5}"), .notAPolicy
         ),
         (
             document("a", "\"DateLessThan\":{\"AWS:EpochTime\":\"5\"}"),
-            .unreadableCondition("DateLessThan")
+            .invalidCondition("DateLessThan")
         ),
         (document("a", inTime + ",\"StringLike\":{}"), .unknownCondition("StringLike")),
         (
             document("a", inTime + ",\"IpAddress\":{\"AWS:SourceIp\":\"here\"}"),
-            .unreadableCondition("IpAddress")
+            .invalidCondition("IpAddress")
         ),
         (
             "{\"Statement\":[{\"Effect\":\"Deny\",\"Resource\":\"a\",\"Condition\":{\(inTime)}}]}",
             .unknownCondition("Effect")
         ),
     ])
-    func `a policy with anything but what is known allows nothing`(
-        text: String, flaw: CloudFrontPolicyFlaw
+    func `a policy with invalid or unknown elements is rejected`(
+        text: String, flaw: CloudFrontPolicyError
     ) {
-        #expect(throws: LinkRefusal.unsoundPolicy(flaw)) {
+        #expect(throws: LinkRefusal.invalidPolicy(flaw)) {
             try CloudFrontPolicy(Array(text.utf8))
         }
     }
@@ -175,7 +175,7 @@ import Testing
         ("192.0.2.9", "192.0.2.9", true), ("192.0.2.9/32", "192.0.2.8", false),
         ("0.0.0.0/0", "2001:db8::1", true), ("2001:db8::5/32", "2001:db8::1", true),
     ])
-    func `a network is written by any of its addresses`(
+    func `a network may be written with host bits set`(
         text: String, client: String, isInside: Bool
     ) throws {
         let condition = ",\"IpAddress\":{\"AWS:SourceIp\":\"\(text)\"}"
@@ -205,7 +205,7 @@ import Testing
             ("https://h/b/*", "/b/a%5cb", nil, false), ("https://h/b/*", "/b/a%zz", nil, false),
             (String(repeating: "*", count: 32), "/b/a", nil, true),
         ] as [(String, String, String?, Bool)])
-    func `a resource opens what it names, and no doubtful path`(
+    func `a resource covers the paths that it matches, except ambiguous ones`(
         resource: String, path: String, query: String?, isOpened: Bool
     ) throws {
         let policy = try CloudFrontPolicy(Array(Self.document(resource, Self.inTime).utf8))
@@ -215,7 +215,7 @@ import Testing
         #expect(refusal == (isOpened ? nil : .wrongPath))
     }
 
-    @Test func `no bytes trap the readers`() {
+    @Test func `no input makes the parsers trap`() {
         var random = SeededGenerator(seed: 12)
         let good = Array(
             Self.document(

@@ -4,7 +4,7 @@ import Signing
 import Testing
 
 @Suite struct LinkFuzzTests {
-    @Test func `any changed character of a link makes it false`() throws {
+    @Test func `changing any character of a link invalidates it`() throws {
         let creator = try LinkCreator()
         var policy = LinkCreator.policy()
         policy.network = IPNetwork("10.0.0.0/8")
@@ -46,7 +46,7 @@ import Testing
         #expect(link.isAuthentic { _, _ in true })
     }
 
-    @Test func `no bytes trap the policy's parser, and what it reads it writes again`() {
+    @Test func `a mutated policy is either rejected or round-trips`() {
         var random = SeededGenerator(seed: 11)
         var policy = LinkCreator.policy()
         policy.network = IPNetwork("2001:db8::/32")
@@ -89,15 +89,15 @@ import Testing
         "10.0.0.1", "0.0.0.0", "255.255.255.255", "::", "::1", "1::", "fe80::1:2",
         "1:2:3:4:5:6:7:8", "::ffff:1.2.3.4", "64:ff9b::1.2.3.4",
     ])
-    func `addresses are read`(text: String) { #expect(IPAddress(text) != nil) }
+    func `valid addresses are parsed`(text: String) { #expect(IPAddress(text) != nil) }
 
     @Test(arguments: [
         "", "10.0.0", "10.0.0.256", "10.0.0.01", "1.2.3.4.5", ":", ":::", "1:2:3:4:5:6:7",
         "1:2:3:4:5:6:7:8:9", "1::2::3", "12345::", "fe80::1%eth0", "1:2:3:4:5:6:7:8::", "+1.2.3.4",
         "10.0.0.1/24", "g::",
     ])
-    func `what is no address is not`(text: String) { #expect(IPAddress(text) == nil) }
+    func `invalid addresses are rejected`(text: String) { #expect(IPAddress(text) == nil) }
 
     @Test(arguments: ["10.0.0.0/33", "10.0.0.1/8", "10.0.0.0/-1", "10.0.0.0/", "::1/64", "::/129"])
-    func `what is no network is not`(text: String) { #expect(IPNetwork(text) == nil) }
+    func `invalid networks are rejected`(text: String) { #expect(IPNetwork(text) == nil) }
 }

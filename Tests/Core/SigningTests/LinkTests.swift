@@ -3,7 +3,7 @@ import Primitives
 import Signing
 import Testing
 
-/// A maker of links, and what an edge knows of it.
+/// A link signer and its public key.
 struct LinkCreator {
     let signer: LinkSigner
     let publicKey: Ed25519PublicKey
@@ -28,24 +28,23 @@ struct LinkCreator {
         link.isAuthentic { self.publicKey.isValid(signature: $0, of: $1) }
     }
 
-    func verdict(
+    func refusal(
         _ policy: LinkPolicy, method: String = "GET", path: String = "photos/a%20b.jpg",
         client: String? = nil, seconds: Int64 = 1_000_000, epochs: LinkEpochs = epochs,
         isRevoked: Bool = false
-    ) throws -> LinkVerdict {
+    ) throws -> LinkRefusal? {
         let link = try #require(self.signer.link(for: policy))
-        return link.verdict(
-            on: LinkRequest(
-                method: method, rawPath: Array(path.utf8)[...],
-                client: client.flatMap { IPAddress($0) },
-                now: Timestamp(milliseconds: seconds * 1000)),
-            epochs: epochs, isRevoked: isRevoked)
+        let request = LinkRequest(
+            method: method, rawPath: Array(path.utf8)[...],
+            client: client.flatMap { IPAddress($0) },
+            now: Timestamp(milliseconds: seconds * 1000))
+        return link.refusal(of: request) ?? link.revocation(epochs: epochs, isRevoked: isRevoked)
     }
 }
 
 @Suite struct LinkTests {
-    /// Links are out in the world: these bytes never change.
-    @Test func `format 1 of a policy has these bytes`() throws {
+    /// Issued links depend on these bytes, so they must never change.
+    @Test func `the encoding of a policy is stable`() throws {
         var policy = LinkCreator.policy(.prefix(Array("photos/".utf8)), methods: [.read, .write])
         #expect(
             Hex.encode(policy.encoded())
@@ -62,7 +61,7 @@ struct LinkCreator {
         #expect(try LinkPolicy(decoding: policy.encoded()) == policy)
     }
 
-    @Test func `a link's query has just this text`() throws {
+    @Test func `the query of a link is stable`() throws {
         let creator = try LinkCreator()
         let link = try #require(creator.signer.link(for: LinkCreator.policy()))
         #expect(
@@ -72,7 +71,7 @@ struct LinkCreator {
                 + "y_DqMgZikugSVGszlIh7Pm-ZlATWqLhUmZRUwfRL24JyLGwCw")
     }
 
-    @Test func `a link comes back from its URL as it was made`() throws {
+    @Test func `a link round-trips through its URL`() throws {
         let creator = try LinkCreator()
         let link = try #require(creator.signer.link(for: LinkCreator.policy()))
         let read = try Link.read(rawQuery: Array("download=1&\(link.query)".utf8))
@@ -81,31 +80,31 @@ struct LinkCreator {
         #expect(try Link.read(rawQuery: Array("download=1".utf8)) == nil)
     }
 
-    @Test func `a link opens what it names, from its beginning to its end`() throws {
+    @Test func `a link is valid from its start until its expiry`() throws {
         let creator = try LinkCreator()
         let policy = LinkCreator.policy()
-        #expect(try creator.verdict(policy) == .allowed)
-        #expect(try creator.verdict(policy, method: "HEAD") == .allowed)
-        #expect(try creator.verdict(policy, seconds: 999_940) == .allowed)
+        #expect(try creator.refusal(policy) == nil)
+        #expect(try creator.refusal(policy, method: "HEAD") == nil)
+        #expect(try creator.refusal(policy, seconds: 999_940) == nil)
         #expect(
-            try creator.verdict(policy, seconds: 999_939)
-                == .refused(.notYetValid(fromSeconds: 1_000_000)))
-        #expect(try creator.verdict(policy, seconds: 1_003_599) == .allowed)
+            try creator.refusal(policy, seconds: 999_939)
+                == .notYetValid(fromSeconds: 1_000_000))
+        #expect(try creator.refusal(policy, seconds: 1_003_599) == nil)
         #expect(
-            try creator.verdict(policy, seconds: 1_003_600)
-                == .refused(.expired(atSeconds: 1_003_600)))
+            try creator.refusal(policy, seconds: 1_003_600)
+                == .expired(atSeconds: 1_003_600))
     }
 
     @Test(arguments: ["PUT", "DELETE", "POST", "OPTIONS", "get", ""])
-    func `a link to read does nothing else`(method: String) throws {
-        let verdict = try LinkCreator().verdict(LinkCreator.policy(), method: method)
-        #expect(verdict == .refused(.wrongMethod))
+    func `a read link allows no other method`(method: String) throws {
+        let refusal = try LinkCreator().refusal(LinkCreator.policy(), method: method)
+        #expect(refusal == .wrongMethod)
     }
 
-    @Test func `a link to write does not read`() throws {
+    @Test func `a write link does not allow reads`() throws {
         let policy = LinkCreator.policy(methods: .write)
-        #expect(try LinkCreator().verdict(policy, method: "PUT") == .allowed)
-        #expect(try LinkCreator().verdict(policy, method: "GET") == .refused(.wrongMethod))
+        #expect(try LinkCreator().refusal(policy, method: "PUT") == nil)
+        #expect(try LinkCreator().refusal(policy, method: "GET") == .wrongMethod)
     }
 
     @Test(arguments: [
@@ -113,8 +112,8 @@ struct LinkCreator {
         "photos/./a%20b.jpg", "photos/x/../a%20b.jpg", "photos/a%20b.jpg%00", "photos/%",
         "photos/a+b.jpg", "photos//a%20b.jpg",
     ])
-    func `a link opens no other name`(path: String) throws {
-        #expect(try LinkCreator().verdict(LinkCreator.policy(), path: path) == .refused(.wrongPath))
+    func `a link covers no other path`(path: String) throws {
+        #expect(try LinkCreator().refusal(LinkCreator.policy(), path: path) == .wrongPath)
     }
 
     @Test(arguments: [
@@ -125,37 +124,37 @@ struct LinkCreator {
         ("photos/2024/a%5cb", false), ("photos/2024/a\\b", false), ("photos/2024/a%00", false),
         ("photos/2024/..a", true),
     ])
-    func `a prefix opens what is below it, and nothing that only seems so`(
+    func `a prefix link covers only unambiguous paths under its prefix`(
         path: String, isOpen: Bool
     ) throws {
         let policy = LinkCreator.policy(.prefix(Array("photos/2024/".utf8)))
         #expect(
-            try LinkCreator().verdict(policy, path: path)
-                == (isOpen ? .allowed : .refused(.wrongPath)))
+            try LinkCreator().refusal(policy, path: path)
+                == (isOpen ? nil : .wrongPath))
     }
 
-    @Test func `a link is good only in its network`() throws {
+    @Test func `a link is valid only in its network`() throws {
         let creator = try LinkCreator()
         var policy = LinkCreator.policy()
         policy.network = IPNetwork("10.1.0.0/16")
-        #expect(try creator.verdict(policy, client: "10.1.255.9") == .allowed)
-        #expect(try creator.verdict(policy, client: "::ffff:10.1.2.3") == .allowed)
-        #expect(try creator.verdict(policy, client: "10.2.0.1") == .refused(.wrongNetwork))
-        #expect(try creator.verdict(policy, client: "2001:db8::1") == .refused(.wrongNetwork))
-        #expect(try creator.verdict(policy) == .refused(.wrongNetwork))
+        #expect(try creator.refusal(policy, client: "10.1.255.9") == nil)
+        #expect(try creator.refusal(policy, client: "::ffff:10.1.2.3") == nil)
+        #expect(try creator.refusal(policy, client: "10.2.0.1") == .wrongNetwork)
+        #expect(try creator.refusal(policy, client: "2001:db8::1") == .wrongNetwork)
+        #expect(try creator.refusal(policy) == .wrongNetwork)
         policy.network = IPNetwork("2001:db8::/33")
-        #expect(try creator.verdict(policy, client: "2001:db8:7fff::1") == .allowed)
-        #expect(try creator.verdict(policy, client: "2001:db8:8000::1") == .refused(.wrongNetwork))
+        #expect(try creator.refusal(policy, client: "2001:db8:7fff::1") == nil)
+        #expect(try creator.refusal(policy, client: "2001:db8:8000::1") == .wrongNetwork)
     }
 
-    @Test func `raised epochs and the denylist withdraw links`() throws {
+    @Test func `changed epochs and the revocation list revoke links`() throws {
         let creator = try LinkCreator()
         let policy = LinkCreator.policy()
         let bucket = LinkEpochs(bucket: Epoch(4), creator: Epoch(7))
         let user = LinkEpochs(bucket: Epoch(3), creator: Epoch(8))
-        #expect(try creator.verdict(policy, epochs: bucket) == .refused(.staleEpoch))
-        #expect(try creator.verdict(policy, epochs: user) == .refused(.staleEpoch))
-        #expect(try creator.verdict(policy, isRevoked: true) == .refused(.revoked))
+        #expect(try creator.refusal(policy, epochs: bucket) == .staleEpoch)
+        #expect(try creator.refusal(policy, epochs: user) == .staleEpoch)
+        #expect(try creator.refusal(policy, isRevoked: true) == .revoked)
     }
 
     @Test func `a policy that edges would refuse is not signed`() throws {

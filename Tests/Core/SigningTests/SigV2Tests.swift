@@ -18,7 +18,7 @@ import Testing
                 headers: headers.map { SignableRequest.Header($0.0, $0.1) }))
     }
 
-    @Test func `a URL that an SDK signed is proven by the secret`() throws {
+    @Test func `a URL signed by an SDK verifies with the secret`() throws {
         let claim = try #require(try Self.claim("/bucket/key?" + Self.parameters))
         #expect(claim.accessKey == "AKIAIOSFODNN7EXAMPLE")
         #expect(claim.stringToSign == "GET\n\n\n1369440000\n/bucket/key")
@@ -27,7 +27,7 @@ import Testing
                 == claim.signature)
     }
 
-    @Test func `what changes the answer is signed, in its order`() throws {
+    @Test func `subresources and response overrides are signed, in sorted order`() throws {
         let target =
             "/bucket/a%20b?uploadId=1f&x-id=UploadPart&partNumber=2"
             + "&response-content-type=text%2Fplain&acl&" + Self.parameters
@@ -42,18 +42,18 @@ import Testing
                 + "/bucket/a%20b?acl&partNumber=2&response-content-type=text/plain&uploadId=1f")
     }
 
-    @Test func `a URL ends with its time`() throws {
+    @Test func `a URL expires`() throws {
         let claim = try #require(try Self.claim("/bucket/key?" + Self.parameters))
         let end = Timestamp(milliseconds: 1_369_440_000_000)
         let later = Timestamp(milliseconds: 1_369_440_000_001)
-        #expect(claim.refusalOfTime(now: end) == nil)
+        #expect(claim.timeRefusal(now: end) == nil)
         #expect(
-            claim.refusalOfTime(now: later) == .expired(at: end, serverTime: later))
+            claim.timeRefusal(now: later) == .expired(at: end, serverTime: later))
     }
 
     @Test(arguments: [
         ("/b/k", false), ("/b/k?list-type=2", false),
-        // A link of another kind, which has no access key.
+        // A CloudFront link, which has no access key.
         ("/b/k?Expires=1&Signature=a&Key-Pair-Id=k", false),
         ("/b/k?AWSAccessKeyId=a", true), ("/b/k?AWSAccessKeyId=&Signature=&Expires=1", true),
         ("/b/k?AWSAccessKeyId=a&Signature=AA%3D%3D&Expires=1", true),
@@ -65,7 +65,7 @@ import Testing
             true
         ),
     ])
-    func `what is no such URL is left to others, and what is malformed is refused`(
+    func `other URLs are ignored, and malformed ones are refused`(
         target: String, isRefused: Bool
     ) {
         do throws(SigV4Refusal) {
@@ -97,30 +97,30 @@ import Testing
         }
     }
 
-    @Test func `a form's policy is proven by the key of a day`() throws {
+    @Test func `a form's policy verifies with the scope's signing key`() throws {
         let policy = "eyJleHBpcmF0aW9uIjoieCJ9"
         let scope = SigV4Scope(day: "20130524", region: "us-east-1")
         let key = SigV4SigningKey(
             secret: String(decoding: Self.secret, as: UTF8.self), scope: scope,
             using: OpenSSLPrimitives())
-        var headers = [
+        var fields = [
             "x-amz-algorithm": "AWS4-HMAC-SHA256",
             "x-amz-credential": "AKIAIOSFODNN7EXAMPLE/20130524/us-east-1/s3/aws4_request",
             "x-amz-date": "20130524T000000Z",
             "x-amz-signature": Hex.encode(
                 HMACSHA256.authenticate(Array(policy.utf8), key: key.bytes)),
         ]
-        let claim = try SigV4FormClaim.read { headers[$0] }
+        let claim = try SigV4FormClaim.read { fields[$0] }
         #expect(claim.accessKey == "AKIAIOSFODNN7EXAMPLE" && claim.scope == scope)
-        #expect(claim.holds(for: policy, key: key, using: OpenSSLPrimitives()))
-        #expect(!claim.holds(for: policy + "A", key: key, using: OpenSSLPrimitives()))
+        #expect(claim.isValid(for: policy, key: key, using: OpenSSLPrimitives()))
+        #expect(!claim.isValid(for: policy + "A", key: key, using: OpenSSLPrimitives()))
 
-        for name in headers.keys.sorted() {
-            let kept = headers.removeValue(forKey: name)
-            #expect(throws: SigV4Refusal.self) { try SigV4FormClaim.read { headers[$0] } }
-            headers[name] = kept
+        for name in fields.keys.sorted() {
+            let kept = fields.removeValue(forKey: name)
+            #expect(throws: SigV4Refusal.self) { try SigV4FormClaim.read { fields[$0] } }
+            fields[name] = kept
         }
-        headers["x-amz-date"] = "20130525T000000Z"
-        #expect(throws: SigV4Refusal.self) { try SigV4FormClaim.read { headers[$0] } }
+        fields["x-amz-date"] = "20130525T000000Z"
+        #expect(throws: SigV4Refusal.self) { try SigV4FormClaim.read { fields[$0] } }
     }
 }

@@ -4,7 +4,7 @@ import Signing
 import Testing
 
 @Suite struct SigV4FuzzTests {
-    @Test func `any changed byte of what was signed is seen`() throws {
+    @Test func `changing any signed byte is detected`() throws {
         var request = Example.request(
             "PUT", "/bucket/a%20key?partNumber=2&uploadId=AbC",
             [("host", "127.0.0.1:9000"), ("content-type", "text/plain"), ("x-amz-meta-a", "b c")])
@@ -27,7 +27,7 @@ import Testing
                 value[position] ^= 1
                 var changed = request
                 changed.headers[index] = .init(header.name, value)
-                // Another key id is another claim: its signing key would be another.
+                // A different key ID would select a different signing key.
                 let claim: SigV4Claim?
                 do throws(SigV4Refusal) {
                     claim = try SigV4Claim.read(changed, rules: SigV4Rules())
@@ -42,7 +42,7 @@ import Testing
         #expect(Example.refusal(of: method) != nil)
     }
 
-    @Test func `any changed byte of a presigned URL is seen`() {
+    @Test func `changing any byte of a presigned URL is detected`() {
         var request = Example.request("GET", "/b/k", [("host", "h")])
         Example.signer.presign(&request, expiresSeconds: 600, at: Example.now)
         let text = Array(request.target.utf8)
@@ -55,7 +55,7 @@ import Testing
             let mutated = SignableRequest(
                 method: "GET", target: String(decoding: changed, as: UTF8.self),
                 headers: request.headers)
-            if case .accepted = Example.judge(mutated) {
+            if case .accepted = Example.verdict(mutated) {
                 Issue.record("accepted \(mutated.target)")
             }
         }
@@ -77,7 +77,7 @@ import Testing
             inQuery.rawQuery = target
             inQuery.rawPath = header
             for request in [inHeader, inQuery] {
-                if case .accepted = Example.judge(request) { Issue.record("accepted noise") }
+                if case .accepted = Example.verdict(request) { Issue.record("accepted noise") }
             }
         }
     }

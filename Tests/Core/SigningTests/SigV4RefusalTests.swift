@@ -3,7 +3,7 @@ import Primitives
 import Signing
 import Testing
 
-/// What is not let in, and what it is told.
+/// Tests of rejected requests and their error codes.
 @Suite struct SigV4RefusalTests {
     private static let credential = "Credential=\(Example.accessKey)/\(Example.scope)"
     private static let signature = "Signature=" + String(repeating: "0", count: 64)
@@ -55,7 +55,9 @@ import Testing
             "SignatureDoesNotMatch"
         ),
     ])
-    func `a header is refused with the code of S3`(authorization: String, code: String) {
+    func `an invalid Authorization header is refused with S3's error code`(
+        authorization: String, code: String
+    ) {
         #expect(self.code(of: authorization) == code)
     }
 
@@ -85,7 +87,7 @@ import Testing
         #expect(Example.refusal(of: request) == .signedTwice)
     }
 
-    @Test func `an x-amz header that nobody signed is refused in both forms`() {
+    @Test func `an unsigned x-amz header is refused in both forms`() {
         var signed = Example.request("PUT", "/b/k", [("Host", "h")])
         var presigned = signed
         Example.signer.sign(&signed, payload: .unsigned, at: Example.now)
@@ -96,7 +98,7 @@ import Testing
         }
     }
 
-    @Test func `another region is refused with the right one, where a region is set`() {
+    @Test func `if a region is set, other regions are refused`() {
         var request = Example.request("GET", "/b/k", [("Host", "h")])
         Example.signer.sign(&request, payload: .unsigned, at: Example.now)
         let refusal = Example.refusal(of: request, rules: SigV4Rules(region: "edge-1"))
@@ -143,7 +145,7 @@ import Testing
     }
 
     @Test(arguments: ["/b/%", "/b/%4", "/b/%zz", "/b/k?a=%f", "/b/k?%=1"])
-    func `a target that is not well encoded is refused`(target: String) {
+    func `a target with invalid percent-encoding is refused`(target: String) {
         var request = Example.request("GET", "/b/k", [("Host", "h")])
         Example.signer.sign(&request, payload: .unsigned, at: Example.now)
         let split = SignableRequest(method: "GET", target: target, headers: request.headers)

@@ -14,7 +14,7 @@ enum Example {
         accessKey: accessKey, secret: secret, region: "us-east-1", primitives: primitives)
     static let now = CalendarTime(year: 2013, month: 5, day: 24).timestamp
 
-    static func judge(
+    static func verdict(
         _ request: SignableRequest, at time: Timestamp = now, rules: SigV4Rules = SigV4Rules()
     ) -> SigV4Verdict? {
         do throws(SigV4Refusal) {
@@ -27,7 +27,7 @@ enum Example {
     static func refusal(
         of request: SignableRequest, at time: Timestamp = now, rules: SigV4Rules = SigV4Rules()
     ) -> SigV4Refusal? {
-        guard case .refused(let refusal) = judge(request, at: time, rules: rules) else {
+        guard case .refused(let refusal) = verdict(request, at: time, rules: rules) else {
             return nil
         }
         return refusal
@@ -54,8 +54,8 @@ enum Example {
         for authorization in [vector.authorization, comma] {
             let request = Example.request(
                 vector.method, vector.target, vector.headers + [("Authorization", authorization)])
-            guard case .accepted(let acceptance) = Example.judge(request) else {
-                Issue.record("\(vector.name): \(String(describing: Example.judge(request)))")
+            guard case .accepted(let acceptance) = Example.verdict(request) else {
+                Issue.record("\(vector.name): \(String(describing: Example.verdict(request)))")
                 continue
             }
             #expect(acceptance.accessKey == Example.accessKey)
@@ -66,7 +66,7 @@ enum Example {
     }
 
     @Test(arguments: SigV4Vectors.headers.indices)
-    func `a wrong signature is answered with the two strings to compare`(index: Int) {
+    func `a wrong signature is refused with the canonical request and string to sign`(index: Int) {
         let vector = SigV4Vectors.headers[index]
         let zeros = String(repeating: "0", count: 64)
         let forged = vector.authorization.replacing(vector.signature, with: zeros)
@@ -98,12 +98,12 @@ enum Example {
     ]
 
     @Test(arguments: SigV4Vectors.presigned.indices)
-    func `a presigned URL is accepted until its end`(index: Int) {
+    func `a presigned URL is accepted until it expires`(index: Int) {
         let vector = SigV4Vectors.presigned[index]
         let request = Example.request(
             vector.method, vector.target, vector.headers + [("Host", vector.host)])
         let end = Example.now + .seconds(vector.expiresSeconds)
-        guard case .accepted(let acceptance) = Example.judge(request, at: end) else {
+        guard case .accepted(let acceptance) = Example.verdict(request, at: end) else {
             Issue.record("\(vector.name)")
             return
         }
@@ -124,16 +124,16 @@ enum Example {
         #expect(request.target == SigV4Vectors.presigned[0].target)
     }
 
-    @Test func `a chain of signed chunks is accepted in its order only`() {
-        let letters = [UInt8](repeating: UInt8(ascii: "a"), count: 66_560)
+    @Test func `signed chunks are accepted only in order`() {
+        let payload = [UInt8](repeating: UInt8(ascii: "a"), count: 66_560)
         let hashes = [
-            SHA256.hash(letters[..<65_536]), SHA256.hash(letters[65_536...]), SHA256.hash([]),
+            SHA256.hash(payload[..<65_536]), SHA256.hash(payload[65_536...]), SHA256.hash([]),
         ]
         for (seed, signatures) in [
             (SigV4Vectors.chunksSeed, SigV4Vectors.chunks),
             (SigV4Vectors.chunksWithTrailerSeed, SigV4Vectors.chunksWithTrailer),
         ] {
-            guard case .accepted(let acceptance) = Example.judge(Self.chunked(seed: seed)) else {
+            guard case .accepted(let acceptance) = Example.verdict(Self.chunked(seed: seed)) else {
                 Issue.record("the seed \(seed) is accepted")
                 continue
             }
@@ -154,7 +154,7 @@ enum Example {
         }
     }
 
-    /// The documented request whose header signature is `seed`.
+    /// Returns the documented request whose header signature is `seed`.
     private static func chunked(seed: String) -> SignableRequest {
         let hasTrailer = seed == SigV4Vectors.chunksWithTrailerSeed
         let payload = SigV4Payload.signedChunks(withTrailer: hasTrailer)
@@ -176,7 +176,7 @@ enum Example {
         return Example.request("PUT", "/examplebucket/chunkObject.txt", headers)
     }
 
-    @Test func `a clock off by more than fifteen minutes is told so`() {
+    @Test func `a clock skew of more than fifteen minutes is refused`() {
         var request = Example.request("GET", "/b/k", [("Host", "h")])
         Example.signer.sign(&request, payload: .unsigned, at: Example.now)
         for offset: Int64 in [-900, 0, 900] {
@@ -203,11 +203,11 @@ enum Example {
         "Fri, 32 May 2013 00:00:07 GMT", "Fri, 24 Mai 2013 00:00:07 GMT",
         "Fri, 24 May 13 00:00:07 GMT", "Fri, 24 May 2013 0:0:007 GMT x",
     ])
-    func `what is no time of the world's clock is no date`(text: String) {
+    func `a malformed or non-UTC date is rejected`(text: String) {
         #expect(SigV4Date.parseHTTP(text) == nil)
     }
 
-    @Test func `the Date header stands in for x-amz-date`() {
+    @Test func `the Date header can replace x-amz-date`() {
         let vector = SigV4Vectors.headers[0]
         var request = Example.request(
             vector.method, vector.target, vector.headers.filter { $0.0 != "x-amz-date" })
@@ -228,10 +228,10 @@ enum Example {
     }
 
     @Test func `a request without a signature is anonymous`() {
-        #expect(Example.judge(Example.request("GET", "/b/k?a=b", [("Host", "h")])) == nil)
+        #expect(Example.verdict(Example.request("GET", "/b/k?a=b", [("Host", "h")])) == nil)
     }
 
-    @Test func `no answer shows the secret`() {
+    @Test func `no refusal reveals the secret`() {
         let vector = SigV4Vectors.headers[0]
         let zeros = String(repeating: "0", count: 64)
         let request = Example.request(
@@ -239,7 +239,7 @@ enum Example {
             vector.headers + [
                 ("Authorization", vector.authorization.replacing(vector.signature, with: zeros))
             ])
-        let shown = "\(String(describing: Example.judge(request))) \(Example.key)"
+        let shown = "\(String(describing: Example.verdict(request))) \(Example.key)"
         #expect(!shown.contains(Example.secret) && !shown.contains(SigV4Vectors.signingKey))
     }
 }

@@ -2,8 +2,8 @@
 
 /// Requests with known signatures: those of the Amazon S3 API Reference ("Authenticating Requests:
 /// Using the Authorization Header", "… Using Query Parameters", "Transferring Payload in Multiple
-/// Chunks"), and others in the same form, computed with botocore. Access key AKIAIOSFODNN7EXAMPLE, secret
-/// wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY, 20130524T000000Z, us-east-1.
+/// Chunks"), and others in the same form, computed with botocore. Access key AKIAIOSFODNN7EXAMPLE,
+/// secret wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY, 20130524T000000Z, us-east-1.
 enum SigV4Vectors {
     struct Header: Sendable {
         let name: String, method: String, target: String

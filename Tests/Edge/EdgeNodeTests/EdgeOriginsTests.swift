@@ -13,10 +13,10 @@ import Testing
     @Test(arguments: [
         ("10.0.0.1:9001", "10.0.0.1"), ("Files.home:9001", "files.home"),
         ("localhost", "localhost"),
-        // These would spoil the page's policy.
+        // These would corrupt the Content-Security-Policy.
         ("[::1]:9001", "10.0.0.1"), ("a;script-src *", "10.0.0.1"),
     ])
-    func `edges of the same machine have the name by which the browser knows this one`(
+    func `edges on the same machine get the host name that the browser used`(
         host: String, name: String
     ) {
         let host = Array(host.utf8)[...]
@@ -32,19 +32,19 @@ import Testing
         ("http://localhost:9002", false, "localhost:9001", true),
         ("http://localhost", false, "localhost:9001", true),
         ("https://localhost:9402", true, "localhost:9401", true),
-        // Another program of the same machine, whose pages the cookie reaches as well.
+        // Another program on the same machine, which the cookie also reaches.
         ("http://localhost:8000", false, "localhost:9001", false),
         ("http://localhost:90", false, "localhost:9001", false),
         ("http://localhost:9002.evil.example", false, "localhost:9001", false),
-        // The cookie belongs to another name.
+        // The cookie belongs to another host name.
         ("http://127.0.0.1:9002", false, "localhost:9001", false),
         ("http://10.0.0.2:9003", false, "10.0.0.1:9001", false),
         ("http://localhost:9003", false, "localhost:9001", false),
-        // A page that came unencrypted may be anybody's.
+        // A page served over plain HTTP may have been tampered with.
         ("http://localhost:9002", true, "localhost:9401", false),
         ("null", false, "localhost:9001", false),
     ])
-    func `only pages of edges that share the cookie may use the session`(
+    func `only the origins of edges that share the cookie may use the session`(
         origin: String, isSecure: Bool, host: String, expected: Bool
     ) {
         #expect(

@@ -1,12 +1,12 @@
-import SimulatedAPI
 import Formats
 import HTTPSyntax
+import SimulatedAPI
 import Testing
 
 @Suite struct ContentTests {
     private static let anonymous = (name: "Authorization", value: "")
 
-    @Test func `a file is readable at every edge by its owner, and by nobody else`() throws {
+    @Test func `a file is readable at every edge by its owner, and by no one else`() throws {
         try APIClient.run { ada, ben in
             try await ben.put("ben/notes.txt", "hello")
             #expect(try await ben.send("GET", "/v1/content/ben/notes.txt", edge: 2).text == "hello")
@@ -72,9 +72,9 @@ import Testing
                 ("PUT", "/v1/archive/ben/z"), ("POST", "/remote.php/dav/bulk"),
             ] {
                 let body: [UInt8] = target.hasSuffix("uploads") ? [] : [0x1f, 0x8b]
-                let answer = try await ben.send(
+                let response = try await ben.send(
                     method, target, [("Content-Encoding", "gzip")], body: body)
-                #expect(answer.status == .unsupportedMediaType, "\(target): \(answer.text)")
+                #expect(response.status == .unsupportedMediaType, "\(target): \(response.text)")
             }
             let part = try await ben.send(
                 "PUT", "/v1/content/ben/z", [("Content-Range", "bytes 5-5/9")], body: [1])
@@ -82,7 +82,7 @@ import Testing
         }
     }
 
-    @Test func `a date that a client chose never validates other bytes`() throws {
+    @Test func `a client-supplied modification time never validates changed content`() throws {
         try APIClient.run { _, ben in
             for (name, seconds) in [("past", "981173106"), ("future", "4000000000")] {
                 let target = "/dav/ben/\(name)"
@@ -92,14 +92,15 @@ import Testing
                 try await ben.wait(.seconds(2))
                 try await ben.send("PUT", target, [("X-OC-Mtime", seconds)], body: [2, 2])
                 for header in ["If-Range", "If-Modified-Since"] {
-                    let answer = try await ben.send(
+                    let response = try await ben.send(
                         "GET", target, [(header, date), ("Range", "bytes=1-")])
-                    #expect(answer.body == (header == "If-Range" ? [2, 2] : [2]), "\(name)")
+                    #expect(response.body == (header == "If-Range" ? [2, 2] : [2]), "\(name)")
                 }
                 guard name == "past" else { continue }
                 for method in ["GET", "DELETE"] {
-                    let answer = try await ben.send(method, target, [("If-Unmodified-Since", date)])
-                    #expect(answer.status == .preconditionFailed)
+                    let response = try await ben.send(
+                        method, target, [("If-Unmodified-Since", date)])
+                    #expect(response.status == .preconditionFailed)
                 }
             }
             try await ben.put("ben/plain", "x")
@@ -110,7 +111,7 @@ import Testing
         }
     }
 
-    @Test func `no range gets more from a link than its download limit allows`() throws {
+    @Test func `range requests can't bypass a link's download limit`() throws {
         try APIClient.run { _, ben in
             let text = String(repeating: "x", count: 1_000)
             let id = try #require(
@@ -140,7 +141,7 @@ import Testing
         }
     }
 
-    @Test func `requests of real clients are not refused for small reasons`() throws {
+    @Test func `the quirks of real clients are accepted`() throws {
         try APIClient.run { ada, ben in
             let options = try await ben.send("OPTIONS", "/", [Self.anonymous])
             #expect(options.status == .ok && options.headers.text("dav") == "1, 2")
@@ -160,10 +161,10 @@ import Testing
                     "auth_token": .text(token), "file_id": .text(id),
                     "users": .array([.text("ada")]),
                 ]
-                let answer = try await ben.send(
+                let response = try await ben.send(
                     "POST", "/dropbox/v1/files/share",
                     [Self.anonymous, ("Content-Type", "application/json")], body: share.bytes)
-                #expect(answer.status == status)
+                #expect(response.status == status)
             }
             #expect(try await ada.call("GET", "/v1/files/\(id)")["role"]?.text == "viewer")
 

@@ -1,7 +1,7 @@
-import SimulatedAPI
 import Formats
 import HTTPSyntax
 import Primitives
+import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Testing

@@ -1,29 +1,20 @@
-import SimulatedAPI
 import Formats
 import HTTPSyntax
+import SimulatedAPI
 import Testing
 
 extension APIClient {
-    fileprivate func id(_ path: String) async throws -> String {
-        try #require(try await self.call("GET", "/v1/files?path=\(path)")["id"]?.text)
-    }
-
-    fileprivate func elements(_ name: String, of document: JSONValue) -> [JSONValue] {
-        if case .array(let values)? = document[name] { values } else { [] }
-    }
-
     fileprivate func versionIDs(_ file: String) async throws -> [String] {
-        self.elements("versions", of: try await self.call("GET", "/v1/files/\(file)/versions"))
-            .compactMap { $0["version_id"]?.text }
+        try await self.get("files/\(file)/versions").rows("versions", "version_id")
     }
 
-    /// The current content of a file, followed by that of its old versions.
+    /// Returns the current content of a file, followed by that of its old versions.
     fileprivate func history(_ path: String) async throws -> [String] {
         let file = try await self.id(path)
         var contents = [try await self.send("GET", "/v1/content/\(file)").text]
         for version in try await self.versionIDs(file) {
-            let answer = try await self.send("GET", "/v1/content/\(file)?version_id=\(version)")
-            contents.append(answer.text)
+            let response = try await self.send("GET", "/v1/content/\(file)?version_id=\(version)")
+            contents.append(response.text)
         }
         return contents
     }
@@ -34,13 +25,14 @@ extension APIClient {
 
     fileprivate func batch(_ changes: [(action: String, id: String)]) async throws {
         let list = changes.map { ["action": .text($0.action), "id": .text($0.id)] as JSONValue }
-        let answer = try await self.call("POST", "/v1/batch", ["changes": .array(list)])
-        #expect(self.elements("results", of: answer).compactMap { $0["problem"] } == [])
+        let response = try await self.call("POST", "/v1/batch", ["changes": .array(list)])
+        #expect(response.list("results").compactMap { $0["problem"] } == [])
     }
 }
 
 @Suite struct HistoryTests {
-    @Test func `saves go on when versions fill their allowance, and managers delete versions`()
+    @Test
+    func `saving evicts the oldest versions at their limit, and managers can delete versions`()
         throws
     {
         try APIClient.run { ada, ben in
@@ -95,7 +87,8 @@ extension APIClient {
         }
     }
 
-    @Test func `a move to a team's drive takes versions along, hides them, and revokes links`()
+    @Test
+    func `a move to a team's drive keeps versions, hides them from members, and revokes links`()
         throws
     {
         try APIClient.run { ada, ben in
@@ -117,7 +110,7 @@ extension APIClient {
                 )
                 let link = try await ben.call("POST", "/v1/files/\(inner)/links", ["label": "x"])
                 let nested = try await ben.call("GET", "/v1/files/\(top)/nested-links")
-                #expect(ben.elements("links", of: nested).map { $0["id"] } == [link["id"]])
+                #expect(nested.list("links").map { $0["id"] } == [link["id"]])
                 try await ben.call(
                     "PATCH", "/v1/files/\(top)",
                     ["path": .text("crew/\(name)"), "replace": .bool(replaces)])
@@ -152,7 +145,7 @@ extension APIClient {
             changes.append(("restore", try await ben.id("ben/a/b/stays")))
             for path in ["a/b/f", "a/f", "a/b", "a"] { try await delete("ben/\(path)") }
             let other = try await ben.id("ben/other")
-            changes.insert(contentsOf: [("delete", other), ("delete-for-good", other)], at: 3)
+            changes.insert(contentsOf: [("delete", other), ("delete-permanently", other)], at: 3)
             try await ben.batch(changes)
             for path in ["a/b/f", "a/f", "a/b/stays"] {
                 #expect(try await ben.history("ben/\(path)") == [path])

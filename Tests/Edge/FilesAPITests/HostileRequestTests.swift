@@ -1,6 +1,6 @@
-import SimulatedAPI
 import Formats
 import HTTPSyntax
+import SimulatedAPI
 import Testing
 
 @Suite struct HostileRequestTests {
@@ -19,7 +19,7 @@ import Testing
             // No file of a large folder has a path that is short enough for S3.
             ("\(listing)&prefix=long/", .ok, "<KeyCount>0<"),
             ("/v1/trash?cursor=\(Int64.max)-3w5e11264sgsf", .ok, "\"files\""),
-            ("/v1/trash?\(parameters)&0", .badRequest, "twice"),
+            ("/v1/trash?\(parameters)&0", .badRequest, #""field":"0""#),
         ]
     }
 
@@ -37,9 +37,9 @@ import Testing
             }
 
             for row in Self.rows {
-                let answer = try await ben.send("GET", row.target)
-                #expect(answer.status == row.status, "\(row.target.prefix(80))")
-                #expect(answer.text.contains(row.text), "\(row.target.prefix(80))")
+                let response = try await ben.send("GET", row.target)
+                #expect(response.status == row.status, "\(row.target.prefix(80))")
+                #expect(response.text.contains(row.text), "\(row.target.prefix(80))")
                 try await ben.put("ben/alive", "yes")
             }
         }

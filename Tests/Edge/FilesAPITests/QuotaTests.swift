@@ -1,8 +1,6 @@
-import SimulatedAPI
-import Catalog
 import Formats
 import HTTPSyntax
-import Simulation
+import SimulatedAPI
 import Testing
 
 @Suite struct QuotaTests {
@@ -32,7 +30,7 @@ import Testing
             #expect(try await put("/v1/content/ben/file", 200) == .created)
             #expect(try await ben.send("PUT", "/one").status == .ok)
 
-            // A single bucket is exact from its first moment.
+            // With a single bucket, the quota is enforced exactly from the start.
             #expect(try await put("/one/a", 801) == .insufficientStorage)
             #expect(try await put("/one/a", 500) == .ok)
             #expect(try await put("/one/a", 500) == .ok)
@@ -56,7 +54,8 @@ import Testing
         }
     }
 
-    @Test func `unfinished uploads take quota visibly, and an uploader reserves none`() throws {
+    @Test func `unfinished uploads count against the quota, but an uploader reserves none`() throws
+    {
         try APIClient.run { ada, ben in
             try await ada.call("PATCH", "/v1/users/ada", ["quota_bytes": .integer(1_000)])
             let folder = try await ada.call("POST", "/v1/folders", ["path": "ada/inbox"])
@@ -96,21 +95,6 @@ import Testing
             try await ben.send("PUT", "/v1/uploads/\(small)/chunks/1", body: Self.body(400))
             #expect(try await Self.usage(ada, "file_bytes") == .integer(1_000))
             #expect(try await Self.usage(ada, "upload_bytes") == .integer(0))
-        }
-    }
-}
-
-extension APIClient {
-    /// Runs a test on a cluster in which further buckets, users or teams can be created.
-    static func run(
-        withSlotsFor names: [String],
-        _ test: @escaping @Sendable (_ ada: APIClient, _ ben: APIClient) async throws -> Void
-    ) throws {
-        var settings = SimulatedClusterSettings()
-        settings.nodeCount = 3
-        settings.buckets += (["ada", "ben"] + names).compactMap { BucketName($0) }
-        try Stage(seed: 1, settings).tell { stage in
-            try await test(APIClient(stage, "ada"), APIClient(stage, "ben"))
         }
     }
 }

@@ -1,5 +1,5 @@
-import SimulatedAPI
 import HTTPSyntax
+import SimulatedAPI
 import Testing
 
 @Suite struct RequestMemoryTests {
@@ -23,7 +23,8 @@ import Testing
             """.utf8)
     }
 
-    @Test func `a request that would multiply is rejected, and a long listing is streamed`() throws
+    @Test func `a request with an amplified response is rejected, and a long listing is streamed`()
+        throws
     {
         try APIClient.run { _, ben in
             let root = "/remote.php/dav/files/ben/"
@@ -43,8 +44,9 @@ import Testing
                 ("SEARCH", "/remote.php/dav", Self.search(few, for: longLiteral), .contentTooLarge),
             ]
             for (method, target, body, status) in cases {
-                let answer = try await ben.send(method, target, depth, body: body)
-                #expect(answer.status == status, "\(method) \(target): \(answer.text.prefix(200))")
+                let response = try await ben.send(method, target, depth, body: body)
+                #expect(
+                    response.status == status, "\(method) \(target): \(response.text.prefix(200))")
             }
 
             let part = "--b\r\nX-File-Path: /\r\nContent-Length: 0\r\n\r\n\r\n"
@@ -58,10 +60,10 @@ import Testing
                 ("PROPFIND", root, Self.propfind(few), 41),
                 ("SEARCH", "/remote.php/dav", Self.search(few, for: "%"), 40),
             ] {
-                let answer = try await ben.send(method, target, depth, body: body)
-                #expect(answer.headers.text("transfer-encoding") == "chunked")
-                #expect(answer.body.count > items * 60 * 200)
-                #expect(answer.text.hasSuffix("</d:response></d:multistatus>\n"))
+                let response = try await ben.send(method, target, depth, body: body)
+                #expect(response.headers.text("transfer-encoding") == "chunked")
+                #expect(response.body.count > items * 60 * 200)
+                #expect(response.text.hasSuffix("</d:response></d:multistatus>\n"))
             }
         }
     }

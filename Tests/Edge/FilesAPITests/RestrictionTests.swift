@@ -1,6 +1,6 @@
-import SimulatedAPI
 import Formats
 import HTTPSyntax
+import SimulatedAPI
 import Testing
 
 /// A restriction or condition in a request is either enforced or rejected.
@@ -10,14 +10,14 @@ import Testing
     private static func ocs(
         _ client: APIClient, _ method: String, _ path: String = "", _ form: String = ""
     ) async throws -> (status: Status, data: JSONValue?) {
-        let answer = try await client.send(
+        let response = try await client.send(
             method, "\(self.shares)\(path)?format=json",
             [("OCS-APIRequest", "true"), ("Content-Type", "application/x-www-form-urlencoded")],
             body: Array(form.utf8))
-        return (answer.status, answer.document?["ocs"]?["data"])
+        return (response.status, response.document?["ocs"]?["data"])
     }
 
-    @Test func `an OCS share never allows more than was asked for`() throws {
+    @Test func `an OCS share never allows more than was requested`() throws {
         try APIClient.run { ada, _ in
             try await ada.call("POST", "/v1/folders", ["path": "ada/docs"])
             try await ada.put("ada/a.txt", "a")
@@ -71,9 +71,9 @@ import Testing
                 ("/v1/sessions", ["username": "ada", "password": "x", "scope": ["path": "docs"]]),
             ]
             for (target, document) in requests {
-                let answer = try await ada.send("POST", target, json: document)
-                #expect(answer.status == .badRequest, "\(target)")
-                #expect(answer.document?["detail"]?.text?.hasPrefix("Unknown member") == true)
+                let response = try await ada.send("POST", target, json: document)
+                #expect(response.status == .badRequest, "\(target)")
+                #expect(response.document?["detail"]?.text?.hasPrefix("Unknown member") == true)
             }
 
             let target = "/v1/files/\(id)"

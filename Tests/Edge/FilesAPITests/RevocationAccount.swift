@@ -1,25 +1,23 @@
-import SimulatedAPI
 import Catalog
 import CatalogNames
 import ClusterClient
 import Cryptography
 import Formats
-import DriveAccess
 import HTTPSyntax
 import IORuntime
 import Node
 import ObjectAccess
 import Primitives
 import Signing
+import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Testing
 
 /// A user with one credential of every kind, and a request for every API that takes it.
 struct RevocationAccount: Sendable {
-    static let password = "correct horse"
-    /// `openssl` made the key pair and the signature, over SHA-256 and a policy for all buckets
-    /// whose names begin with `ben`, until the year 2100.
+    /// `openssl` generated the key pair and the signature, over SHA-256 and a policy for all
+    /// buckets whose names begin with `ben`, until the year 2100.
     private static let signerKey = """
         3059301306072a8648ce3d020106082a8648ce3d03010703420004bdded41fe21dc8e87f5016f4ef492cccb031\
         c8bd92a4ef140990871448f3595ef76276e414dd0cf8528a236b58996671d65ec34a39a0c001cbd1dca7e3f425\
@@ -33,7 +31,7 @@ struct RevocationAccount: Sendable {
         """
 
     let ben: APIClient
-    /// The drive of somebody else in which the user is a manager.
+    /// Another user's or a team's drive, in which the user is a manager.
     let drive: String
     /// The ID of `docs` in that drive, which has the file `big`.
     let folder: String
@@ -44,16 +42,15 @@ struct RevocationAccount: Sendable {
     private(set) var probes: [RevocationProbe] = []
 
     var name: String { self.ben.name }
-    /// A bucket of the user's own, which has the object `big`. So has their drive.
+    /// The user's own bucket. Like their drive, it contains `big`.
     var bucket: String { "\(self.name)-files" }
 
     /// - Parameter user: A new user whose name begins with `ben`.
     init(_ user: APIClient, drive: String) async throws {
         self.drive = drive
-        try await Self.prepare(user)
-        self.ben = APIClient(
-            user.stage, user.name, token: try await Self.signIn(user, label: "web"))
-        self.appPassword = try await Self.signIn(user, label: "phone")
+        try await Self.createBucket(of: user)
+        self.ben = try await user.signIn(["label": "web"])
+        self.appPassword = try await user.signIn(["label": "phone"]).token
         let key = try await self.ben.call("POST", "/v1/access-keys")
         self.accessKey = try #require(key["id"]?.text)
         self.secret = try #require(key["secret"]?.text)
@@ -72,34 +69,15 @@ struct RevocationAccount: Sendable {
         try await self.addWaitingProbes()
     }
 
-    /// Sets a password that is cheap to check, and creates the bucket.
-    private static func prepare(_ user: APIClient) async throws {
+    private static func createBucket(of user: APIClient) async throws {
         let stage = user.stage
-        let laptop = stage.cluster.laptop
-        let key = await stage.cluster.ask(laptop) {
-            await PasswordHashing(laptop.environment).key(
-                of: Self.password, salt: [1], costBits: 4, from: "")
-        }
-        let record = PasswordRecord(
-            salt: [1], costBits: 4, sha256: SHA256.hash(try #require(key ?? nil)))
         let name = try #require(UserName(user.name))
-        let group = try #require(try stage.node(0).cluster.group(owning: name.slot))
-        _ = try await stage.decide(AnyCommand(SetPassword(record, of: name)), in: group)
         let bucket = try #require(BucketName("\(name)-files"))
         _ = try await stage.succeed {
             await $0.ask(stage[0]) { access, _, deadline throws(AccessError) in
                 try await access.buckets.createBucket(bucket, owner: name.owner, deadline: deadline)
             }
         }
-    }
-
-    static func signIn(_ client: APIClient, label: String = "", password: String = Self.password)
-        async throws -> String
-    {
-        let session = try await client.call(
-            "POST", "/v1/sessions",
-            ["username": .text(client.name), "password": .text(password), "label": .text(label)])
-        return try #require(session["token"]?.text)
     }
 
     private mutating func add(
@@ -114,14 +92,9 @@ struct RevocationAccount: Sendable {
 
     private static let content = [UInt8](repeating: 0x61, count: 3_000)
     private static let upload = RevocationProbe.Shape.upload(Self.content)
-    private static let formType = "Content-Type: multipart/form-data; boundary=x"
 
-    private static func form(_ headers: [(String, String)] = []) -> RevocationProbe.Shape {
-        let start = "--x\r\nContent-Disposition: form-data; name="
-        let text =
-            headers.map { "\(start)\"\($0)\"\r\n\r\n\($1)\r\n" }.joined()
-            + "\(start)\"file\"; filename=\"form\"\r\n\r\n"
-        return .upload(Array(text.utf8) + Self.content + Array("\r\n--x--\r\n".utf8))
+    private static func form(_ fields: [(String, String)] = []) -> RevocationProbe.Shape {
+        .upload(Form.body(fields: fields, files: [("form", Self.content)]))
     }
 
     private var bearer: String { "Authorization: Bearer \(self.ben.token)" }
@@ -143,7 +116,7 @@ struct RevocationAccount: Sendable {
         self.add(.session, "PUT /v1/content/\(docs)/by-session", bearer, Self.upload)
         self.add(.session, "PUT /v1/archive/\(docs)", bearer, .upload(archive))
         let secrets: [(RevocationProbe.Credential, String)] = [
-            (.appPassword, self.appPassword), (.password, Self.password),
+            (.appPassword, self.appPassword), (.password, APIClient.password),
         ]
         for (credential, secret) in secrets {
             let basic = [self.basic(secret)]
@@ -156,20 +129,12 @@ struct RevocationAccount: Sendable {
     }
 
     private mutating func addSignedURLProbes(file: String) async throws {
-        let host = self.ben.stage[0].host
-        func target(_ url: JSONValue?) throws -> String {
-            let text = try #require(url?.text)
-            return String(text.dropFirst("http://\(host)".count))
-        }
         let download = try await self.ben.call("GET", "/files/download/\(file)")
-        self.add(.signedURL, "GET \(try target(download["download_url"]))")
+        self.add(.signedURL, "GET \(download.string("download_url"))")
         let upload = try await self.ben.call(
             "POST", "/v1/uploads",
             ["path": .text("\(self.drive)/docs/chunked"), "size": .integer(3_000)])
-        guard case .array(let chunks)? = upload["chunks"] else {
-            throw Stage.Timeout(reason: "\(upload)")
-        }
-        self.add(.signedURL, "PUT \(try target(chunks.first?["url"]))", [], Self.upload)
+        self.add(.signedURL, "PUT \(upload.string("chunks.0.url"))", [], Self.upload)
         let begun = try await self.ben.call("POST", "/api/initiate-upload", ["fileName": "parts"])
         let part = try await self.ben.call(
             "POST", "/api/get-presigned-url",
@@ -178,7 +143,7 @@ struct RevocationAccount: Sendable {
                 "partNumber": .integer(1),
             ])
         self.add(
-            .signedURL, "PUT \(try target(part["presignedUrl"]))", [], Self.upload,
+            .signedURL, "PUT \(part.string("presignedUrl"))", [], Self.upload,
             needsPermission: false)
     }
 
@@ -192,7 +157,7 @@ struct RevocationAccount: Sendable {
         }
         self.add(.shareLink, "GET \(paths[0])/big")
         self.add(.shareLink, "GET \(paths[0])?archive")
-        self.add(.shareLink, "POST \(paths[1])", [Self.formType], Self.form())
+        self.add(.shareLink, "POST \(paths[1])", [Form.contentType], Self.form())
         for (method, name, shape) in [
             ("GET", "big", RevocationProbe.Shape.download), ("PUT", "by-link", Self.upload),
         ] {
@@ -236,11 +201,11 @@ struct RevocationAccount: Sendable {
             ("key", "docs/by-form"), ("AWSAccessKeyId", self.accessKey), ("policy", policy),
             ("signature", self.signV2(policy)),
         ])
-        self.add(.accessKey, "POST /\(self.drive)", [Self.formType], form)
+        self.add(.accessKey, "POST /\(self.drive)", [Form.contentType], form)
     }
 
     private mutating func addWaitingProbes() async throws {
-        // Until the share has arrived in the user's own drive.
+        // Wait until the share has reached the user's own drive.
         try await self.ben.wait(.seconds(2))
         let bearer = [self.bearer]
         let changes = "/v1/changes?folder=\(self.folder)"
@@ -250,17 +215,14 @@ struct RevocationAccount: Sendable {
         self.add(
             .session, "GET /v1/notifications?since=\(state)&wait=60", bearer, .wait(),
             needsPermission: false)
-        let upgrade = [
-            "Upgrade: websocket", "Connection: Upgrade", "Sec-WebSocket-Version: 13",
-            "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==",
-        ]
+        let upgrade = OpenRequest.upgrade
         self.add(
             .session, "GET /v1/notifications", bearer + upgrade, .wait(), needsPermission: false)
         self.add(
             .appPassword, "GET /ocs/push", upgrade, .wait(texts: [self.name, self.appPassword]),
             needsPermission: false)
         self.add(
-            .password, "GET /ocs/push", upgrade, .wait(texts: [self.name, Self.password]),
+            .password, "GET /ocs/push", upgrade, .wait(texts: [self.name, APIClient.password]),
             needsPermission: false)
     }
 

@@ -1,11 +1,6 @@
 import SimulatedAPI
-import IORuntime
-import Primitives
-import SimulatedRuntime
-import Simulation
-import Testing
 
-/// A request that is begun and left in progress, so that a test can revoke its access meanwhile.
+/// A request that is started and left in progress, so that a test can revoke its access meanwhile.
 struct RevocationProbe: Sendable {
     enum Credential: Sendable {
         case session, appPassword, password, accessKey, signedURL
@@ -23,7 +18,7 @@ struct RevocationProbe: Sendable {
 
     enum Outcome: Equatable, Sendable {
         case served
-        /// The request got a refusal, or its connection was cut, before it was complete.
+        /// The request was rejected, or its connection was closed, before it was complete.
         case stopped
         case unexpected(String)
     }
@@ -35,7 +30,7 @@ struct RevocationProbe: Sendable {
     private static let heldBytes = 2_048
 
     let credential: Credential
-    /// Whether the request is for the drive that the user reaches by a share or a team.
+    /// Whether the request is for the drive that the user reaches through a share or a team.
     let needsPermission: Bool
     /// The method and the target.
     let line: String
@@ -43,103 +38,49 @@ struct RevocationProbe: Sendable {
     let shape: Shape
 
     /// Sends the request, up to the point at which it is in progress.
-    func begin(_ stage: Stage) async throws -> any ByteStream {
-        try await Self.onLaptop(stage) { environment, loop in
-            let address = SimulatedClient.edge(of: stage[1])
-            let deadline = loop.now + .seconds(10)
-            let stream = try await environment.connect(to: address, on: loop, deadline: deadline)
-            var lines = ["\(self.line) HTTP/1.1", "Host: \(address.host)"] + self.headers
-            var rest: [UInt8] = []
-            switch self.shape {
-            case .download: lines.append("Connection: close")
-            case .upload(let body):
-                lines += ["Connection: close", "Content-Length: \(body.count)"]
-                rest = body.dropLast(Self.heldBytes)
-            case .wait(let texts):
-                // Text frames with a mask of zeros (RFC 6455 §5.2).
-                for text in texts {
-                    rest += [0x81, 0x80 | UInt8(text.utf8.count), 0, 0, 0, 0]
-                    rest += text.utf8
-                }
-            }
-            let head = Array((lines.joined(separator: "\r\n") + "\r\n\r\n").utf8)
-            try await stream.write(head + rest, by: deadline)
-            return stream
+    func begin(_ client: APIClient) async throws -> OpenRequest {
+        var headers = self.headers
+        var body: [UInt8] = []
+        switch self.shape {
+        case .download: headers.append("Connection: close")
+        case .upload(let content):
+            headers += ["Connection: close", "Content-Length: \(content.count)"]
+            body = content.dropLast(Self.heldBytes)
+        case .wait(let texts): body = texts.flatMap(OpenRequest.textFrame)
         }
+        return try await OpenRequest(
+            client.anonymous.at(1), self.line, headers: headers, body: body)
     }
 
     /// Continues the request to its end.
-    func finish(_ stream: any ByteStream, _ stage: Stage) async throws -> Outcome {
-        try await Self.onLaptop(stage) { _, loop in
-            defer { stream.close() }
-            switch self.shape {
-            case .download:
-                let response = await Response(stream, until: loop.now + .seconds(10))
-                guard response.status == 200 else { return response.outcome }
-                return response.bytes.count < Self.fileBytes ? .stopped : .served
-            case .upload(let body):
-                let held = body.suffix(Self.heldBytes)
-                // The edge may have answered and closed the connection already.
-                try? await stream.write(
-                    Array(held.prefix(Self.heldBytes / 2)), by: loop.now + .seconds(1))
-                let early = await Response(stream, until: loop.now + .milliseconds(200))
-                guard early.bytes.isEmpty else { return early.outcome }
-                try await stream.write(
-                    Array(held.suffix(Self.heldBytes / 2)), by: loop.now + .seconds(1))
-                let response = await Response(stream, until: loop.now + .seconds(10))
-                return (200..<300).contains(response.status)
-                    ? .served : .unexpected("only at the end of the body: \(response.text)")
-            case .wait:
-                let response = await Response(stream, until: loop.now + .milliseconds(1))
-                if response.status == 101 { return response.isClosed ? .stopped : .served }
-                return response.bytes.isEmpty || response.status == 200 ? .served : response.outcome
-            }
+    func finish(_ request: OpenRequest) async throws -> Outcome {
+        switch self.shape {
+        case .download:
+            let response = try await request.read()
+            guard response.status == 200 else { return Self.outcome(of: response) }
+            return response.bytes.count < Self.fileBytes ? .stopped : .served
+        case .upload(let body):
+            let held = body.suffix(Self.heldBytes)
+            // The edge may have responded and closed the connection already.
+            try? await request.write(Array(held.prefix(Self.heldBytes / 2)))
+            let early = try await request.read(for: .milliseconds(200))
+            guard early.bytes.isEmpty else { return Self.outcome(of: early) }
+            try await request.write(Array(held.suffix(Self.heldBytes / 2)))
+            let response = try await request.read()
+            return (200..<300).contains(response.status)
+                ? .served : .unexpected("only at the end of the body: \(response.text)")
+        case .wait:
+            let response = try await request.read(for: .milliseconds(1))
+            if response.status == 101 { return response.isClosed ? .stopped : .served }
+            return response.bytes.isEmpty || response.status == 200
+                ? .served : Self.outcome(of: response)
         }
     }
 
-    private static func onLaptop<Value: Sendable>(
-        _ stage: Stage,
-        _ work: @escaping @Sendable (any Environment, any EventLoop) async throws -> Value
-    ) async throws -> Value {
-        let environment = stage.cluster.laptop.environment
-        let result = await stage.cluster.ask(stage.cluster.laptop) {
-            () -> Result<Value, any Error> in
-            do { return .success(try await work(environment, environment.simulatedLoops[0])) } catch
-            {
-                return .failure(error)
-            }
-        }
-        return try #require(result).get()
-    }
-
-    /// What arrives on a connection until it is closed or the deadline passes.
-    private struct Response {
-        var bytes: [UInt8] = []
-        var isClosed = false
-
-        init(_ stream: any ByteStream, until deadline: Instant) async {
-            let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 16, alignment: 1)
-            defer { buffer.deallocate() }
-            do throws(StreamError) {
-                while !self.isClosed {
-                    guard let count = try stream.readNow(into: buffer) else {
-                        try await stream.readable(by: deadline)
-                        continue
-                    }
-                    self.bytes += UnsafeRawBufferPointer(rebasing: buffer[..<count])
-                    self.isClosed = count == 0
-                }
-            } catch { self.isClosed = error != .deadlineExceeded }
-        }
-
-        var text: String { String(decoding: self.bytes.prefix(1_000), as: UTF8.self) }
-        var status: Int { Int(self.text.dropFirst("HTTP/1.1 ".count).prefix(3)) ?? 0 }
-
-        var outcome: Outcome {
-            // WebDAV answers 409 to a PUT into a folder that the user can't see.
-            let isCut = self.isClosed && self.bytes.isEmpty
-            return isCut || [401, 403, 404, 409, 429].contains(self.status)
-                ? .stopped : .unexpected(self.text)
-        }
+    private static func outcome(of failure: OpenRequest.Received) -> Outcome {
+        // WebDAV responds with 409 to a PUT into a folder that the user can't see.
+        let isAborted = failure.isClosed && failure.bytes.isEmpty
+        return isAborted || [401, 403, 404, 409, 429].contains(failure.status)
+            ? .stopped : .unexpected(failure.text)
     }
 }

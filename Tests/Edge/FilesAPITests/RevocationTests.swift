@@ -1,13 +1,13 @@
-import SimulatedAPI
 import Catalog
 import CatalogNames
 import Cryptography
-import Formats
 import DriveAccess
+import Formats
 import HTTPSyntax
 import IORuntime
 import ObjectAccess
 import Primitives
+import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Telemetry
@@ -17,7 +17,7 @@ import Testing
 @Suite struct RevocationTests {
     enum Revocation: CaseIterable, Sendable {
         case disableUser, deleteUser, resetPassword, changePassword, enableTwoFactor
-        /// Each credential is revoked by itself.
+        /// Each credential is revoked individually.
         case revokeCredentials
         case revokeShare, leaveTeam
 
@@ -63,7 +63,7 @@ import Testing
                 ["username": .text(user.name), "role": "manager"])
         }
         let account = try await RevocationAccount(user, drive: isTeam ? "crew" : "ada")
-        // A bucket link into a drive could not be revoked.
+        // Bucket links into a drive are rejected, because they could not be revoked.
         let link = try await account.sendSigned(
             "POST", "/f/\(user.name)/a?expires-in=9&methods=PUT")
         #expect(link.status == .badRequest)
@@ -78,20 +78,20 @@ import Testing
         try await Self.expect(account, "enabled again", stopped: { _ in false })
     }
 
-    /// Begins every request, runs `meanwhile`, and a second later compares how the requests end.
+    /// Starts every request, runs `meanwhile`, and checks a second later how each request ends.
     private static func expect(
         _ account: RevocationAccount, _ phase: String, stopped: (RevocationProbe) -> Bool,
         meanwhile: () async throws -> Void = {}
     ) async throws {
-        let stage = account.ben.stage
-        var streams: [any ByteStream] = []
-        for probe in account.probes { streams.append(try await probe.begin(stage)) }
+        var requests: [OpenRequest] = []
+        for probe in account.probes { requests.append(try await probe.begin(account.ben)) }
         try await account.ben.wait(.milliseconds(300))
         try await meanwhile()
         try await account.ben.wait(.seconds(1))
         // The long polls come first: a completed upload would wake them.
-        for (probe, stream) in zip(account.probes, streams).reversed() {
-            let outcome = try await probe.finish(stream, stage)
+        for (probe, request) in zip(account.probes, requests).reversed() {
+            let outcome = try await probe.finish(request)
+            try await request.close()
             #expect(
                 outcome == (stopped(probe) ? .stopped : .served),
                 "\(phase), \(probe.credential): \(probe.line.prefix(60))")
@@ -101,7 +101,7 @@ import Testing
     private static func carryOut(
         _ revocation: Revocation, _ account: RevocationAccount, by ada: APIClient
     ) async throws {
-        let (ben, password) = (account.ben, JSONValue.text(RevocationAccount.password))
+        let (ben, password) = (account.ben, JSONValue.text(APIClient.password))
         switch revocation {
         case .disableUser: try await ada.call("PATCH", "/v1/users/\(ben.name)", ["disabled": true])
         case .deleteUser: try await ada.call("DELETE", "/v1/users/\(ben.name)?heir=ada")
@@ -135,29 +135,17 @@ import Testing
         for id in account.linkIDs {
             try await ben.call("DELETE", "/v1/files/\(account.folder)/links/\(id)")
         }
-        let phone = try await Self.list("sessions", ben).first { $0["label"] == "phone" }
+        let phone = try await ben.get("sessions").list("sessions").first { $0["label"] == "phone" }
         try await ben.call("DELETE", "/v1/sessions/\(try #require(phone?["id"]?.text))")
         try await ben.call("DELETE", "/v1/sessions/current")
     }
 
-    private static func list(
-        _ path: String, member: String? = nil, _ client: APIClient
-    ) async throws -> [JSONValue] {
-        let document = try await client.call("GET", "/v1/\(path)")
-        guard case .array(let values)? = document[member ?? path] else {
-            throw Stage.Timeout(reason: "\(document)")
-        }
-        return values
-    }
-
-    /// The revoked key is no longer listed, and one that is created after the new password is.
+    /// Checks that only access keys created after the password change are listed.
     private static func expectOnlyNewKeys(_ account: RevocationAccount) async throws {
-        let token = try await RevocationAccount.signIn(account.ben, password: Self.newPassword)
-        let ben = APIClient(account.ben.stage, account.name, token: token)
-        #expect(try await Self.list("access-keys", member: "access_keys", ben) == [])
+        let ben = try await account.ben.signIn(["password": .text(Self.newPassword)])
+        try await ben.get("access-keys").has(["access_keys": []])
         let key = try await ben.call("POST", "/v1/access-keys")
-        let keys = try await Self.list("access-keys", member: "access_keys", ben)
-        #expect(keys.map { $0["id"] } == [key["id"]])
+        try await ben.get("access-keys").has(["access_keys": [["id": key.value("id")]]])
     }
 
     @Test func `a request whose body has arrived commits nothing after its revocation`() throws {
@@ -191,13 +179,13 @@ import Testing
         }
     }
 
-    @Test func `the key of one drive signs no URL for another`() throws {
+    @Test func `a URL signed with one drive's key is invalid for another drive`() throws {
         try APIClient.run { ada, ben in
             let id = try #require(try await ben.put("ben/notes.txt", "hello")["id"]?.text)
             let session = UserSession(
-                token: SessionToken(of: ben.token), user: try #require(UserName("ben")),
+                token: TokenHash(of: ben.token), user: try #require(UserName("ben")),
                 epoch: 0,
-                label: "", created: Timestamp(milliseconds: 0), ends: Timestamp(milliseconds: 0))
+                label: "", created: Timestamp(milliseconds: 0), expires: Timestamp(milliseconds: 0))
             let cases: [(path: String, key: String, status: Status)] = [
                 ("/v1/content/\(id)", "ben", .ok), ("/v1/content/\(id)", "ada", .unauthorized),
                 ("/v1/files/\(id)", "ben", .unauthorized), ("/v1/drives", "ben", .unauthorized),
@@ -219,7 +207,7 @@ import Testing
         }
     }
 
-    @Test func `no log line has a secret from a URL`() throws {
+    @Test func `no log line contains a secret from a URL`() throws {
         var settings = SimulatedClusterSettings()
         settings.nodeCount = 3
         settings.logLevel = .debug

@@ -1,7 +1,7 @@
-import Checkout
 import FilesAPI
 import Foundation
 import HTTPSyntax
+import TestSupport
 import Testing
 
 @Suite struct RouteTests {
@@ -27,5 +27,10 @@ import Testing
         }
         #expect(Set(routes).count == routes.count)
         #expect(Set(routes) == (try Self.described()))
+    }
+
+    @Test func `every operation has a row in the role table`() throws {
+        let operations = Set(RoleTable.groups.values.joined().map(\.operation))
+        #expect(operations.symmetricDifference(try Self.described()) == [])
     }
 }

@@ -1,12 +1,12 @@
-import SimulatedAPI
 import Catalog
 import Cryptography
-import Formats
 import DriveAccess
 import FileClient
+import Formats
 import HTTPSyntax
 import IORuntime
 import Primitives
+import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Synchronization
@@ -58,17 +58,8 @@ import Testing
         ).status
     }
 
-    private static func kind(_ answer: APIResponse) -> String? {
-        answer.document?["type"]?.text?.split(separator: "/").last.map(String.init)
-    }
-
-    /// Returns the audit log of a drive, as "action user name".
-    private static func log(of drive: String, _ reader: APIClient) async throws -> [String] {
-        let page = try await reader.call("GET", "/v1/audit?drive=\(drive)")
-        guard case .array(let entries)? = page["entries"] else { return [] }
-        return entries.map { entry in
-            ["action", "username", "name"].compactMap { entry[$0]?.text }.joined(separator: " ")
-        }
+    private static func code(_ response: APIResponse) -> String? {
+        response.document?["type"]?.text?.split(separator: "/").last.map(String.init)
     }
 
     private static let sensitiveCalls = [
@@ -90,34 +81,32 @@ import Testing
                     "secret": .text(Base32.encode(secret)),
                     "code": .text(TOTP(secret: secret).code(of: step)),
                 ])
-            guard case .array(let codes)? = enabled["recovery_codes"] else {
-                throw Stage.Timeout(reason: "no recovery codes")
-            }
+            let codes = enabled.list("recovery_codes")
             try await root.call("POST", "/v1/teams", ["name": "crew"])
             try await root.wait(.seconds(601))
             for (method, path) in Self.sensitiveCalls {
-                let answer = try await root.send(method, "/v1/\(path)")
-                #expect(Self.kind(answer) == "reauthentication-required", "\(method) \(path)")
+                let response = try await root.send(method, "/v1/\(path)")
+                #expect(Self.code(response) == "reauthentication-required", "\(method) \(path)")
             }
             let (path, password) = ("/v1/me/reauthenticate", JSONValue.text(Self.password))
             let wrong: JSONValue = ["password": "wrong", "code": codes[0]]
             #expect(try await root.send("POST", path, json: wrong).status == .unauthorized)
             let noCode = try await root.send("POST", path, json: ["password": password])
-            #expect(Self.kind(noCode) == "code-needed")
+            #expect(Self.code(noCode) == "code-needed")
             #expect(try await root.send("POST", "/v1/access-keys", edge: 1).status == .forbidden)
 
-            // The command line asks, and then repeats its request.
-            let answers = Mutex([Self.password, codes[0].text ?? ""])
+            // The command-line client prompts for both, and then repeats its request.
+            let secrets = Mutex([Self.password, codes[0].text ?? ""])
             try await Self.deleteTeam("crew", as: root) { _ in
-                answers.withLock { $0.isEmpty ? nil : $0.removeFirst() }
+                secrets.withLock { $0.isEmpty ? nil : $0.removeFirst() }
             }
-            // Another edge knows at once, and other sessions gain nothing.
+            // It applies at other edges immediately, but not to other sessions.
             let key = try await root.send("POST", "/v1/access-keys", edge: 1)
             let id = try #require(key.document?["id"]?.text)
             #expect(try await other.send("POST", "/v1/access-keys").status != .created)
             try await root.call("DELETE", "/v1/access-keys/\(id)")
             try await root.wait(.seconds(1))
-            let log = try await Self.log(of: "root", root)
+            let log = try await root.auditLog("root")
             #expect(
                 log.prefix(2) == ["accessKeyDeleted root \(id)", "accessKeyCreated root \(id)"])
         }
@@ -140,7 +129,9 @@ import Testing
         #expect(outcome == "deleted")
     }
 
-    @Test func `sync clients and app passwords use and share files, and manage nothing`() throws {
+    @Test func `sync clients and app passwords can use and share files, but not manage accounts`()
+        throws
+    {
         try Self.run { stage in
             _ = try await APIClient(stage, "ben")
             let root = try await Self.user("root", stage)
@@ -171,7 +162,7 @@ import Testing
                     ("POST", "me/reauthenticate")
                 ] {
                     #expect(
-                        Self.kind(try await app.send(method, "/v1/\(path)")) == "forbidden",
+                        Self.code(try await app.send(method, "/v1/\(path)")) == "forbidden",
                         "\(path)")
                 }
                 #expect(
@@ -196,15 +187,16 @@ import Testing
                 ([], true),
             ]
             for (headers, setsCookie) in cases {
-                let answer = try await eve.send(
+                let response = try await eve.send(
                     "POST", "/v1/sessions", headers, body: document.bytes)
-                #expect(answer.status == .created)
-                #expect(answer.headers.contains("set-cookie") == setsCookie, "\(headers)")
+                #expect(response.status == .created)
+                #expect(response.headers.contains("set-cookie") == setsCookie, "\(headers)")
             }
         }
     }
 
-    @Test func `each way of an administrator into a drive is in that drive's audit log`() throws {
+    @Test func `every way an administrator can gain access to a drive is in its audit log`() throws
+    {
         try Self.run { stage in
             let (ada, ben) = (try await APIClient(stage, "ada"), try await APIClient(stage, "ben"))
             _ = try await APIClient(stage, "eve")
@@ -219,19 +211,20 @@ import Testing
             try await ada.call("POST", "/v1/users/ben/invitation")
             try await ada.call("DELETE", "/v1/users/ben?heir=ada")
             try await ada.wait(.seconds(2))
-            let ofBen = ["driveTransferred ada ada", "passwordReset ada ben"]
-            let ofTeam = ofBen + ["driveTransferred ada ben", "memberAdded ada ada"]
+            let bensLog = ["driveTransferred ada ada", "passwordReset ada ben"]
+            let teamLog = bensLog + ["driveTransferred ada ben", "memberAdded ada ada"]
             let logs = [
-                ("ben", ofBen), ("eve", ofBen + ["driveTransferred ada ben"]), ("crew", ofTeam),
-                ("crew-archive", ofTeam),
+                ("ben", bensLog), ("eve", bensLog + ["driveTransferred ada ben"]),
+                ("crew", teamLog),
+                ("crew-archive", teamLog),
             ]
             for (drive, expected) in logs {
-                #expect(try await Self.log(of: drive, ada) == expected, "\(drive)")
+                #expect(try await ada.auditLog(drive) == expected, "\(drive)")
             }
         }
     }
 
-    @Test func `different wrong passwords are limited, and a repeated one is not`() throws {
+    @Test func `different wrong passwords are throttled, but a repeated one is not`() throws {
         try Self.run { stage in
             let eve = try await Self.user("eve", stage)
             let right = Array(Self.password.utf8)
@@ -245,7 +238,8 @@ import Testing
             #expect(try await Self.webDAVStatus(eve, password: windows) == .multiStatus)
             #expect(try await Self.webDAVStatus(eve, password: right) == .multiStatus)
 
-            // The right password is cached now. Using it must not reveal it, nor allow more guesses.
+            // The right password is cached now. Using it must not reveal it, nor allow more
+            // guesses.
             var statuses: [Status] = []
             for guess in 0..<4 {
                 #expect(try await Self.webDAVStatus(eve, password: right) == .multiStatus)
@@ -262,7 +256,7 @@ import Testing
         }
     }
 
-    /// Returns whether a password is hashed while another address has sent forty.
+    /// Returns whether a password is hashed while another network has forty requests waiting.
     private static func hashDuringFlood(on stage: Stage) async -> Bool? {
         let environment = stage.cluster.laptop.environment
         return await stage.cluster.ask(stage.cluster.laptop) {

@@ -17,7 +17,8 @@ import Testing
         }
     }
 
-    @Test func `others need a role for what S3 does in a drive, and never rule over it`() {
+    @Test func `other users need a role for S3 operations on a drive, and can never administer it`()
+    {
         #expect(Authority.roleInDrives(for: "GetObject") == .viewer)
         #expect(Authority.roleInDrives(for: "PutObject") == .editor)
         #expect(Authority.roleInDrives(for: "DeleteBucket") == nil)

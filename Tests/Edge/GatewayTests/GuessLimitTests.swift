@@ -4,8 +4,8 @@ import Primitives
 import Testing
 
 @Suite struct GuessLimitTests {
-    @Test func `guesses at many other names don't end a wait`() {
-        var delays = GuessDelays<Int>(maxSources: 10)
+    @Test func `guesses for many other names don't clear a delay`() {
+        var delays = GuessThrottle<Int>(maxSources: 10)
         let now = Instant(nanoseconds: 0)
         for _ in 0..<5 { delays.failed(0, now: now) }
         for other in 1...100 { delays.failed(other, now: now) }

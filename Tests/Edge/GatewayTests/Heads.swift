@@ -1,6 +1,6 @@
 import HTTPSyntax
 
-/// The head of a request from its text, as the transport reads it.
+/// Parses a request head as the transport does.
 func parsedHead(_ text: String) -> RequestHead? {
     var parser = RequestParser()
     let outcome = Array(text.utf8).withUnsafeBytes { parser.parse($0) }

@@ -56,14 +56,14 @@ import Testing
         #expect(try Self.plan(headers) == expected)
     }
 
-    @Test func `an empty object has no range but its last bytes, which are none`() throws {
+    @Test func `an empty object satisfies only a suffix range`() throws {
         #expect(try Self.plan([("Range", "bytes=0-")], size: 0) == .unsatisfiable)
         #expect(try Self.plan([("Range", "bytes=-8")], size: 0) == .whole)
         #expect(try Self.plan([("Range", "bytes=-8")], size: 0, ranges: .several) == .whole)
         #expect(try Self.plan([], size: 0) == .whole)
     }
 
-    @Test func `a link gives several ranges, and none for HEAD`() throws {
+    @Test func `multiple ranges are served for GET, and ranges are ignored for HEAD`() throws {
         let two = [("Range", "bytes=0-1,500-")]
         let one = [("Range", "bytes=0-1")]
         #expect(
@@ -75,7 +75,7 @@ import Testing
         #expect(try Self.plan(stale, size: 600, ranges: .several) == .whole)
     }
 
-    @Test func `a part is asked for like a range, behind the conditions`() throws {
+    @Test func `a part is served like a range, after the conditions are checked`() throws {
         #expect(try Self.plan([], part: 5..<9) == .partial(5..<9))
         #expect(try Self.plan([("If-None-Match", "\"abc\"")], part: 5..<9) == .notModified)
         #expect(try Self.plan([], size: 0, part: 0..<0) == .whole)
@@ -86,18 +86,18 @@ import Testing
         for (number, size) in [(1, 10), (3, 10), (4, 5)] {
             #expect(table.append(try #require(PartNumber(number)), sizeBytes: UInt64(size)))
         }
-        func part(_ number: Int, tag: String) throws -> ObjectResponse.WantedPart {
+        func part(_ number: Int, tag: String) throws -> ObjectResponse.RequestedPart {
             try ObjectResponse.part(
                 try #require(PartNumber(number)), of: try Self.object(size: 25, tag: tag), table)
         }
         #expect(try part(3, tag: "abc-3") == .init(range: 10..<20, partCount: 3))
         #expect(throws: Refusal(.noSuchPart)) { try part(2, tag: "abc-3") }
-        // What the edge cut by itself was sent whole.
+        // Parts that the edge created by splitting a body aren't visible to clients.
         #expect(try part(1, tag: "abc") == .init(range: 0..<25, partCount: nil))
         #expect(throws: Refusal(.noSuchPart)) { try part(3, tag: "abc") }
     }
 
-    @Test func `several ranges make a body of as many parts`() {
+    @Test func `multiple ranges produce a multipart body`() {
         let body = MultipartRanges(
             [0..<2, 7..<10], of: 10, contentType: "text/plain", boundary: "b0")
         let content = Array("0123456789".utf8)
@@ -113,11 +113,11 @@ import Testing
         #expect(body.contentType == "multipart/byteranges; boundary=b0")
     }
 
-    @Test func `a condition that cannot be read is refused`() {
+    @Test func `a malformed condition is refused`() {
         #expect(throws: Refusal.self) { try Self.plan([("If-Match", "\"abc")]) }
     }
 
-    @Test func `overrides are read from their parameters, without line ends`() throws {
+    @Test func `overrides come from query parameters, and can't contain line breaks`() throws {
         let overrides = try ResponseOverrides.read(
             Array("response-content-type=a%2Fb&response-expires=0&x=1".utf8)[...])
         #expect(overrides.map(\.name) == ["content-type", "expires"])

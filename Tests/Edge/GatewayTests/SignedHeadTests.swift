@@ -4,7 +4,7 @@ import Primitives
 import Signing
 import Testing
 
-/// From the bytes of a head to the verdict on its signature.
+/// Verifies signatures starting from the raw bytes of a request head.
 @Suite struct SignedHeadTests {
     private static let secret = "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"
 
@@ -50,7 +50,7 @@ import Testing
             + "86400&X-Amz-SignedHeaders=host&X-Amz-Signature=aeeed9bbccd4d02ee5c0109b86d86835f995"
             + "330da4c265957d157751f604d404 HTTP/1.1\r\nHost: examplebucket.s3.amazonaws.com\r\n\r\n",
     ])
-    func `published requests are accepted as they stand on the wire`(text: String) throws {
+    func `published example requests are accepted byte for byte`(text: String) throws {
         guard case .accepted(let acceptance) = try Self.verdict(text) else {
             Issue.record("refused: \(text)")
             return
@@ -58,7 +58,7 @@ import Testing
         #expect(acceptance.accessKey == "AKIAIOSFODNN7EXAMPLE")
     }
 
-    @Test func `a path that was tidied on its way is not what was signed`() throws {
+    @Test func `a path that was normalized in transit fails verification`() throws {
         let text = Self.odd(
             "/bucket/a/b/c", "17f59ce1ac636e538108efdb6402e24c7129762624091cec36dcf8f50eff87a4")
         guard case .refused(let refusal) = try Self.verdict(text) else {

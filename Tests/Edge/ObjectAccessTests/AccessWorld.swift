@@ -7,7 +7,7 @@ import Primitives
 import SimulatedRuntime
 import Testing
 
-/// One edge before a fake cluster, in the simulator.
+/// One simulated edge in front of a fake cluster.
 struct AccessWorld: Sendable {
     let simulator: Simulator
     let node: SimulatedNode
@@ -27,7 +27,7 @@ struct AccessWorld: Sendable {
         self.access = ObjectAccess(settings, environment: environment, cluster: self.client)
     }
 
-    /// Chunks of two frames and a little, so that bodies of many chunks are small.
+    /// Settings with chunks of just over two frames, so that multi-chunk bodies stay small.
     static var small: ObjectAccessSettings {
         var settings = ObjectAccessSettings()
         settings.inlineBytes = 1000
@@ -68,7 +68,7 @@ struct AccessWorld: Sendable {
         try await self.put(key, BytesSource(bytes), stated)
     }
 
-    /// The bytes of a range of an object, through a reader of its own.
+    /// Reads a range of an object with a new reader.
     func get(_ key: String, _ range: Range<UInt64>? = nil) async throws -> [UInt8] {
         let reader = try await self.access.read(
             try Self.key(key), in: try Self.bucket, on: self.loop,
@@ -83,7 +83,7 @@ struct AccessWorld: Sendable {
     static var bucket: BucketName { get throws { try #require(BucketName("photos")) } }
 }
 
-/// Gives what it has in pieces of a chosen size, and then what went wrong.
+/// Yields its bytes in small pieces, and then throws the given error.
 final class FaultySource: BodySource {
     private var rest: ArraySlice<UInt8>
     private let error: BodyError?
@@ -100,7 +100,7 @@ final class FaultySource: BodySource {
     }
 }
 
-/// Bytes that repeat with a prime period, so that no two frames are alike.
+/// Returns bytes that repeat with a prime period, so that no two frames are equal.
 func someBytes(_ count: Int, seed: UInt64 = 1) -> [UInt8] {
     var generator = SeededGenerator(seed: seed)
     var bytes = generator.bytes(min(count, 4099))

@@ -35,7 +35,7 @@ import Testing
     }
 
     @Test(arguments: [10, 100_000, 2 * LongBodyTests.rowBytes])
-    func `a copy inside a bucket moves no byte, and outlives its source`(length: Int) throws {
+    func `a copy within a bucket moves no data and outlives its source`(length: Int) throws {
         let world = try LongBodyTests.world()
         world.run {
             let body = someBytes(length)
@@ -54,7 +54,7 @@ import Testing
         }
     }
 
-    @Test func `a copy between buckets is stored anew, under the other's key`() throws {
+    @Test func `a copy between buckets is stored again under the target's key`() throws {
         let world = try LongBodyTests.world()
         world.run {
             let body = someBytes(LongBodyTests.rowBytes + 7)
@@ -67,7 +67,7 @@ import Testing
         }
     }
 
-    @Test func `a source that changes between the look and the copy is looked at again`() throws {
+    @Test func `a copy is retried if its source changes after the check`() throws {
         let world = try AccessWorld()
         world.run {
             _ = try await world.put("a", someBytes(10, seed: 1))
@@ -80,7 +80,7 @@ import Testing
             ).version
             _ = try await Self.copy(source, to: target, in: world) { _ in
                 guard looks.next() == 1 else { return nil }
-                // Somebody else makes the source what `c` is.
+                // Another client overwrites the source with `c`.
                 let copy = CopyObject(
                     bucket: source.bucket, source: other.key, version: version, key: source.key)
                 do { try world.cluster.group.send(.copyObject(copy)) } catch { return Unwanted() }
@@ -92,7 +92,7 @@ import Testing
     }
 
     @Test(arguments: [0, 1])
-    func `conditions, new attributes and refusals of the source are kept`(place: Int) throws {
+    func `a copy honors its precondition, new attributes and source check`(place: Int) throws {
         let world = try AccessWorld()
         world.run {
             _ = try await world.put("a", someBytes(200_000))

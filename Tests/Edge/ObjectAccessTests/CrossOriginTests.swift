@@ -6,7 +6,7 @@ import ObjectAccess
 import Primitives
 import Testing
 
-/// What an edge believes of buckets' rules for pages of other origins.
+/// The caching of CORS rules.
 struct CrossOriginTests {
     private static let rules = [CrossOriginRule(origins: ["*"], methods: ["GET"])]
 
@@ -16,7 +16,7 @@ struct CrossOriginTests {
         }
     }
 
-    @Test func `rules hold here at once, and what is set elsewhere within a second`() throws {
+    @Test func `local changes apply immediately and remote ones within a second`() throws {
         let world = try AccessWorld()
         world.run {
             let bucket = try AccessWorld.bucket
@@ -29,13 +29,13 @@ struct CrossOriginTests {
             let none = SetCrossOrigin(bucket: bucket, rules: [])
             #expect(try world.cluster.group.send(.setCrossOrigin(none)) == .crossOriginSet)
             #expect(await world.access.buckets.crossOriginRules(of: bucket) == Self.rules)
-            #expect(Self.bucketQueries(world) == asked, "what is a moment old is believed")
+            #expect(Self.bucketQueries(world) == asked, "recent rules come from the cache")
             try await world.loop.sleep(for: .seconds(1))
             #expect(await world.access.buckets.crossOriginRules(of: bucket) == [])
         }
     }
 
-    @Test func `while metadata is silent the last rules hold, and nobody waits long for others`()
+    @Test func `during a metadata outage, stale rules are served without a long wait`()
         throws
     {
         let world = try AccessWorld()
@@ -53,7 +53,7 @@ struct CrossOriginTests {
         }
     }
 
-    @Test func `whoever repeats a name that no bucket has costs metadata one question a second`()
+    @Test func `a missing bucket costs one query per second`()
         throws
     {
         let world = try AccessWorld()

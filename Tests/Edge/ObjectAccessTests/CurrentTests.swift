@@ -7,7 +7,7 @@ import Primitives
 import Telemetry
 import Testing
 
-/// What an edge answers from memory, and what it asks for.
+/// When an edge serves current versions from its cache, and when it queries the group.
 struct CurrentTests {
     private static func objectQueries(_ world: AccessWorld) -> Int {
         world.cluster.queries.count {
@@ -15,18 +15,18 @@ struct CurrentTests {
         }
     }
 
-    @Test func `a head is read once and then known, with the bytes of a small object`() throws {
+    @Test func `a small object is read once and then served from the cache`() throws {
         let world = try AccessWorld()
         world.run {
             _ = try await world.put("a", someBytes(500))
             for _ in 0..<5 { #expect(try await world.get("a") == someBytes(500)) }
             #expect(Self.objectQueries(world) == 1)
             #expect(world.access.counters.heads.hits.value == 4)
-            #expect(world.client.counters.readIndexes.value == 4, "who knows asks if it is true")
+            #expect(world.client.counters.readIndexes.value == 4, "each hit needs a read index")
         }
     }
 
-    @Test func `what somebody else wrote is seen by the next read`() throws {
+    @Test func `the next read sees another client's write`() throws {
         let world = try AccessWorld()
         world.run {
             let key = try AccessWorld.key("a")
@@ -40,7 +40,7 @@ struct CurrentTests {
         }
     }
 
-    @Test func `an absent key is known to be absent until it is written`() throws {
+    @Test func `a missing key is cached until it is written`() throws {
         let world = try AccessWorld()
         world.run {
             for _ in 0..<4 {
@@ -53,7 +53,7 @@ struct CurrentTests {
         }
     }
 
-    @Test func `a bucket that was made anew has none of the absences of the one before`() throws {
+    @Test func `deleting a bucket invalidates its cached missing keys`() throws {
         let world = try AccessWorld()
         world.run {
             let bucket = try AccessWorld.bucket
@@ -63,7 +63,7 @@ struct CurrentTests {
         }
     }
 
-    @Test func `who came together shares one question to the leader`() throws {
+    @Test func `concurrent readers share a read index request`() throws {
         let world = try AccessWorld()
         world.run {
             _ = try await world.put("a", someBytes(500))
@@ -80,8 +80,7 @@ struct CurrentTests {
         }
     }
 
-    @Test func `what may be a little old is answered without a question, for some seconds`() throws
-    {
+    @Test func `bounded reads need no request for a few seconds`() throws {
         let world = try AccessWorld()
         world.run {
             let key = try AccessWorld.key("a")
@@ -94,7 +93,7 @@ struct CurrentTests {
                 _ = try await world.access.head(key, in: bucket, age: .bounded, deadline: deadline)
             }
             #expect(world.client.counters.readIndexes.value == before)
-            // Confirmed in the background while it is used, and asked for anew once it is not.
+            // The cache is revalidated in the background while in use, and on demand after a pause.
             try await world.loop.sleep(for: .milliseconds(1_500))
             _ = try await world.access.head(key, in: bucket, age: .bounded, deadline: deadline)
             try await world.loop.sleep(for: .milliseconds(100))
@@ -105,7 +104,7 @@ struct CurrentTests {
         }
     }
 
-    @Test func `a change is heard of without a question`() throws {
+    @Test func `an invalidation reaches bounded reads`() throws {
         let world = try AccessWorld()
         world.run {
             let key = try AccessWorld.key("a")

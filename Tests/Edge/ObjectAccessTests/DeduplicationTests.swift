@@ -34,7 +34,7 @@ import Testing
 
     private static var body: [UInt8] { someBytes(Self.sizes.reduce(0, +)) }
 
-    @Test func `chunks that the bucket has are not stored again, and outlive who brought them`()
+    @Test func `existing chunks are reused and outlive their first object`()
         throws
     {
         let world = try AccessWorld()
@@ -54,7 +54,7 @@ import Testing
         }
     }
 
-    @Test func `a body with one chunk changed stores that one alone`() throws {
+    @Test func `changing one chunk stores only that chunk`() throws {
         let world = try AccessWorld()
         world.run {
             _ = try await Self.put(
@@ -67,7 +67,7 @@ import Testing
         }
     }
 
-    @Test func `who states nothing shares nothing, and no bucket shares with another`() throws {
+    @Test func `deduplication needs stated hashes and never crosses buckets`() throws {
         let world = try AccessWorld()
         world.run {
             let chunks = try Self.stated(Self.body)
@@ -78,7 +78,7 @@ import Testing
         }
     }
 
-    @Test func `bytes that are not those of the stated hash are refused, known or not`() throws {
+    @Test func `a chunk that fails its stated hash is refused, even if the bucket has it`() throws {
         let world = try AccessWorld()
         world.run {
             let chunks = try Self.stated(Self.body)
@@ -91,7 +91,7 @@ import Testing
                     }
                 }
                 await #expect(throws: AccessError.noSuchKey) { _ = try await world.get("b") }
-                // The second time all that is stated is there already.
+                // In the second round, the bucket already has all stated chunks.
                 _ = try await Self.put("a", BytesSource(Self.body), chunks, of: world)
             }
         }
@@ -111,7 +111,7 @@ import Testing
         }
     }
 
-    @Test func `a small body of stated chunks is found again as well`() throws {
+    @Test func `a small body with stated chunks is deduplicated too`() throws {
         let world = try AccessWorld()
         world.run {
             let body = someBytes(10)
@@ -123,7 +123,9 @@ import Testing
         }
     }
 
-    @Test func `a shared chunk that is condemned before the commit is stored anew`() throws {
+    @Test func `a shared chunk that is marked for deletion before the commit is stored again`()
+        throws
+    {
         let world = try AccessWorld()
         world.run {
             let body = Self.body
@@ -135,11 +137,11 @@ import Testing
                 try group.send(
                     .deleteObject(DeleteObject(bucket: bucket, key: try AccessWorld.key("a"))))
                 for chunk in world.cluster.copies.values.flatMap(\.keys).sorted() {
-                    try group.condemn(chunk, of: bucket)
+                    try group.mark(chunk, of: bucket)
                 }
             }
             _ = try await Self.put("b", source, chunks, of: world)
-            #expect(world.access.counters.writes.sharedChunksCondemned.value == 3)
+            #expect(world.access.counters.writes.sharedChunksMarked.value == 3)
             #expect(try await world.get("b") == body)
             _ = try await Self.put("c", BytesSource(body), chunks, of: world)
             #expect(world.access.counters.writes.chunksShared.value == 6)
@@ -147,7 +149,7 @@ import Testing
     }
 }
 
-/// Bytes at hand, in the middle of which something happens elsewhere.
+/// An in-memory body that runs a closure partway through.
 private final class InterruptedSource: BodySource {
     private let source: BytesSource
     private var position = 0

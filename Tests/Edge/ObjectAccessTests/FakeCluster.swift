@@ -13,24 +13,24 @@ import Primitives
 import SimulatedRuntime
 import Wire
 
-/// How a store of the fake cluster takes calls.
-enum Mood: Sendable, Equatable {
-    case sound
+/// How a fake store responds.
+enum StoreBehavior: Sendable, Equatable {
+    case healthy
     case full
     case unreachable
     case slow(Duration)
-    /// Takes a body in at this pace.
+    /// Accepts bodies at this rate.
     case paced(bytesPerSecond: Int)
-    /// Holds its copies with one bit of the last frame asked for changed.
-    case rotten
-    /// Finds by its checksum that the second frame of each copy is not what was written.
-    case scratched
+    /// Flips one bit in the last requested frame.
+    case corrupt
+    /// Reports a checksum mismatch for the second frame of every copy.
+    case badChecksum
     /// Has lost its copies.
     case empty
 }
 
-/// Five nodes of which one is everybody's leader: plays stores and groups, and writes down in which
-/// order things happened. `@unchecked Sendable`: touched on the simulator's thread only.
+/// Five fake nodes that act as stores and groups, and record the calls in order. It is `@unchecked
+/// Sendable` because only the simulator's thread touches it.
 final class FakeCluster: Peers, @unchecked Sendable {
     struct Copy {
         let request: PutChunkRequest
@@ -39,24 +39,24 @@ final class FakeCluster: Peers, @unchecked Sendable {
 
     let layout: Layout
     let loop: any EventLoop
-    var moods: [NodeID: Mood] = [:]
-    /// Whether a commit that is applied is never answered.
+    var behaviors: [NodeID: StoreBehavior] = [:]
+    /// Whether the responses to applied commits are lost.
     var losesAnswersOfCommits = false
-    /// Whether nobody who could answer for a group can be reached.
+    /// Whether all metadata nodes are unreachable.
     var isMetadataSilent = false
-    /// Whether the group's disks have no room for the end of an upload.
-    var hasNoRoomToComplete = false
+    /// Whether completing an upload is refused because the group's disks are full.
+    var isFullOnCompletion = false
     private(set) var copies: [NodeID: [ChunkName: Copy]] = [:]
     private(set) var commits: [PutObject] = []
-    /// For each commit, how many nodes held each of its chunks when it came.
+    /// The number of holders of each chunk at the time of each commit.
     private(set) var holdersAtCommit: [[Int]] = []
     private(set) var chunkReads: [NodeID] = []
-    /// The frames of each read, beside who was asked.
+    /// The frames of each read, parallel to `chunkReads`.
     private(set) var frameReads: [Range<Int>] = []
     private(set) var queries: [CatalogQuery] = []
-    /// The operations that were proposed, without those that open sessions.
+    /// The proposed operations, except those that open sessions.
     private(set) var operations: [CatalogOperation] = []
-    /// The longest head that any call had.
+    /// The size of the largest request head.
     private(set) var longestHeadBytes = 0
     let group: FakeGroup
 
@@ -119,11 +119,11 @@ extension FakeCluster {
     private func store(
         _ node: NodeID, _ request: PeerRequest
     ) async throws(CallError) -> PeerResponse {
-        let mood = self.moods[node] ?? .sound
-        if mood == .unreachable { throw .unreachable(node) }
+        let behavior = self.behaviors[node] ?? .healthy
+        if behavior == .unreachable { throw .unreachable(node) }
         var delay: Duration?
-        if case .slow(let span) = mood { delay = span }
-        if case .paced(let bytesPerSecond) = mood {
+        if case .slow(let span) = behavior { delay = span }
+        if case .paced(let bytesPerSecond) = behavior {
             let bytes = request.body.reduce(0) { $0 + $1.count }
             delay = .microseconds(bytes * 1_000_000 / bytesPerSecond)
         }
@@ -133,34 +133,34 @@ extension FakeCluster {
         do throws(FormatError) {
             if request.kind == StoreCallKind.putChunk {
                 let put = try PutChunkRequest(decoding: request.head)
-                if mood == .full { return PeerResponse(head: PutChunkAnswer.full.encoded) }
+                if behavior == .full { return PeerResponse(head: PutChunkAnswer.full.encoded) }
                 self.copies[node, default: [:]][put.name] = Copy(
                     request: put, sealed: request.body.reduce(into: []) { $0 += $1 })
                 return PeerResponse(head: PutChunkAnswer.stored.encoded)
             }
-            return self.read(try ReadChunkRequest(decoding: request.head), from: node, mood)
+            return self.read(try ReadChunkRequest(decoding: request.head), from: node, behavior)
         } catch { throw .malformed(error) }
     }
 
     private func read(
-        _ request: ReadChunkRequest, from node: NodeID, _ mood: Mood
+        _ request: ReadChunkRequest, from node: NodeID, _ behavior: StoreBehavior
     ) -> PeerResponse {
         self.chunkReads.append(node)
         self.frameReads.append(request.frames)
-        guard mood != .empty, let copy = self.copies[node]?[request.name],
+        guard behavior != .empty, let copy = self.copies[node]?[request.name],
             request.frames.upperBound <= copy.request.frames.count
         else { return PeerResponse(head: ReadChunkAnswer.missing.encoded) }
         var lengths = copy.request.frames[request.frames].map(\.sealedBytes)
         var frames: [UInt8] = []
         for frame in request.frames {
-            if mood == .scratched, frame == 1 {
+            if behavior == .badChecksum, frame == 1 {
                 lengths[frame - request.frames.lowerBound] = 0
             } else {
                 let range = copy.request.frames.sealedRange(ofFrames: frame..<frame + 1)
                 frames += copy.sealed[range]
             }
         }
-        if mood == .rotten { frames[frames.count - 1] ^= 1 }
+        if behavior == .corrupt { frames[frames.count - 1] ^= 1 }
         let half = frames.count / 2
         return PeerResponse(
             head: ReadChunkAnswer.found(
@@ -169,14 +169,14 @@ extension FakeCluster {
             body: [Array(frames[..<half]), Array(frames[half...])])
     }
 
-    var filed: [FileBadCopy] {
+    var reported: [ReportBadCopy] {
         self.operations.compactMap { operation in
-            guard let copy = operation.command as? FileBadCopy else { return nil }
+            guard let copy = operation.command as? ReportBadCopy else { return nil }
             return copy
         }
     }
 
-    /// Has these nodes alone hold everything, and the group know it, as after some changes of the layout.
+    /// Moves all copies to these nodes and updates the catalog, as after several layout changes.
     func moveCopies(to nodes: [NodeID]) throws {
         let all = self.copies.values.reduce(into: [ChunkName: Copy]()) { all, held in
             all.merge(held) { copy, _ in copy }
@@ -215,8 +215,9 @@ extension FakeCluster {
     private func answer(_ request: FollowRequest) async -> PeerResponse {
         _ = await self.group.applied.wait(
             for: request.after.next, atMost: .seconds(1), on: self.loop)
-        let news = self.group.ring.news(after: request.after)
-        return PeerResponse(head: (news.map { FollowAnswer.news($0) } ?? .nothing).encoded)
+        let update = self.group.ring.invalidations(after: request.after)
+        return PeerResponse(
+            head: (update.map { FollowAnswer.invalidations($0) } ?? .nothing).encoded)
     }
 
     private func answer(_ request: QueryRequest) throws(StoreError) -> PeerResponse {
@@ -225,7 +226,7 @@ extension FakeCluster {
             let groups = [GroupID.system, GroupID(1)].map {
                 GroupDescriptor(id: $0, voters: Self.nodes)
             }
-            let table = GroupTable(version: 1, dealingSlotsTo: groups)
+            let table = GroupTable(version: 1, dividingSlotsAmong: groups)
             answer = .tables(
                 known.groupTable == 0
                     ? ClusterTables(layout: self.layout, groupTable: table) : ClusterTables())
@@ -245,7 +246,7 @@ extension FakeCluster {
                 results.append(.incarnation(7))
                 continue
             }
-            if command.operation.command is CompleteUpload, self.hasNoRoomToComplete {
+            if command.operation.command is CompleteUpload, self.isFullOnCompletion {
                 return PeerResponse(head: ProposeAnswer.refused(.diskFull).encoded)
             }
             self.note(command.operation)

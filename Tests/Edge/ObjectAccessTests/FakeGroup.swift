@@ -5,8 +5,7 @@ import ClusterClient
 import OrderedStorage
 import Primitives
 
-/// One data group of one replica, with the catalog that runs in production: what an edge proposes is
-/// decided as it would be there.
+/// A data group with one replica that runs the production catalog.
 final class FakeGroup {
     private let catalog = Catalog(group: GroupID(1))
     private let store = MemoryStore(families: CatalogFamilies.all)
@@ -36,7 +35,7 @@ final class FakeGroup {
         }
     }
 
-    /// Has an operation decided as if somebody else had proposed it.
+    /// Applies an operation as if another client had proposed it.
     @discardableResult
     func send(_ operation: CatalogOperation) throws(StoreError) -> CommandResult? {
         let sequence = self.nextSequence
@@ -63,29 +62,32 @@ final class FakeGroup {
         try CatalogView(self.store).answer(query)
     }
 
-    /// How often a chunk of the first bucket is named.
+    /// Returns the reference count of a chunk in the first bucket.
     func references(to chunk: ChunkName) throws(StoreError) -> UInt64 {
         try CatalogView(self.store).chunk(chunk, in: FakeCluster.buckets[0].slot)?.references ?? 0
     }
 
     func pass(_ time: Duration) { self.time = self.time + time }
 
-    /// Releases all that is doomed, as whoever sweeps does.
+    /// Releases all unreferenced manifests, as the sweep does.
     func sweep() throws(StoreError) {
         while true {
-            let query = CatalogQuery.unreferencedManifests(before: self.time + .seconds(1), limit: 1)
-            guard let unreferenced = try self.answer(query).found(by: UnreferencedManifestsQuery.self),
+            let query = CatalogQuery.unreferencedManifests(
+                before: self.time + .seconds(1), limit: 1)
+            guard
+                let unreferenced = try self.answer(query).found(
+                    by: UnreferencedManifestsQuery.self),
                 let first = unreferenced.first
             else { return }
             try self.apply([CatalogCommand(operation: .sweepManifest(first))])
         }
     }
 
-    /// Condemns a chunk that nothing names any more, as whoever sweeps does.
-    func condemn(_ chunk: ChunkName, of bucket: BucketName) throws(StoreError) {
+    /// Marks an unreferenced chunk for deletion, as the sweep does.
+    func mark(_ chunk: ChunkName, of bucket: BucketName) throws(StoreError) {
         let key = ChunkKey(slot: bucket.slot, name: chunk)
         try self.apply([
-            CatalogCommand(operation: .condemnChunks(CondemnChunks(chunks: [key])))
+            CatalogCommand(operation: .markChunksForDeletion(MarkChunksForDeletion(chunks: [key])))
         ])
     }
 }

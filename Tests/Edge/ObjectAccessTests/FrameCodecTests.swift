@@ -15,7 +15,7 @@ import Testing
         ("text", Bodies.text(4096), true), ("random", Bodies.random(4096), false),
         ("zeros", Bodies.zeros(65_536), true), ("one byte", [9], false), ("nothing", [], false),
     ])
-    func `whole bytes come back as they were, and their sealed size tells their form`(
+    func `a frame round-trips, and its sealed size shows whether it is compressed`(
         name: String, plain: [UInt8], isShorter: Bool
     ) throws {
         let codec = try self.codec()
@@ -27,8 +27,7 @@ import Testing
         #expect(codec.openWhole(stored, plainBytes: plain.count) == plain)
     }
 
-    @Test func `a frame opens to just the bytes of its place, under its key, or not at all`() throws
-    {
+    @Test func `a frame opens only with the right size and key, and unmodified`() throws {
         let codec = try self.codec()
         let plain = Bodies.text(4096)
         let sealed = codec.sealWhole(plain, isCompressing: true)
@@ -46,7 +45,8 @@ import Testing
         }
     }
 
-    /// Whoever holds the key may seal anything; what is no compressed frame is refused behind its tag.
+    /// A key holder can seal anything, so decompression must reject invalid data after
+    /// authentication.
     @Test func `authentic bytes that are not one compressed frame are refused`() throws {
         let key = try #require(SymmetricKey(bytes: [UInt8](repeating: 7, count: 32)))
         let sealing = FrameSealing(bucketKey: key, chunk: Self.chunk)

@@ -3,16 +3,16 @@ import ObjectAccess
 import Primitives
 import Testing
 
-/// What was decided for bodies of all kinds, and why. The sizes are bounds, because releases of the
-/// library differ by a few bytes.
+/// The compressor's verdicts for different kinds of content. Sizes are given as ranges, because
+/// zstd releases differ by a few bytes.
 @Suite struct FrameCompressorTests {
     struct Row: CustomTestStringConvertible, Sendable {
         let name: String
         let body: [UInt8]
-        /// Runs of equal verdicts: C compressed, S too small, R looks random, N does not pay,
-        /// P pausing.
+        /// Run-length encoded verdicts: C compressed, S too small, R looks random, N saves too
+        /// little, P pausing.
         let verdicts: String
-        /// Bytes at rest beside the tags, in hundredths of the body.
+        /// The stored size without tags, as a percentage of the body.
         let percent: ClosedRange<Int>
         var testDescription: String { self.name }
     }
@@ -34,7 +34,7 @@ import Testing
         Row(
             name: "zstd already", body: Bodies.compressed(256 << 10), verdicts: "1R1P1R1P",
             percent: 100...100),
-        // Entropy of log2(200) = 7.6 bits a byte: a twentieth could be saved.
+        // The entropy is log2(200) = 7.6 bits per byte, so only 5% could be saved.
         Row(
             name: "readings", body: Bodies.readings(256 << 10), verdicts: "1N1P1N1P",
             percent: 100...100),
@@ -53,7 +53,7 @@ import Testing
     ]
 
     @Test(arguments: table)
-    func `each frame is compressed only where a sample says that it pays`(row: Row) {
+    func `a frame is compressed only if that saves enough`(row: Row) {
         var compressor = FrameCompressor()
         var verdicts: [Character] = []
         var restingBytes = 0
@@ -77,10 +77,10 @@ import Testing
                     }
                 }
                 #expect(isRestored && plain == Array(frame))
-            case .stored(.switchedOff): verdicts.append("O")
+            case .stored(.disabled): verdicts.append("O")
             case .stored(.tooSmall): verdicts.append("S")
             case .stored(.looksRandom): verdicts.append("R")
-            case .stored(.doesNotPay): verdicts.append("N")
+            case .stored(.savesTooLittle): verdicts.append("N")
             case .stored(.pausing): verdicts.append("P")
             }
         }
@@ -100,13 +100,13 @@ import Testing
         return runs.map { "\($1)\($0)" }.joined()
     }
 
-    @Test func `switched off, nothing is looked at`() {
-        var compressor = FrameCompressor(isOn: false)
+    @Test func `a disabled compressor writes nothing`() {
+        var compressor = FrameCompressor(isEnabled: false)
         let verdict = Bodies.zeros(1000).withUnsafeBytes { frame in
-            // No room at all: it would trap if anything was written.
+            // An empty buffer would trap if anything were written.
             compressor.compress(frame, into: UnsafeMutableRawBufferPointer(start: nil, count: 0))
         }
-        #expect(verdict == .stored(.switchedOff))
+        #expect(verdict == .stored(.disabled))
     }
 }
 
@@ -124,20 +124,20 @@ import Testing
         return Array(output[..<bytes])
     }
 
-    /// With guard bytes behind: they stay as they are whatever is decompressed.
+    /// Decompresses into a buffer followed by guard bytes, which must never change.
     private func decompress(_ compressed: [UInt8], to plainBytes: Int) -> [UInt8]? {
-        var room = [UInt8](repeating: 0xa5, count: plainBytes + 64)
-        let isDone = room.withUnsafeMutableBytes { room in
+        var buffer = [UInt8](repeating: 0xa5, count: plainBytes + 64)
+        let isDone = buffer.withUnsafeMutableBytes { buffer in
             compressed.withUnsafeBytes {
                 FrameCompressor.decompress(
-                    $0, into: UnsafeMutableRawBufferPointer(rebasing: room[..<plainBytes]))
+                    $0, into: UnsafeMutableRawBufferPointer(rebasing: buffer[..<plainBytes]))
             }
         }
-        #expect(room[plainBytes...].allSatisfy { $0 == 0xa5 })
-        return isDone ? Array(room[..<plainBytes]) : nil
+        #expect(buffer[plainBytes...].allSatisfy { $0 == 0xa5 })
+        return isDone ? Array(buffer[..<plainBytes]) : nil
     }
 
-    @Test func `only the stated number of bytes is given, and nothing may follow`() throws {
+    @Test func `decompression requires the exact size and no trailing data`() throws {
         let plain = Bodies.text(10_000)
         let whole = try self.compressed(plain)
         #expect(self.decompress(whole, to: 10_000) == plain)
@@ -145,7 +145,7 @@ import Testing
         #expect(self.decompress(whole, to: 10_001) == nil)
         #expect(self.decompress(whole + [0], to: 10_000) == nil)
         #expect(self.decompress(whole + whole, to: 20_000) == nil)
-        // A skippable frame (RFC 8878 §3.1.2) has no content, before or behind.
+        // A skippable frame (RFC 8878 §3.1.2) is rejected both before and after the content.
         let skippable: [UInt8] = [0x50, 0x2a, 0x4d, 0x18, 1, 0, 0, 0, 7]
         #expect(self.decompress(whole + skippable, to: 10_000) == nil)
         #expect(self.decompress(skippable + whole, to: 10_000) == nil)
@@ -155,17 +155,17 @@ import Testing
         }
     }
 
-    @Test func `a small frame that would grow beyond its place is refused`() throws {
+    @Test func `a decompression bomb is refused`() throws {
         let bomb = try self.compressed(Bodies.zeros(FrameCodec.frameBytes))
         #expect(bomb.count < 100)
         #expect(self.decompress(bomb, to: 16) == nil)
-        // The head says 4 GiB (RFC 8878 §3.1.1.1: eight bytes of content size, window of 2 GiB).
+        // The header declares 4 GiB (RFC 8878 §3.1.1.1: 8-byte content size, 2 GiB window).
         let huge: [UInt8] =
             [0x28, 0xb5, 0x2f, 0xfd, 0xc0, 0xa8, 0, 0, 0, 0, 1, 0, 0, 0] + [0x03, 0, 0x80, 7]
         #expect(self.decompress(huge, to: FrameCodec.frameBytes) == nil)
     }
 
-    @Test func `thousands of damaged frames give their size or nothing`() throws {
+    @Test func `corrupt frames decompress to the expected size or fail`() throws {
         var random = SeededGenerator(seed: 7)
         let seeds = try [
             Bodies.text(3000), Bodies.json(2000), Bodies.zeros(FrameCodec.frameBytes),
@@ -186,7 +186,7 @@ import Testing
     }
 }
 
-/// Bodies of one kind each, the same in every run.
+/// Deterministic sample content of different kinds.
 enum Bodies {
     private static let words = [
         "the", "chunk", "store", "of", "a", "segment", "index", "Raft", "and", "holds", "every",
@@ -238,7 +238,7 @@ enum Bodies {
         Array(Base64.encode(self.random(bytes)).utf8.prefix(bytes))
     }
 
-    /// Random, with a zero behind each 0xff, as in the scans of a JPEG (ITU T.81 §B.1.1.5).
+    /// Random bytes with a zero after each 0xff, as in JPEG scans (ITU T.81 §B.1.1.5).
     static func stuffed(_ bytes: Int) -> [UInt8] {
         var stuffed: [UInt8] = []
         for byte in self.random(bytes) {
@@ -248,7 +248,7 @@ enum Bodies {
         return Array(stuffed[..<bytes])
     }
 
-    /// What the compressor makes of text, one frame behind the other.
+    /// The concatenated compressed frames of a text.
     static func compressed(_ bytes: Int) -> [UInt8] {
         var compressed: [UInt8] = []
         var compressor = FrameCompressor()

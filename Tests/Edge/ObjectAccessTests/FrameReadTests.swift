@@ -10,7 +10,7 @@ import SimulatedRuntime
 import Telemetry
 import Testing
 
-/// Reads frame by frame: from which copy each comes, and how much is fetched and held.
+/// Which copy each frame is read from, and how much is fetched and held.
 struct FrameReadTests {
     private static let frame = SealedLayout.frameBytes
 
@@ -28,52 +28,52 @@ struct FrameReadTests {
 
     // MARK: Bad frames
 
-    @Test(arguments: [Mood.rotten, .scratched])
-    func `of a block with one bad frame just that frame is read again, and the copy is filed`(
-        mood: Mood
+    @Test(arguments: [StoreBehavior.corrupt, .badChecksum])
+    func `only the bad frame of a block is read again, and the copy is reported`(
+        behavior: StoreBehavior
     ) throws {
         let world = try AccessWorld(Self.settings())
         world.run {
             _ = try await world.put("k", Self.body)
-            // The order in which copies are asked is not this test's matter.
-            for node in FakeCluster.nodes { world.cluster.moods[node] = mood }
+            // The test doesn't depend on which copy is tried first.
+            for node in FakeCluster.nodes { world.cluster.behaviors[node] = behavior }
             async let read = world.get("k")
             while world.cluster.chunkReads.isEmpty {
                 try await world.loop.sleep(for: .microseconds(100))
             }
             let first = try #require(world.cluster.chunkReads.first)
             for node in FakeCluster.nodes where node != first {
-                world.cluster.moods[node] = .sound
+                world.cluster.behaviors[node] = .healthy
             }
             let isSame = try await read == Self.body
             #expect(isSame)
-            let bad = mood == .rotten ? 4 : 1
+            let bad = behavior == .corrupt ? 4 : 1
             #expect(world.cluster.frameReads == [0..<5, bad..<bad + 1])
             try await world.loop.sleep(for: .seconds(1))
-            #expect(world.cluster.filed.map(\.node) == [first])
+            #expect(world.cluster.reported.map(\.node) == [first])
             let slot = try AccessWorld.bucket.slot
-            #expect(world.cluster.filed.first?.chunk.slot == slot)
+            #expect(world.cluster.reported.first?.chunk.slot == slot)
         }
     }
 
-    @Test func `a copy that is bad again and again is filed once`() throws {
+    @Test func `a persistently bad copy is reported once`() throws {
         let world = try AccessWorld(Self.settings { $0.cacheBytes = 0 })
         world.run {
             _ = try await world.put("k", Self.body)
             _ = try await world.get("k")
             let first = try #require(world.cluster.chunkReads.first)
-            world.cluster.moods[first] = .empty
+            world.cluster.behaviors[first] = .empty
             for _ in 0..<20 { _ = try await world.get("k") }
             try await world.loop.sleep(for: .seconds(2))
             #expect(world.access.counters.stores.copiesNeedingRepair.value == 20)
-            #expect(world.cluster.filed.map(\.node) == [first])
-            #expect(world.access.counters.stores.badCopiesFiled.value == 1)
+            #expect(world.cluster.reported.map(\.node) == [first])
+            #expect(world.access.counters.stores.badCopiesReported.value == 1)
         }
     }
 
     // MARK: Time
 
-    @Test func `a slow store costs a read no more than the 95th percentile and another's answer`()
+    @Test func `a slow store delays a read by at most the 95th percentile and one hedge`()
         throws
     {
         let world = try AccessWorld(Self.settings { $0.cacheBytes = 0 })
@@ -81,7 +81,7 @@ struct FrameReadTests {
             _ = try await world.put("k", Self.body)
             for _ in 0..<60 { _ = try await world.get("k") }
             let slow = try #require(world.cluster.chunkReads.last)
-            world.cluster.moods[slow] = .slow(.seconds(5))
+            world.cluster.behaviors[slow] = .slow(.seconds(5))
             for _ in 0..<5 {
                 let began = world.loop.now
                 let isSame = try await world.get("k") == Self.body
@@ -93,12 +93,14 @@ struct FrameReadTests {
         }
     }
 
-    @Test func `when every store is slow, hedges end with their budget and reads go on`() throws {
+    @Test func `when every store is slow, the budget limits hedges and reads succeed`() throws {
         let world = try AccessWorld(Self.settings { $0.cacheBytes = 0 })
         world.run {
             for number in 0..<100 { _ = try await world.put("\(number)", someBytes(2000)) }
             for number in 0..<100 { _ = try await world.get("\(number)") }
-            for node in FakeCluster.nodes { world.cluster.moods[node] = .slow(.milliseconds(50)) }
+            for node in FakeCluster.nodes {
+                world.cluster.behaviors[node] = .slow(.milliseconds(50))
+            }
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for number in 0..<100 { group.addTask { _ = try await world.get("\(number)") } }
                 try await group.waitForAll()
@@ -111,7 +113,7 @@ struct FrameReadTests {
 
     // MARK: Ranges
 
-    @Test func `a small range fetches its frames alone, and the block when it is wanted again`()
+    @Test func `a small range fetches only its frames, and the whole block on the second read`()
         throws
     {
         let world = try AccessWorld(Self.settings())
@@ -131,7 +133,7 @@ struct FrameReadTests {
         }
     }
 
-    @Test func `a range brings the blocks that it covers, and of those at its ends their frames`()
+    @Test func `a range fetches whole blocks in the middle and only frames at its ends`()
         throws
     {
         let world = try AccessWorld(Self.settings())
@@ -150,10 +152,10 @@ struct FrameReadTests {
 
     // MARK: Memory
 
-    /// Three blocks: one for readers with a block, 32 frames for the others.
+    /// A budget of three blocks: one whole block, and 32 single frames.
     private static let tight = settings { $0.readBudgetBytes = 3 << 20 }
 
-    @Test func `readers that stall hold no more than the budget, and the others go on beside them`()
+    @Test func `stalled readers stay within the budget and don't block others`()
         throws
     {
         let world = try AccessWorld(Self.tight)
@@ -168,18 +170,18 @@ struct FrameReadTests {
                 stalled.append(reader)
             }
             #expect(world.access.readBudget.heldBytes == 3 << 20)
-            // One more has to wait, and is told when its time is up.
+            // One more reader has to wait, and times out.
             let late = try await Self.reader(world)
             let began = world.loop.now
             await #expect(throws: AccessError.self) { _ = try await late.next() }
             #expect(world.loop.now - began == world.client.settings.callTimeout)
             #expect(world.access.counters.reads.readsStarved.value == 1)
-            // When one goes, the next in line is served.
+            // When a reader is released, the next in the queue is served.
             async let waiting = Self.reader(world).next()?.count
             try await world.loop.sleep(for: .seconds(1))
             stalled.removeLast()
             #expect(try await waiting == Self.frame)
-            // Those in front go on to their end, frame by frame.
+            // The earlier readers can finish, one frame at a time.
             var bytes: [UInt8] = []
             let reader = stalled[5]
             while let part = try await reader.next() { bytes += part }
@@ -190,8 +192,7 @@ struct FrameReadTests {
         }
     }
 
-    @Test func `a reader whose task is cancelled while it waits for memory leaves the line`() throws
-    {
+    @Test func `a cancelled reader leaves the queue for memory`() throws {
         let world = try AccessWorld(Self.tight)
         world.run {
             _ = try await world.put("k", someBytes(2 << 20))
@@ -217,7 +218,7 @@ struct FrameReadTests {
         }
     }
 
-    @Test func `what readers hold comes out of the cache`() throws {
+    @Test func `the cache shrinks by what readers hold`() throws {
         let world = try AccessWorld(
             Self.settings {
                 $0.cacheBytes = 2 << 20
@@ -231,13 +232,13 @@ struct FrameReadTests {
             let reader = try await Self.reader(world, "other")
             _ = try await reader.next()
             #expect(world.cluster.chunkReads.count == reads + 1)
-            // Neither has room beside the block that is held.
+            // The cache has no space left next to the block that the reader holds.
             _ = try await world.get("k")
             #expect(world.cluster.chunkReads.count == reads + 2)
         }
     }
 
-    @Test func `a slow reader brings nothing ahead`() throws {
+    @Test func `a slow reader doesn't prefetch`() throws {
         let world = try AccessWorld(Self.settings())
         world.run {
             _ = try await world.put("k", someBytes(4 << 20))
@@ -262,7 +263,7 @@ struct FrameReadTests {
 
     // MARK: Pages of chunks
 
-    /// Gives the chunks of a version one at a time.
+    /// Returns a version's chunks one at a time.
     private struct PagedChunks: ChunkSource {
         let chunks: [ChunkReference]
 
@@ -277,7 +278,7 @@ struct FrameReadTests {
         }
     }
 
-    @Test func `chunks may come page by page`() throws {
+    @Test func `chunks can be listed one page at a time`() throws {
         let world = try AccessWorld()
         let body = someBytes(5 * AccessWorld.chunkBytes + 7)
         world.run {

@@ -10,17 +10,17 @@ import Testing
 
 struct ByteBudgetTests {
     @Test(arguments: 1...8 as ClosedRange<UInt64>)
-    func `never more is held than there is, and everybody is served`(seed: UInt64) {
+    func `the limit is never exceeded and every waiter is served`(seed: UInt64) {
         let simulator = Simulator(seed: seed)
         let budget = ByteBudget(limitBytes: 100)
-        let most = Mutex((held: 0, served: 0))
+        let peak = Mutex((held: 0, served: 0))
         for number in 0..<40 {
             let bytes = 1 + (number * 37 + Int(seed)) % 100
             simulator.spawn("\(number)") {
                 let loop = simulator.loop
                 do { try await loop.sleep(for: .milliseconds(number)) } catch {}
                 let ticket = await budget.take(bytes, on: loop, by: loop.now + .seconds(60))
-                most.withLock {
+                peak.withLock {
                     $0.held = max($0.held, budget.heldBytes)
                     $0.served += ticket == nil ? 0 : 1
                 }
@@ -29,14 +29,14 @@ struct ByteBudgetTests {
             }
         }
         #expect(simulator.run().ending == .finished)
-        most.withLock {
+        peak.withLock {
             #expect($0.held <= 100 && $0.held > 50)
             #expect($0.served == 40)
         }
-        #expect(budget.heldBytes == 0, "all of it came back")
+        #expect(budget.heldBytes == 0, "everything was released")
     }
 
-    @Test func `a small share does not overtake a large one that waits`() {
+    @Test func `a small request does not overtake a large one that is waiting`() {
         let simulator = Simulator(seed: 1)
         let budget = ByteBudget(limitBytes: 100)
         let served = Mutex<[Int]>([])
@@ -52,24 +52,24 @@ struct ByteBudgetTests {
                 do { try await loop.sleep(for: .seconds(1)) } catch {}
             }
             #expect(served.withLock { $0 } == [])
-            #expect(budget.isShort)
-            #expect(!budget.extend(first, by: 1), "nor does one who wants to grow")
+            #expect(budget.hasWaiters)
+            #expect(!budget.extend(first, by: 1), "growing does not jump the queue")
             budget.release(first)
             do { try await loop.sleep(for: .seconds(1)) } catch {}
             #expect(served.withLock { $0.sorted() } == [10, 60])
-            #expect(budget.heldBytes == 70 && !budget.isShort)
+            #expect(budget.heldBytes == 70 && !budget.hasWaiters)
         }
         #expect(simulator.run().ending == .finished)
     }
 
-    @Test func `a wait for bytes ends at its deadline or with its task, and holds nothing`() {
+    @Test func `a wait ends at its deadline or on cancellation, and holds nothing`() {
         let simulator = Simulator(seed: 1)
         let budget = ByteBudget(limitBytes: 100)
         simulator.spawn("story") {
             let loop = simulator.loop
             let begun = loop.now
             guard let first = await budget.take(60, on: loop, by: begun) else {
-                Issue.record("what is free is granted whatever the deadline")
+                Issue.record("free memory is granted despite the deadline")
                 return
             }
             #expect(budget.extend(first, by: 40))
@@ -82,7 +82,7 @@ struct ByteBudgetTests {
             cancelled.cancel()
             await cancelled.finished()
             #expect(loop.now - begun < .seconds(7))
-            #expect(!budget.isShort && budget.heldBytes == 100)
+            #expect(!budget.hasWaiters && budget.heldBytes == 100)
             budget.release(first)
             #expect(budget.heldBytes == 0)
         }
@@ -98,7 +98,7 @@ struct ChunkDraftTests {
         [16 << 10, 48 << 10, 100_000],
         [16 << 10, 48 << 10, 4 * frame, 16 * frame, 5], [5, 10, 20, frame - 35, frame, 1],
     ])
-    func `a draft that grew in steps seals to what the same bytes at hand do`(
+    func `a draft that grew in steps seals like one that was filled at once`(
         steps: [Int]
     ) async throws {
         let plain = someBytes(steps.reduce(0, +))
@@ -129,7 +129,7 @@ struct ChunkDraftTests {
     }
 }
 
-/// Gives a few bytes at long intervals.
+/// Yields a few bytes at long intervals.
 private final class SlowSource: BodySource {
     private var rest: ArraySlice<UInt8>
     private let dripBytes: Int
@@ -160,7 +160,7 @@ struct SlowSenderTests {
         return settings
     }
 
-    /// Starts uploads that drip, and waits until all of them are under way.
+    /// Starts slow uploads, and waits until all of them are in progress.
     private static func drip(
         _ count: Int, _ body: [UInt8], in world: AccessWorld, dripBytes: Int
     ) async throws -> [SpawnedTask] {
@@ -177,8 +177,8 @@ struct SlowSenderTests {
         return tasks
     }
 
-    @Test func `many slow senders hold little each and do not hold up a fast one`() throws {
-        // 32 KiB for each of 300 slow senders, and a little over for the fast one.
+    @Test func `many slow uploads use little memory and don't delay a fast one`() throws {
+        // 32 KiB for each of 300 slow clients, which leaves some for the fast one.
         let world = try AccessWorld(Self.settings(budgetBytes: 300 * (32 << 10)))
         world.run {
             let slow = try await Self.drip(300, someBytes(100_000), in: world, dripBytes: 1000)
@@ -194,10 +194,10 @@ struct SlowSenderTests {
         }
     }
 
-    @Test func `who holds a part of a chunk and gets no more memory sends the part off`() throws {
+    @Test func `an upload that can't get more memory sends its partial chunk`() throws {
         let world = try AccessWorld(Self.settings(budgetBytes: 1 << 20))
         world.run {
-            // Each of them alone would fill half of the memory with one chunk.
+            // Each upload alone would fill half of the budget with one chunk.
             let body = someBytes(600_000)
             let slow = try await Self.drip(20, body, in: world, dripBytes: 30_000)
             for task in slow { await task.finished() }
@@ -210,7 +210,7 @@ struct SlowSenderTests {
         }
     }
 
-    @Test func `who gets no memory in time is told so, and has promised nothing`() throws {
+    @Test func `an upload that gets no memory in time fails and commits nothing`() throws {
         let world = try AccessWorld(Self.settings(budgetBytes: 64 << 10))
         world.run {
             let slow = try await Self.drip(4, someBytes(30_000), in: world, dripBytes: 500)

@@ -8,7 +8,7 @@ import SimulatedRuntime
 import Telemetry
 import Testing
 
-/// Bodies with more chunks than one command may name.
+/// Bodies with more chunks than one command can reference.
 @Suite struct LongBodyTests {
     static let chunkBytes = 20_000
     static let rowBytes = Self.chunkBytes * CatalogLimits.chunksPerRow
@@ -26,7 +26,7 @@ import Testing
         Self.rowBytes, Self.rowBytes + 1, Self.rowBytes + Self.chunkBytes, 2 * Self.rowBytes,
         3 * Self.rowBytes - 1,
     ])
-    func `a body of any number of chunks comes back as it went, whole and in ranges`(
+    func `a body with any number of chunks round-trips, in full and in ranges`(
         length: Int
     ) throws {
         let world = try Self.world()
@@ -64,8 +64,7 @@ import Testing
         #expect(longest[0] < 8 << 10)
     }
 
-    @Test func `what fails behind its first row is taken back, and nothing was seen of it`() throws
-    {
+    @Test func `a body that fails after its first row is aborted and never visible`() throws {
         let world = try Self.world()
         world.run {
             let source = FaultySource(someBytes(Self.rowBytes * 2), error: .truncated)
@@ -92,7 +91,7 @@ import Testing
         }
     }
 
-    @Test func `a condition that does not hold takes a long body back`() throws {
+    @Test func `a failed precondition aborts the implicit upload`() throws {
         let world = try Self.world()
         world.run {
             _ = try await world.put("long", someBytes(10))
@@ -110,11 +109,11 @@ import Testing
         }
     }
 
-    @Test func `a long body that finds the groups' disks full at its end pins no room there`()
+    @Test func `a full metadata disk at completion aborts the implicit upload`()
         throws
     {
         let world = try Self.world()
-        world.cluster.hasNoRoomToComplete = true
+        world.cluster.isFullOnCompletion = true
         world.run {
             do {
                 _ = try await world.put("long", someBytes(Self.rowBytes * 2))
@@ -131,8 +130,7 @@ import Testing
         }
     }
 
-    @Test func `a reader of what was deleted and swept ends with a failure, never with less`() throws
-    {
+    @Test func `a reader of a deleted and swept object fails instead of ending early`() throws {
         let world = try Self.world { $0.cacheBytes = 1 }
         world.run {
             let body = someBytes(Self.rowBytes * 3)
@@ -158,7 +156,7 @@ import Testing
         }
     }
 
-    @Test func `a body that comes slowly is written down before its row is full`() throws {
+    @Test func `a slow body is committed before its row is full`() throws {
         let world = try Self.world { $0.rowTimeout = .seconds(10) }
         world.run {
             let body = someBytes(Self.chunkBytes * 8)
@@ -169,7 +167,7 @@ import Testing
         }
     }
 
-    @Test func `a body too slow to be promised is given up`() throws {
+    @Test func `a body that exceeds the upload lifetime fails`() throws {
         let world = try Self.world {
             $0.rowTimeout = .seconds(3_600)
             $0.uploadLifetime = .seconds(10)
@@ -177,13 +175,13 @@ import Testing
         world.run {
             let source = SlowSource(
                 someBytes(Self.chunkBytes * 8), pause: .seconds(3), loop: world.loop)
-            await #expect(throws: AccessError.unavailable("the body came too slowly")) {
+            await #expect(throws: AccessError.unavailable("the upload took too long to commit")) {
                 _ = try await world.put("slow", source)
             }
         }
     }
 
-    @Test func `a commit says when the first of its chunks was sealed`() throws {
+    @Test func `a commit records when its oldest chunk was sealed`() throws {
         let world = try Self.world()
         world.run {
             let began = world.node.environment.wallClock
@@ -192,22 +190,22 @@ import Testing
             _ = try await world.put("slow", source)
             let sealed = try #require(world.cluster.commits.first?.content.oldestSealed)
             #expect(sealed - began >= .seconds(30))
-            // With the first byte behind it at the latest.
+            // At the latest when the first byte of the next chunk arrives.
             #expect(sealed - began < .seconds(70))
         }
     }
 
     @Test(arguments: [2_000, Self.rowBytes * 2])
-    func `a body whose edge slept for days before its commit is to be sent again`(
+    func `a commit fails if its edge was suspended for days`(
         length: Int
     ) throws {
         let world = try Self.world()
         world.run {
-            // All other clocks are that much ahead.
+            // Advance all other clocks, as if the edge had been suspended.
             let slept = CatalogLimits.newChunkLifetime
             world.cluster.group.pass(
                 world.node.environment.wallClock + slept - world.cluster.group.time)
-            await #expect(throws: AccessError.unavailable("the body came too slowly")) {
+            await #expect(throws: AccessError.unavailable("the upload took too long to commit")) {
                 _ = try await world.put("late", someBytes(length))
             }
             await #expect(throws: AccessError.noSuchKey) { _ = try await world.get("late") }
@@ -217,7 +215,7 @@ import Testing
     }
 }
 
-/// Gives a chunk's worth at a time, with a pause before each.
+/// Yields one chunk at a time, pausing before each.
 private final class SlowSource: BodySource {
     private let source: BytesSource
     private let pause: Duration

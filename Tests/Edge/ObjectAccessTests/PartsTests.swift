@@ -15,11 +15,11 @@ struct BlockCacheTests {
         BlockCache(capacityBytes: 1 << 20, counters: ReadCounters(MetricsRegistry()))
     }
 
-    @Test func `many who wait for a block that cannot be read hear so together`() {
+    @Test func `all waiters for an unreadable block fail together`() {
         let simulator = Simulator(seed: 1)
         let cache = self.cache()
         let key = self.key
-        let seen = Mutex((fetches: 0, faults: 0))
+        let seen = Mutex((fetches: 0, errors: 0))
         for number in 0..<50 {
             simulator.spawn("\(number)") {
                 do throws(AccessError) {
@@ -28,14 +28,14 @@ struct BlockCacheTests {
                         do { try await simulator.loop.sleep(for: .seconds(10)) } catch {}
                         throw .unreadable("no copy")
                     }
-                } catch { seen.withLock { $0.faults += 1 } }
+                } catch { seen.withLock { $0.errors += 1 } }
             }
         }
         #expect(simulator.run(for: .seconds(11)).ending == .finished)
-        seen.withLock { #expect($0.fetches == 1 && $0.faults == 50) }
+        seen.withLock { #expect($0.fetches == 1 && $0.errors == 50) }
     }
 
-    @Test func `who waits for a fetch that is given up fetches itself`() {
+    @Test func `a waiter takes over a cancelled fetch`() {
         let simulator = Simulator(seed: 2)
         let cache = self.cache()
         let key = self.key
@@ -77,14 +77,15 @@ struct SealedChunkTests {
     @Test(
         arguments: [1, 65_535, 65_536, 65_537, 131_072, 200_000],
         [(Bodies.random, false, true), (Bodies.text, true, true), (Bodies.text, false, false)])
-    func `every run of frames opens to the bytes it was sealed from`(
+    func `every run of frames decrypts to its plaintext`(
         count: Int, form: (body: @Sendable (Int) -> [UInt8], isShorter: Bool, isCompressing: Bool)
     ) throws {
         let plain = form.body(count)
         let chunk = SealedChunk(
             plain, name: self.name, bucketKey: try self.key(), isCompressing: form.isCompressing)
         let layout = try #require(SealedLayout(plainBytes: count))
-        #expect(chunk.savedBytes == layout.maxSealedBytes - chunk.joined.count)
+        let uncompressedBytes = count + layout.frameCount * SealedLayout.tagBytes
+        #expect(chunk.savedBytes == uncompressedBytes - chunk.joined.count)
         #expect((chunk.savedBytes > count / 2) == (form.isShorter && count > 1))
         for first in 0..<layout.frameCount {
             for end in first + 1...layout.frameCount {
@@ -100,7 +101,7 @@ struct SealedChunkTests {
     }
 
     @Test(arguments: [Bodies.random, Bodies.json])
-    func `a changed, moved or cut frame, another name and another key are refused`(
+    func `a modified, moved or truncated frame, a wrong name and a wrong key are refused`(
         body: @Sendable (Int) -> [UInt8]
     ) throws {
         let chunk = SealedChunk(body(200_000), name: self.name, bucketKey: try self.key())
@@ -136,7 +137,7 @@ struct SealedChunkTests {
 extension SealedChunk {
     fileprivate var joined: [UInt8] { Array(self.sealed.joined()) }
 
-    /// Opens a run of frames as a reader does; the first frame's fault when one does not hold.
+    /// Decrypts a run of frames as a reader does, and throws the error of the first bad one.
     fileprivate static func open(
         _ sealed: [UInt8], lengths: [UInt32], frames: Range<Int>, of layout: SealedLayout,
         name: ChunkName, bucketKey: SymmetricKey

@@ -12,7 +12,7 @@ import Testing
 struct PutTests {
     private static let chunk = AccessWorld.chunkBytes
 
-    @Test func `a body is there as it was sent, whatever its length`() throws {
+    @Test func `a body of any length round-trips`() throws {
         let world = try AccessWorld()
         let lengths = [
             0, 1, 999, 1000, 1001, 65_535, 65_536, 65_537, Self.chunk - 1, Self.chunk,
@@ -46,7 +46,7 @@ struct PutTests {
     }
 
     @Test(arguments: [900, 400_000])
-    func `text rests in fewer bytes where compression is on, and is read alike where it is off`(
+    func `text is stored smaller with compression, and reads the same either way`(
         length: Int
     ) throws {
         for isCompressing in [true, false] {
@@ -76,12 +76,12 @@ struct PutTests {
         }
     }
 
-    @Test(arguments: [Mood.full, .unreachable, .slow(.seconds(30))])
-    func `another node takes the copy of a home that does not, and the manifest names it`(
-        mood: Mood
+    @Test(arguments: [StoreBehavior.full, .unreachable, .slow(.seconds(30))])
+    func `a stand-in takes the copy of a failing home and is listed in the manifest`(
+        behavior: StoreBehavior
     ) throws {
         let world = try AccessWorld()
-        world.cluster.moods[NodeID(2)] = mood
+        world.cluster.behaviors[NodeID(2)] = behavior
         world.run {
             let body = someBytes(4 * Self.chunk)
             _ = try await world.put("k", body)
@@ -104,9 +104,9 @@ struct PutTests {
         }
     }
 
-    @Test func `a store that was late is not waited for again soon`() throws {
+    @Test func `a store that was late is not waited for again right away`() throws {
         let world = try AccessWorld()
-        world.cluster.moods[NodeID(2)] = .slow(.seconds(30))
+        world.cluster.behaviors[NodeID(2)] = .slow(.seconds(30))
         world.run {
             _ = try await world.put("first", someBytes(4 * Self.chunk))
             let begun = world.loop.now
@@ -115,26 +115,26 @@ struct PutTests {
         }
     }
 
-    @Test func `a large chunk is not late because small ones are quick`() throws {
+    @Test func `fast small chunks don't make a large chunk seem late`() throws {
         var settings = AccessWorld.small
         settings.chunkBytes = 3 << 20
         let world = try AccessWorld(settings)
         for node in FakeCluster.nodes {
-            world.cluster.moods[node] = .paced(bytesPerSecond: 5 << 20)
+            world.cluster.behaviors[node] = .paced(bytesPerSecond: 5 << 20)
         }
         world.run {
             for number in 0..<50 { _ = try await world.put("small\(number)", someBytes(10_000)) }
             _ = try await world.put("large", someBytes(6 << 20))
             #expect(world.access.counters.stores.handoffWrites.value == 0)
-            world.cluster.moods[NodeID(2)] = .slow(.seconds(30))
+            world.cluster.behaviors[NodeID(2)] = .slow(.seconds(30))
             for number in 0..<20 { _ = try await world.put("late\(number)", someBytes(10_000)) }
             #expect(world.access.counters.stores.handoffWrites.value > 0)
         }
     }
 
-    @Test func `with fewer than three stores nothing is promised and nothing committed`() throws {
+    @Test func `with fewer than three stores a put fails and commits nothing`() throws {
         let world = try AccessWorld()
-        for node in 1...3 { world.cluster.moods[NodeID(UInt32(node))] = .unreachable }
+        for node in 1...3 { world.cluster.behaviors[NodeID(UInt32(node))] = .unreachable }
         world.run {
             do {
                 _ = try await world.put("k", someBytes(5 * Self.chunk))
@@ -156,12 +156,12 @@ struct PutTests {
         }
     }
 
-    @Test func `uploads that fail give back all they took of the budget`() throws {
+    @Test func `failed uploads release their memory`() throws {
         var settings = AccessWorld.small
         settings.intakeBudgetBytes = 3 << 20
         let world = try AccessWorld(settings)
         world.run {
-            for node in FakeCluster.nodes { world.cluster.moods[node] = .full }
+            for node in FakeCluster.nodes { world.cluster.behaviors[node] = .full }
             for round in 0..<12 {
                 await #expect(throws: AccessError.self) {
                     _ = try await world.put("k", someBytes(Self.chunk * (1 + round % 5)))
@@ -171,12 +171,12 @@ struct PutTests {
                         "k", FaultySource(someBytes(Self.chunk), error: .tooSlow))
                 }
             }
-            for node in FakeCluster.nodes { world.cluster.moods[node] = .sound }
+            for node in FakeCluster.nodes { world.cluster.behaviors[node] = .healthy }
             _ = try await world.put("k", someBytes(5 * Self.chunk))
         }
     }
 
-    @Test func `what is stated must hold, or nothing is committed`() throws {
+    @Test func `nothing is committed unless the stated size and digests match`() throws {
         let world = try AccessWorld()
         let body = someBytes(2 * Self.chunk)
         let crc = withUnsafeBytes(of: CRC32C.of(body).bigEndian) { Array($0) }
@@ -201,9 +201,9 @@ struct PutTests {
         }
     }
 
-    @Test func `a body without a stated length is stopped where it grows too large`() throws {
+    @Test func `a body without a stated length is refused once it exceeds the limit`() throws {
         var settings = AccessWorld.small
-        settings.largestBodyBytes = 200_000
+        settings.maxBodyBytes = 200_000
         let world = try AccessWorld(settings)
         world.run {
             await #expect(throws: AccessError.bodyTooLarge(limitBytes: 200_000)) {
@@ -214,7 +214,7 @@ struct PutTests {
         }
     }
 
-    @Test func `under pressure chunks end early, at the boundary of a frame`() throws {
+    @Test func `under memory pressure chunks end early, at a frame boundary`() throws {
         var settings = ObjectAccessSettings()
         settings.intakeBudgetBytes = 3 << 20
         let world = try AccessWorld(settings)
@@ -240,13 +240,13 @@ struct PutTests {
         }
     }
 
-    @Test func `a commit whose answer is lost is told as unknown`() throws {
+    @Test func `a commit whose response is lost has an unknown outcome`() throws {
         let world = try AccessWorld()
         world.cluster.losesAnswersOfCommits = true
         world.run {
             do {
                 _ = try await world.put("k", someBytes(10))
-                Issue.record("it was said to be stored")
+                Issue.record("the put was acknowledged")
             } catch AccessError.outcomeUnknown {}
         }
     }

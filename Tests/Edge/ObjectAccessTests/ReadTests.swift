@@ -13,7 +13,7 @@ struct ReadTests {
     private static let chunk = AccessWorld.chunkBytes
 
     @Test(arguments: 1...4 as ClosedRange<UInt64>)
-    func `any range is the bytes that lie there`(seed: UInt64) throws {
+    func `any range returns the right bytes`(seed: UInt64) throws {
         let world = try AccessWorld(seed: seed)
         let body = someBytes(4 * Self.chunk + 13)
         world.run {
@@ -51,26 +51,28 @@ struct ReadTests {
         }
     }
 
-    @Test(arguments: [Mood.rotten, .scratched, .empty, .unreachable, .slow(.seconds(30))])
-    func `a bad copy is answered from another, and counted`(mood: Mood) throws {
+    @Test(arguments: [
+        StoreBehavior.corrupt, .badChecksum, .empty, .unreachable, .slow(.seconds(30)),
+    ])
+    func `a read falls back from a bad copy and counts it`(behavior: StoreBehavior) throws {
         let world = try AccessWorld()
         let body = someBytes(4 * Self.chunk)
         world.run {
             _ = try await world.put("k", body)
-            world.cluster.moods[NodeID(1)] = mood
+            world.cluster.behaviors[NodeID(1)] = behavior
             let isSame = try await world.get("k") == body
             #expect(isSame)
             let counters = world.access.counters.stores
-            switch mood {
-            case .rotten: #expect(counters.framesRefused.value > 0)
-            case .scratched: #expect(counters.framesRotten.value > 0)
+            switch behavior {
+            case .corrupt: #expect(counters.framesRefused.value > 0)
+            case .badChecksum: #expect(counters.framesCorrupt.value > 0)
             case .slow: #expect(counters.hedgedReads.value > 0)
-            case .empty, .unreachable, .sound, .full, .paced:
+            case .empty, .unreachable, .healthy, .full, .paced:
                 #expect(counters.copiesFailed.value > 0)
             }
             #expect(
                 (counters.copiesNeedingRepair.value > 0)
-                    == [.rotten, .scratched, .empty].contains(mood))
+                    == [.corrupt, .badChecksum, .empty].contains(behavior))
         }
     }
 
@@ -88,21 +90,21 @@ struct ReadTests {
         }
     }
 
-    @Test func `when every copy is bad the read fails, and no byte is handed out`() throws {
+    @Test func `when every copy is bad the read fails and returns no data`() throws {
         let world = try AccessWorld()
         world.run {
             _ = try await world.put("k", someBytes(Self.chunk))
-            for node in FakeCluster.nodes { world.cluster.moods[node] = .rotten }
+            for node in FakeCluster.nodes { world.cluster.behaviors[node] = .corrupt }
             do {
                 _ = try await world.get("k")
                 Issue.record("bytes were handed out")
             } catch AccessError.unreadable {}
-            for node in FakeCluster.nodes { world.cluster.moods[node] = .sound }
+            for node in FakeCluster.nodes { world.cluster.behaviors[node] = .healthy }
             #expect(try await world.get("k").count == Self.chunk)
         }
     }
 
-    @Test func `who reads together fetches each block once`() throws {
+    @Test func `concurrent readers fetch each block once`() throws {
         let world = try AccessWorld()
         let body = someBytes(3 * Self.chunk)
         world.run {
@@ -122,7 +124,7 @@ struct ReadTests {
         }
     }
 
-    @Test func `the next two blocks are brought while one is handed out, never past the range`()
+    @Test func `the next two blocks are prefetched, but never past the range`()
         throws
     {
         let world = try AccessWorld()
@@ -143,11 +145,13 @@ struct ReadTests {
         }
     }
 
-    @Test func `a reader that is let go stops what it was bringing`() throws {
+    @Test func `releasing a reader cancels its prefetches`() throws {
         let world = try AccessWorld()
         world.run {
             _ = try await world.put("k", someBytes(4 * Self.chunk))
-            for node in FakeCluster.nodes { world.cluster.moods[node] = .slow(.milliseconds(50)) }
+            for node in FakeCluster.nodes {
+                world.cluster.behaviors[node] = .slow(.milliseconds(50))
+            }
             do {
                 let reader = try await world.access.read(
                     try AccessWorld.key("k"), in: try AccessWorld.bucket, on: world.loop,
@@ -157,7 +161,7 @@ struct ReadTests {
                 _ = try await reader.next()
             }
             let isSame = try await world.get("k").count == 4 * Self.chunk
-            #expect(isSame, "what was cancelled is fetched by who needs it")
+            #expect(isSame, "cancelled blocks are fetched again")
         }
     }
 }

@@ -8,13 +8,13 @@ import Testing
 struct TTLCacheTests {
     private enum Failure: Error, Equatable { case down }
 
-    /// Metadata that takes a while to answer, and counts how often it was asked.
+    /// Fake metadata that responds after a delay and counts its queries.
     private final class Oracle: Sendable {
-        struct State { var fact: Int?; var isDown = false; var asked = 0 }
+        struct State { var value: Int?; var isDown = false; var asked = 0 }
         let state: Mutex<State>
         let loop: any EventLoop
-        init(_ fact: Int?, _ loop: any EventLoop) {
-            self.state = Mutex(State(fact: fact))
+        init(_ value: Int?, _ loop: any EventLoop) {
+            self.state = Mutex(State(value: value))
             self.loop = loop
         }
 
@@ -27,12 +27,12 @@ struct TTLCacheTests {
             }
             do { try await self.loop.sleep(for: .milliseconds(10)) } catch { throw .down }
             if now.isDown { throw .down }
-            return now.fact
+            return now.value
         }
     }
 
     private func run(
-        fact: Int?, maxFacts: Int = 10, maxAbsences: Int,
+        value: Int?, maxEntries: Int = 10, maxNegativeEntries: Int,
         _ work:
             @escaping @Sendable (
                 _ oracle: Oracle, _ ask: @escaping @Sendable (String) async throws -> Int?
@@ -41,13 +41,13 @@ struct TTLCacheTests {
         let simulator = Simulator(seed: 1)
         let node = simulator.makeNode("edge", host: "10.0.0.1")
         let environment = node.environment
-        let oracle = Oracle(fact, environment.loops[0])
+        let oracle = Oracle(value, environment.loops[0])
         let cache = TTLCache<String, Int, Failure>(
-            lifetime: .seconds(1), maxFacts: maxFacts, maxAbsences: maxAbsences)
+            lifetime: .seconds(1), maxEntries: maxEntries, maxNegativeEntries: maxNegativeEntries)
         simulator.spawn("work", on: environment.simulatedLoops[0]) {
             do {
                 try await work(oracle) { key in
-                    try await cache.fact(
+                    try await cache.value(
                         key, in: environment, deadline: environment.now + .seconds(30)
                     ) { () async throws(Failure) -> Int? in try await oracle.answer() }
                 }
@@ -57,18 +57,18 @@ struct TTLCacheTests {
         simulator.discard()
     }
 
-    @Test func `many who want to know the same ask once`() {
-        self.run(fact: 7, maxAbsences: 0) { oracle, ask in
+    @Test func `concurrent misses share one load`() {
+        self.run(value: 7, maxNegativeEntries: 0) { oracle, ask in
             try await withThrowingTaskGroup(of: Int?.self) { group in
                 for _ in 0..<64 { group.addTask { try await ask("k") } }
-                for try await fact in group { #expect(fact == 7) }
+                for try await value in group { #expect(value == 7) }
             }
             #expect(oracle.asked == 1)
         }
     }
 
-    @Test func `a busy name is renewed by one while the others go on`() {
-        self.run(fact: 7, maxAbsences: 0) { oracle, ask in
+    @Test func `one caller refreshes a hot key while the others use the cache`() {
+        self.run(value: 7, maxNegativeEntries: 0) { oracle, ask in
             _ = try await ask("k")
             for _ in 0..<30 {
                 try await oracle.loop.sleep(for: .milliseconds(100))
@@ -82,10 +82,10 @@ struct TTLCacheTests {
         }
     }
 
-    @Test func `a fact is believed for its lifetime and no longer`() {
-        self.run(fact: 7, maxAbsences: 0) { oracle, ask in
+    @Test func `a value is served for its lifetime and no longer`() {
+        self.run(value: 7, maxNegativeEntries: 0) { oracle, ask in
             _ = try await ask("k")
-            oracle.state.withLock { $0.fact = 8 }
+            oracle.state.withLock { $0.value = 8 }
             try await oracle.loop.sleep(for: .milliseconds(400))
             #expect(try await ask("k") == 7)
             try await oracle.loop.sleep(for: .milliseconds(700))
@@ -93,8 +93,8 @@ struct TTLCacheTests {
         }
     }
 
-    @Test func `while metadata is down a fact is believed to the end of its time`() {
-        self.run(fact: 7, maxAbsences: 0) { oracle, ask in
+    @Test func `a value outlasts a failed refresh until its lifetime ends`() {
+        self.run(value: 7, maxNegativeEntries: 0) { oracle, ask in
             _ = try await ask("k")
             oracle.state.withLock { $0.isDown = true }
             try await oracle.loop.sleep(for: .milliseconds(700))
@@ -104,16 +104,16 @@ struct TTLCacheTests {
         }
     }
 
-    @Test func `what was absent is seen by whoever asks behind its making`() {
-        self.run(fact: nil, maxAbsences: 0) { oracle, ask in
+    @Test func `a new value is visible to lookups that start after its creation`() {
+        self.run(value: nil, maxNegativeEntries: 0) { oracle, ask in
             async let early = ask("k")
             try await oracle.loop.sleep(for: .milliseconds(5))
-            // The question is on its way with the old answer; who comes now does not believe it.
-            oracle.state.withLock { $0.fact = 7 }
+            // The load in flight will return the old result, which later callers must not use.
+            oracle.state.withLock { $0.value = 7 }
             async let late = withThrowingTaskGroup(of: Int?.self, returning: [Int?].self) { group in
                 for _ in 0..<5 { group.addTask { try await ask("k") } }
                 var all: [Int?] = []
-                for try await fact in group { all.append(fact) }
+                for try await value in group { all.append(value) }
                 return all
             }
             let (before, behind) = try await (early, late)
@@ -123,8 +123,8 @@ struct TTLCacheTests {
         }
     }
 
-    @Test func `an unknown name costs one question a second where absences are remembered`() {
-        self.run(fact: nil, maxAbsences: 3) { oracle, ask in
+    @Test func `with negative caching, a missing key costs one load per second`() {
+        self.run(value: nil, maxNegativeEntries: 3) { oracle, ask in
             for _ in 0..<50 { #expect(try await ask("nobody") == nil) }
             #expect(oracle.asked == 1)
             try await oracle.loop.sleep(for: .seconds(1))

@@ -52,7 +52,7 @@ import Testing
         }
     }
 
-    @Test func `parts in any order come back as one object`() throws {
+    @Test func `parts uploaded in any order form one object`() throws {
         let world = try LongBodyTests.world()
         world.run {
             let upload = try await Session(world)
@@ -73,7 +73,7 @@ import Testing
         }
     }
 
-    @Test func `a part of more chunks than a row may name is read like any other`() throws {
+    @Test func `a part with more chunks than fit in a row is read like any other`() throws {
         let world = try LongBodyTests.world()
         world.run {
             let upload = try await Session(world)
@@ -82,7 +82,7 @@ import Testing
                 someBytes(50_000, seed: 3),
             ]
             for (place, part) in parts.enumerated() { try await upload.put(place + 1, part) }
-            // The first of a number is forgotten, whatever it was made of.
+            // Uploading a part again replaces it, even if it was a large one.
             try await upload.put(2, someBytes(LongBodyTests.rowBytes + 9, seed: 4))
             try await upload.put(2, parts[1])
             let completed = try await upload.complete()
@@ -97,7 +97,7 @@ import Testing
         }
     }
 
-    @Test func `parts that are left out are not part of the object`() throws {
+    @Test func `omitted parts are not in the object`() throws {
         let world = try LongBodyTests.world()
         world.run {
             let upload = try await Session(world)
@@ -112,7 +112,7 @@ import Testing
         }
     }
 
-    @Test func `a part that comes while completing is under way is seen by a second look`() throws {
+    @Test func `completion is retried if a part arrives in the meantime`() throws {
         let world = try LongBodyTests.world()
         world.run {
             let upload = try await Session(world)
@@ -178,7 +178,7 @@ import Testing
     }
 }
 
-/// Counts calls. `@unchecked Sendable`: touched on the simulator's thread only.
+/// Counts calls. It is `@unchecked Sendable` because only the simulator's thread touches it.
 final class Counting: @unchecked Sendable {
     private(set) var count = 0
     func next() -> Int {

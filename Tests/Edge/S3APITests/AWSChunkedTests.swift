@@ -16,7 +16,7 @@ import Testing
         "b6c6ea8a5354eaf15b3cb7646744f4275b71ea724fed81ceb9323e279d449df9",
     ]
 
-    /// The acceptance of the example's head, through the same calls that the door makes.
+    /// Verifies the example's request signature through the same calls as the API.
     private static func chain() throws -> SigV4ChunkChain {
         let request = SignableRequest(
             method: "PUT", target: "/examplebucket/chunkObject.txt",
@@ -49,20 +49,20 @@ import Testing
     }
 
     private static func signedBody(_ signatures: [String] = Self.signatures) -> [UInt8] {
-        let letters = [UInt8](repeating: UInt8(ascii: "a"), count: 66_560)
-        return Array("10000;chunk-signature=\(signatures[0])\r\n".utf8) + letters[..<65_536]
-            + Array("\r\n400;chunk-signature=\(signatures[1])\r\n".utf8) + letters[65_536...]
+        let content = [UInt8](repeating: UInt8(ascii: "a"), count: 66_560)
+        return Array("10000;chunk-signature=\(signatures[0])\r\n".utf8) + content[..<65_536]
+            + Array("\r\n400;chunk-signature=\(signatures[1])\r\n".utf8) + content[65_536...]
             + Array("\r\n0;chunk-signature=\(signatures[2])\r\n\r\n".utf8)
     }
 
-    private static let signed: BodyForm = {
-        var form = BodyForm()
+    private static let signed: BodyFormat = {
+        var form = BodyFormat()
         form.encoding = .chunks(isSigned: true)
         return form
     }()
 
-    private static func unsigned(_ algorithm: ChecksumAlgorithm?) -> BodyForm {
-        var form = BodyForm()
+    private static func unsigned(_ algorithm: ChecksumAlgorithm?) -> BodyFormat {
+        var form = BodyFormat()
         form.encoding = .chunks(isSigned: false)
         form.checksum = algorithm.map { .init(algorithm: $0, expected: nil) }
         return form
@@ -77,42 +77,42 @@ import Testing
 
     /// Reads a body to its end, `step` bytes of the wire at a time.
     private static func read(
-        _ wire: [UInt8], _ form: BodyForm, step: Int = 65_536
+        _ wire: [UInt8], _ form: BodyFormat, step: Int = 65_536
     ) async throws -> Reading {
-        let body = ObjectBody(BytesSource(wire), form, chain: try Self.chain())
-        var reading = Reading()
+        let body = S3RequestBody(BytesSource(wire), form, chain: try Self.chain())
+        var mappingRefusals = Reading()
         do throws(BodyError) {
             while true {
                 let bytes = try await body.next(upTo: step)
                 if bytes.isEmpty { break }
-                reading.bytes += bytes
+                mappingRefusals.bytes += bytes
             }
-            reading.checksums = body.verifiedChecksums
+            mappingRefusals.checksums = body.verifiedChecksums
         } catch {
-            reading.error = error
-            reading.refusal = body.refusal?.code
+            mappingRefusals.error = error
+            mappingRefusals.refusal = body.refusal?.code
         }
-        return reading
+        return mappingRefusals
     }
 
     @Test(arguments: [66_824, 4_096, 1_000])
-    func `the published chunks are taken, however they arrive`(step: Int) async throws {
-        let reading = try await Self.read(Self.signedBody(), Self.signed, step: step)
-        #expect(reading.error == nil)
-        #expect(reading.bytes == [UInt8](repeating: UInt8(ascii: "a"), count: 66_560))
+    func `the published example is accepted however the input is split`(step: Int) async throws {
+        let mappingRefusals = try await Self.read(Self.signedBody(), Self.signed, step: step)
+        #expect(mappingRefusals.error == nil)
+        #expect(mappingRefusals.bytes == [UInt8](repeating: UInt8(ascii: "a"), count: 66_560))
     }
 
-    @Test func `a byte that differs from what was signed refuses the body`() async throws {
+    @Test func `a body that differs from its signature by one byte is refused`() async throws {
         var wire = Self.signedBody()
         wire[40_000] = UInt8(ascii: "b")
-        let reading = try await Self.read(wire, Self.signed)
-        #expect(reading.refusal == "SignatureDoesNotMatch")
+        let mappingRefusals = try await Self.read(wire, Self.signed)
+        #expect(mappingRefusals.refusal == "SignatureDoesNotMatch")
     }
 
     @Test func `the end of the body is signed too`() async throws {
         let forged = Array(Self.signatures.dropLast()) + [Self.signatures[1]]
-        let reading = try await Self.read(Self.signedBody(forged), Self.signed)
-        #expect(reading.refusal == "SignatureDoesNotMatch")
+        let mappingRefusals = try await Self.read(Self.signedBody(forged), Self.signed)
+        #expect(mappingRefusals.refusal == "SignatureDoesNotMatch")
     }
 
     /// What botocore 1.43 sends for `hello world`.
@@ -121,11 +121,11 @@ import Testing
 
     @Test(arguments: [1, 3, 100])
     func `the trailer's checksum is verified and kept`(step: Int) async throws {
-        let reading = try await Self.read(Self.botocore, Self.unsigned(.crc32), step: step)
-        #expect(reading.error == nil)
-        #expect(reading.bytes == Array("hello world".utf8))
+        let mappingRefusals = try await Self.read(Self.botocore, Self.unsigned(.crc32), step: step)
+        #expect(mappingRefusals.error == nil)
+        #expect(mappingRefusals.bytes == Array("hello world".utf8))
         #expect(
-            reading.checksums == [
+            mappingRefusals.checksums == [
                 ObjectChecksum(algorithm: .crc32, value: [0x0d, 0x4a, 0x11, 0x85])
             ])
     }
@@ -142,27 +142,28 @@ import Testing
             "b\r\nhello world\r\n0\r\nx-amz-checksum-crc32:DUoRhQ==\r\n\r\nmore", "InvalidRequest"
         ),
     ])
-    func `a body that does not hold together is refused`(
+    func `a malformed body is refused`(
         text: String, expected: String
     ) async throws {
-        let reading = try await Self.read(Array(text.utf8), Self.unsigned(.crc32))
-        #expect(reading.refusal == expected)
+        let mappingRefusals = try await Self.read(Array(text.utf8), Self.unsigned(.crc32))
+        #expect(mappingRefusals.refusal == expected)
     }
 
-    @Test func `a body cut anywhere before its trailer's end is never taken`() async throws {
+    @Test func `a body truncated anywhere before the end of its trailer is refused`() async throws {
         for length in 0..<(Self.botocore.count - 2) {
-            let reading = try await Self.read(
+            let mappingRefusals = try await Self.read(
                 Array(Self.botocore[..<length]), Self.unsigned(.crc32))
-            #expect(reading.error != nil, "cut at \(length)")
+            #expect(mappingRefusals.error != nil, "cut at \(length)")
         }
     }
 
     @Test func `the last empty line may be missing`() async throws {
-        let reading = try await Self.read(Array(Self.botocore.dropLast(2)), Self.unsigned(.crc32))
-        #expect(reading.error == nil && reading.checksums.count == 1)
+        let mappingRefusals = try await Self.read(
+            Array(Self.botocore.dropLast(2)), Self.unsigned(.crc32))
+        #expect(mappingRefusals.error == nil && mappingRefusals.checksums.count == 1)
     }
 
-    @Test func `mutated bodies are read or refused, and never as other bytes`() async throws {
+    @Test func `mutated bodies are decoded correctly or refused`() async throws {
         var random = SeededGenerator(seed: 3)
         for _ in 0..<3_000 {
             var wire = Self.botocore
@@ -174,9 +175,9 @@ import Testing
                 default: wire.insert(UInt8.random(in: 0...255, using: &random), at: place)
                 }
             }
-            let reading = try await Self.read(wire, Self.unsigned(.crc32), step: 7)
-            if reading.error == nil, let kept = reading.checksums.first {
-                #expect(kept.value == BodyChecksum.of(reading.bytes, .crc32))
+            let mappingRefusals = try await Self.read(wire, Self.unsigned(.crc32), step: 7)
+            if mappingRefusals.error == nil, let kept = mappingRefusals.checksums.first {
+                #expect(kept.value == BodyChecksum.of(mappingRefusals.bytes, .crc32))
             }
         }
     }

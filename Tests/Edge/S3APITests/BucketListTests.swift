@@ -32,7 +32,7 @@ import Testing
         #expect(page.names == expected && page.next == nil)
     }
 
-    @Test func `pages follow each other to the end`() throws {
+    @Test func `pagination returns every bucket`() throws {
         var (found, token): ([String], String?) = ([], "")
         while let next = token {
             let page = try Self.page("max-buckets=3&continuation-token=\(next)")
@@ -45,14 +45,14 @@ import Testing
     @Test(arguments: [
         "max-buckets=0", "max-buckets=10001", "max-buckets=x", "continuation-token=%25",
     ])
-    func `what bounds no page is an invalid argument`(query: String) {
+    func `invalid pagination parameters are refused`(query: String) {
         #expect(
             code { () throws(S3Refusal) in
                 try BucketListRequest(S3Query(Array(query.utf8)[...]))
             } == "InvalidArgument")
     }
 
-    @Test func `a name that clients would take for an address is recognised`() throws {
+    @Test func `a name that looks like an IP address is recognized`() throws {
         #expect(try #require(BucketName("1.2.3.4")).isAddress)
         for name in ["1.2.3", "1.2.3.4.5", "1.2.3.400", "a.2.3.4"] {
             #expect(try !#require(BucketName(name)).isAddress)

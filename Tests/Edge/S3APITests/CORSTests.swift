@@ -10,7 +10,7 @@ import Testing
         try CORSDocument.read(Array("<CORSConfiguration>\(rules)</CORSConfiguration>".utf8))
     }
 
-    @Test func `a document is told as it was set`() throws {
+    @Test func `a CORS configuration round-trips`() throws {
         let rules = [
             CrossOriginRule(
                 id: "a & b", origins: ["https://app.example", "http://*.local"],
@@ -47,7 +47,7 @@ import Testing
         #expect(code { () throws(S3Refusal) in try Self.read(rules) } == expected)
     }
 
-    @Test func `more rules than a bucket takes are refused`() {
+    @Test func `too many rules are refused`() {
         let rule =
             "<CORSRule><AllowedOrigin>*</AllowedOrigin><AllowedMethod>GET</AllowedMethod></CORSRule>"
         let most = CatalogLimits.crossOriginRules
@@ -64,20 +64,20 @@ import Testing
         ("https://app.example", "GET", ["range", "x-amz-date"], true),
         ("http://one", "GET", [], true),
         ("http://one.example", "GET", [], false),
-        // The star stands for anything, but nothing stands for two ends at once.
+        // A wildcard matches any text, but its prefix and suffix must not overlap.
         ("https://.exampl", "GET", [], false),
         ("https://app.example.evil", "GET", [], false),
         ("https://app.example", "PUT", [], false),
         ("https://app.example", "GET", ["range", "authorization"], false),
     ])
-    func `a rule fits by origin, method and every field`(
+    func `a rule matches by origin, method and every header`(
         origin: String, method: String, headers: [String], isAllowed: Bool
     ) {
         let request = CrossOriginRequest(origin: origin, method: method, headers: headers)
         #expect(Self.rule.allows(request) == isAllowed)
     }
 
-    @Test func `a browser's question is read from its fields`() throws {
+    @Test func `a preflight request is parsed from its headers`() throws {
         let asked = try #require(
             parsedHead(
                 "OPTIONS", "/photos/a",
@@ -96,16 +96,17 @@ import Testing
         #expect(CrossOriginRequest(bare) == nil)
     }
 
-    @Test func `only a rule for everybody answers with a star, and never with credentials`() {
+    @Test func `only a rule for all origins responds with a wildcard, and never with credentials`()
+    {
         let request = CrossOriginRequest(origin: "https://app.example", method: "GET")
         var headers = HeaderBlock()
-        Self.rule.addGrant(for: request, to: &headers)
+        Self.rule.addAllowHeaders(for: request, to: &headers)
         let text = String(decoding: headers.bytes, as: UTF8.self)
         #expect(text.contains("Allow-Origin: https://app.example\r\n"))
         #expect(text.contains("Allow-Credentials: true\r\n"))
 
         var open = HeaderBlock()
-        CrossOriginRule(origins: ["*"], methods: ["GET"]).addGrant(for: request, to: &open)
+        CrossOriginRule(origins: ["*"], methods: ["GET"]).addAllowHeaders(for: request, to: &open)
         let openText = String(decoding: open.bytes, as: UTF8.self)
         #expect(openText.contains("Allow-Origin: *\r\n") && !openText.contains("Credentials"))
     }

@@ -17,7 +17,7 @@ import Testing
             sha256: nil, checksums: checksums, modified: Timestamp(milliseconds: 0))
     }
 
-    /// - Parameter named: the number a part is asked for by, and whose tag is stated of it.
+    /// - Parameter named: Each listed part's number, and the part whose ETag is declared for it.
     private static func document(
         _ named: [(number: Int, tagOf: Int)], checksum: String = ""
     ) throws -> CompleteDocument {
@@ -29,7 +29,7 @@ import Testing
             Array("<CompleteMultipartUpload>\(parts.joined())</CompleteMultipartUpload>".utf8))
     }
 
-    @Test func `the named parts make the object, whatever others there are`() throws {
+    @Test func `only the listed parts form the object`() throws {
         let stored = try [
             Self.part(1, Self.least), Self.part(2, 7), Self.part(3, Self.least), Self.part(9, 1),
         ]
@@ -47,7 +47,7 @@ import Testing
         ([(1, 1), (4, 4)], "InvalidPart"),
         ([(3, 3), (9, 9)], "EntityTooSmall"),
     ])
-    func `what is not there, is another or is too small is refused`(
+    func `missing, mismatched and undersized parts are refused`(
         named: [(Int, Int)], code: String
     ) throws {
         let stored = try [Self.part(1, Self.least), Self.part(3, 5), Self.part(9, 1)]
@@ -63,7 +63,7 @@ import Testing
         #expect(completion.sizeBytes == 0)
     }
 
-    @Test func `a checksum that a client remembers of a part must be the part's`() throws {
+    @Test func `a part's declared checksum must match the stored one`() throws {
         let right = ObjectChecksum(algorithm: .crc32, value: [1, 2, 3, 4])
         let stored = [try Self.part(1, 5, checksums: [right])]
         let same = try Self.document([(1, 1)], checksum: "<ChecksumCRC32>AQIDBA==</ChecksumCRC32>")
@@ -76,7 +76,7 @@ import Testing
         } throws: { ($0 as? S3Refusal)?.code == "InvalidPart" }
     }
 
-    @Test func `the upload's algorithm and kind decide the checksum of the whole`() throws {
+    @Test func `the upload's algorithm and checksum type determine the object's checksum`() throws {
         let bytes = [[UInt8](repeating: 7, count: Int(Self.least)), [1, 2, 3]]
         let stored = try bytes.enumerated().map { position, bytes in
             try Self.part(
@@ -93,7 +93,7 @@ import Testing
         let composite = try ChosenParts(
             document, of: stored, checksum: UploadChecksum(algorithm: .crc32c, kind: .composite))
         #expect(composite.checksums.map(\.partCount) == [2])
-        // No part brought that one.
+        // No part has a checksum of this algorithm.
         let without = try ChosenParts(
             document, of: stored, checksum: UploadChecksum(algorithm: .sha256, kind: .composite))
         #expect(without.checksums.isEmpty)

@@ -1,11 +1,11 @@
-import Checkout
 import Foundation
 import Gateway
 import HTTPSyntax
 import S3API
+import TestSupport
 import Testing
 
-/// `ops/reference/s3-compatibility.md` tells users what the door does; this holds it to the door.
+/// `ops/reference/s3-compatibility.md` must match the route table.
 @Suite struct CompatibilityTableTests {
     private struct Row {
         let operation: String
@@ -13,7 +13,7 @@ import Testing
         let here: String
     }
 
-    /// Operations that share their request with another and differ by a field.
+    /// Operations that share their request with another and differ by a header.
     private static let byField = ["CopyObject": "PutObject", "UploadPartCopy": "UploadPart"]
 
     private static func rows() throws -> [Row] {
@@ -34,7 +34,7 @@ import Testing
         return try S3Call(head.method, path: head.path, query: S3Query(head.query))
     }
 
-    @Test func `what the table says is answered is what the door answers`() throws {
+    @Test func `the table's supported operations are exactly those that the API serves`() throws {
         let rows = try Self.rows()
         #expect(Set(rows.map(\.operation)).count == rows.count)
         for row in rows {
@@ -51,7 +51,7 @@ import Testing
         }
     }
 
-    @Test func `every operation of the door stands in the table`() throws {
+    @Test func `every route appears in the table`() throws {
         let answered = Set(try Self.rows().filter { $0.here != "no" }.map(\.operation))
         for route in S3Route.all { #expect(answered.contains(route.name), "\(route.name)") }
     }

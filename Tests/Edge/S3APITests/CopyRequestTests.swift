@@ -60,7 +60,7 @@ import Testing
         ("photos/%zz", "InvalidArgument"), ("Photos/a", "InvalidBucketName"),
         ("photos/a?versionId=7", "InvalidArgument"),
     ])
-    func `what is no source is refused`(value: String, expected: String) throws {
+    func `an invalid copy source is refused`(value: String, expected: String) throws {
         let target = try Self.name("photos", "b")
         let refused = code { () throws(S3Refusal) in
             try Self.read([("x-amz-copy-source", value)], to: target)
@@ -68,7 +68,7 @@ import Testing
         #expect(refused == expected)
     }
 
-    @Test func `metadata is replaced where the client says so, and only there`() throws {
+    @Test func `metadata is replaced only with the REPLACE directive`() throws {
         let target = try Self.name("photos", "b")
         let headers = [
             ("x-amz-copy-source", "photos/a"), ("content-type", "text/plain"),
@@ -89,7 +89,7 @@ import Testing
         #expect(refused == "InvalidArgument")
     }
 
-    @Test func `an object is copied whole`() throws {
+    @Test func `CopyObject refuses a range`() throws {
         let target = try Self.name("photos", "b")
         let refused = code { () throws(S3Refusal) in
             try Self.read(
@@ -114,7 +114,7 @@ import Testing
     static let earlier = "Thu, 01 Jan 1970 00:10:00 GMT"
     static let later = "Thu, 01 Jan 1970 00:20:00 GMT"
 
-    /// Amazon S3, CopyObject: the two pairs in which one condition outweighs the other.
+    /// Amazon S3, CopyObject: the two pairs in which one condition takes precedence.
     @Test(arguments: [
         ([("if-match", "\"abc\"")], true), ([("if-match", "\"other\"")], false),
         ([("if-none-match", "\"abc\"")], false), ([("if-none-match", "\"other\"")], true),
@@ -135,7 +135,7 @@ import Testing
         #expect(refusal?.code == (isCopied ? nil : "PreconditionFailed"))
     }
 
-    @Test func `the answer is the document that clients read`() throws {
+    @Test func `the response has the documented format`() throws {
         let copied = CopiedObject(
             version: VersionID(rawValue: 1), modified: Timestamp(milliseconds: 0),
             etag: try #require(ObjectETag("abc-2")),
@@ -166,7 +166,7 @@ import Testing
 
     /// The source has one byte.
     @Test(arguments: [nil, "bytes=0-0"] as [String?])
-    func `a part is the whole of its source or the bytes that are named`(range: String?) throws {
+    func `a copied part is the whole source or the requested range`(range: String?) throws {
         #expect(try Self.part(range).range(of: Self.head()) == .success(0..<1))
     }
 
@@ -174,7 +174,7 @@ import Testing
         "bytes=0-1", "bytes=1-1", "bytes=0-18446744073709551615", "bytes=1-0", "bytes=-1",
         "bytes=0-", "bytes=+0-0", "bytes=0-0,0-0", "0-0", "",
     ])
-    func `bytes that the source does not have, or that are no range, are refused`(
+    func `malformed and out-of-bounds ranges are refused`(
         range: String
     ) throws {
         let head = try Self.head()

@@ -6,7 +6,7 @@ import S3API
 import Testing
 
 @Suite struct DeleteDocumentTests {
-    @Test func `keys to delete are read with what must hold of them`() throws {
+    @Test func `keys are parsed with their conditions`() throws {
         let tag = try #require(ObjectETag("abc"))
         let document = try DeleteDocument(
             Array(
@@ -31,7 +31,7 @@ import Testing
         "<Delete><Object><Key>a</Key></Object></Delete><Delete/>",
         "<!DOCTYPE x [<!ENTITY e \"aaaa\">]><Delete><Object><Key>&e;</Key></Object></Delete>",
     ])
-    func `a document that is no list of keys is refused`(text: String) {
+    func `a document without a valid list of keys is refused`(text: String) {
         #expect(
             code { () throws(S3Refusal) in try DeleteDocument(Array(text.utf8)) }
                 == "MalformedXML")
@@ -45,7 +45,7 @@ import Testing
                 == "NotImplemented")
     }
 
-    @Test func `a thousand keys are taken and one more is not`() throws {
+    @Test func `at most 1,000 keys are accepted`() throws {
         func document(_ count: Int) -> [UInt8] {
             let object = "<Object><Key>k</Key></Object>"
             return Array(
@@ -57,7 +57,7 @@ import Testing
                 == "MalformedXML")
     }
 
-    @Test func `deep and mutated documents are read or refused`() {
+    @Test func `deep and mutated documents are parsed or refused`() {
         let deep = String(repeating: "<a>", count: 10_000)
         #expect(
             code { () throws(S3Refusal) in try XMLElement.read(request: Array(deep.utf8)) }

@@ -50,7 +50,7 @@ import Testing
         ("PutBucketLogging", "<BucketLoggingStatus/>", nil),
         ("PutBucketLogging", "no xml", "MalformedXML"),
     ])
-    func `a setting is taken as it is, and in no other way`(
+    func `a setting accepts only its fixed value`(
         name: String, document: String, expected: String?
     ) throws {
         #expect(try Self.put(name, document) == expected)
@@ -61,7 +61,7 @@ import Testing
             "<AccessControlPolicy><AccessControlList>\(grants)</AccessControlList></AccessControlPolicy>"
         return code { () throws(S3Refusal) in
             guard let owner = OwnerID("ada") else { throw S3Refusal(.internalError) }
-            try AccessListOperations.check(Array(text.utf8), owner: owner)
+            try ACLOperations.check(Array(text.utf8), owner: owner)
         }
     }
 
@@ -69,7 +69,7 @@ import Testing
         "<Grant><Grantee><ID>\(id)</ID></Grantee><Permission>\(permission)</Permission></Grant>"
     }
 
-    @Test func `an access list is taken when it gives all to the owner and nothing to others`() {
+    @Test func `an ACL is accepted only if it grants full control to the owner alone`() {
         #expect(Self.check(Self.grant("ada", "FULL_CONTROL")) == nil)
         for other in [
             "", Self.grant("ada", "READ"), Self.grant("bob", "FULL_CONTROL"),
@@ -81,9 +81,9 @@ import Testing
         }
     }
 
-    @Test func `the list that is told is one that is taken`() throws {
+    @Test func `the reported ACL is accepted`() throws {
         let owner = try #require(OwnerID("ada"))
-        let document = AccessListOperations.document(of: owner)
-        try AccessListOperations.check(document.bytes, owner: owner)
+        let document = ACLOperations.document(of: owner)
+        try ACLOperations.check(document.bytes, owner: owner)
     }
 }

@@ -2,7 +2,7 @@ import Gateway
 import HTTPSyntax
 import S3API
 
-/// The head of a request from its text, as the transport reads it.
+/// Parses a request head as the transport does.
 func parsedHead(_ text: String) -> RequestHead? {
     var parser = RequestParser()
     let outcome = Array(text.utf8).withUnsafeBytes { parser.parse($0) }
@@ -10,7 +10,7 @@ func parsedHead(_ text: String) -> RequestHead? {
     return head
 }
 
-/// A head with these fields beside Host.
+/// Returns a request head with these headers and `Host`.
 func parsedHead(_ method: String, _ target: String, _ headers: [(String, String)] = [])
     -> RequestHead?
 {
@@ -18,7 +18,7 @@ func parsedHead(_ method: String, _ target: String, _ headers: [(String, String)
     return parsedHead("\(method) \(target) HTTP/1.1\r\nHost: 127.0.0.1:9000\r\n\(lines)\r\n")
 }
 
-/// S3's code of the refusal that a call throws; nil if it throws none.
+/// Returns the S3 error code that a call throws, or `nil` if it succeeds.
 func code<Value>(of work: () throws(S3Refusal) -> Value) -> String? {
     do throws(S3Refusal) {
         _ = try work()

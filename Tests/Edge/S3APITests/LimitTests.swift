@@ -1,4 +1,3 @@
-import Checkout
 import Catalog
 import Formats
 import Foundation
@@ -8,19 +7,21 @@ import ObjectAccess
 import Primitives
 import S3API
 import Signing
+import TestSupport
 import Testing
 import Wire
 
 /// No limit of ours is below one that Amazon S3 documents: a client would find out at the end of an
-/// upload. The table in `ops/reference/s3-compatibility.md` has both, and this holds it to the code.
+/// upload. The table in `ops/reference/s3-compatibility.md` has both, and these tests check it
+/// against the code.
 @Suite struct LimitTests {
     private static let here: [String: Int] = [
         "bytes of a bucket's name": CatalogLimits.bucketNameBytes.upperBound,
         "bytes of a key": CatalogLimits.objectKeyBytes.upperBound,
         "bytes of an object": Int(CatalogLimits.objectBytes),
-        "bytes of one PUT": Int(ObjectAccessSettings().largestBodyBytes),
+        "bytes of one PUT": Int(ObjectAccessSettings().maxBodyBytes),
         "parts of an upload": Int(CatalogLimits.partsPerUpload),
-        "bytes of a part": Int(ObjectAccessSettings().largestBodyBytes),
+        "bytes of a part": Int(ObjectAccessSettings().maxBodyBytes),
         "bytes of user metadata": CatalogLimits.userMetadataBytes,
         "bytes of a request's headers": HeadLimits().headBytes,
         "bytes of the headers that are stored": CatalogLimits.storedHeadersBytes,
@@ -32,7 +33,7 @@ import Wire
         "bytes of a CORS document": CORSDocument.limitBytes,
         "bytes of CORS rules": CatalogLimits.crossOriginBytes,
         "tags of a bucket": TagSet.limit,
-        "bytes of a form before its file": FormDecoder.fieldsLimitBytes,
+        "bytes of a form before its file": MultipartDecoder.maxFieldsBytes,
         "seconds of a presigned URL": Int(SigV4Claim.expiresLimitSeconds),
         "seconds that a clock may be off": Int(SigV4Rules().allowedSkew.components.seconds),
     ]
@@ -55,7 +56,7 @@ import Wire
         #expect(told == Set(Self.here.keys))
     }
 
-    /// 16 elements a part: number, tag, and more checksums than there are algorithms today.
+    /// 16 elements per part: number, ETag, and more checksums than there are algorithms today.
     @Test func `10,000 parts are completed, each with every checksum`() throws {
         let checksums = ChecksumAlgorithm.allCases.map { algorithm in
             let value = Base64.encode([UInt8](repeating: 7, count: algorithm.sizeBytes))
@@ -79,11 +80,11 @@ import Wire
         #expect(try DeleteDocument(body).items.allSatisfy { $0.object != nil })
     }
 
-    /// What fits into the 8 KB of headers that Amazon S3 takes: 481 names of two letters without a
+    /// What fits into the 8 KB of headers that Amazon S3 takes: 481 two-character names without a
     /// value, all signed.
     @Test func `metadata may have as many headers as fit`() throws {
-        let letters = "abcdefghijklmnopqrstuvwxyz0123456789"
-        let names = letters.flatMap { first in letters.map { "x-amz-meta-\(first)\($0)" } }
+        let alphabet = "abcdefghijklmnopqrstuvwxyz0123456789"
+        let names = alphabet.flatMap { first in alphabet.map { "x-amz-meta-\(first)\($0)" } }
             .prefix(481).sorted()
         let head = try #require(
             parsedHead(

@@ -29,7 +29,7 @@ import Testing
         return String(decoding: xml.bytes, as: UTF8.self)
     }
 
-    @Test func `the second form with encoded names, golden`() throws {
+    @Test func `ListObjectsV2 with encoded keys matches the golden response`() throws {
         let text = try Self.text(
             Self.page(),
             "list-type=2&prefix=&delimiter=%2F&encoding-type=url&max-keys=2&start-after=%20")
@@ -49,7 +49,7 @@ import Testing
                 """)
     }
 
-    @Test func `the first form, golden`() throws {
+    @Test func `ListObjects matches the golden response`() throws {
         let text = try Self.text(Self.page(), "delimiter=/&marker=a")
         #expect(
             text == """
@@ -66,7 +66,7 @@ import Testing
                 """)
     }
 
-    @Test func `the owner is told in the second form when it is asked for`() throws {
+    @Test func `ListObjectsV2 includes the owner only on request`() throws {
         #expect(!(try Self.text(Self.page(), "list-type=2").contains("<Owner>")))
         #expect(try Self.text(Self.page(), "list-type=2&fetch-owner=true").contains("<Owner>"))
     }
@@ -81,7 +81,7 @@ import Testing
         ("list-type=2&start-after=k&continuation-token=AQJwIHEv", .afterPrefix(Array("p q/".utf8))),
         ("marker=", .beginning),
         ("marker=k", .after(Array("k".utf8))),
-        // A marker that was a common prefix stands for everything below it.
+        // A marker that is a common prefix skips everything below it.
         ("marker=a/&delimiter=/", .afterPrefix(Array("a/".utf8))),
         ("marker=a/b&delimiter=/", .after(Array("a/b".utf8))),
         ("marker=a/&delimiter=/&prefix=a/", .after(Array("a/".utf8))),
@@ -95,22 +95,22 @@ import Testing
         "list-type=2&continuation-token=AQ", "list-type=2&continuation-token=AQNh",
         "prefix=%ff",
     ])
-    func `what cannot be understood is an invalid argument`(query: String) {
+    func `malformed parameters are invalid arguments`(query: String) {
         #expect(code { () throws(S3Refusal) in try Self.request(query) } == "InvalidArgument")
     }
 
-    @Test func `max-keys is bounded by a page`() throws {
+    @Test func `max-keys is clamped to the page size`() throws {
         #expect(try Self.request("max-keys=5000").maxKeys == 1_000)
         #expect(try Self.request("max-keys=0").maxKeys == 0)
     }
 
-    @Test func `a token comes back as what it was made of`() {
+    @Test func `continuation tokens round-trip`() {
         for start in [ListStart.after([0, 255, 7]), .afterPrefix(Array("a/b/".utf8))] {
             #expect(ContinuationToken.read(ContinuationToken.text(start)) == start)
         }
     }
 
-    @Test func `random tokens are read or refused`() {
+    @Test func `random tokens are parsed or refused`() {
         var random = SeededGenerator(seed: 5)
         for _ in 0..<5_000 {
             let bytes = (0..<Int.random(in: 0...40, using: &random)).map { _ in

@@ -7,13 +7,13 @@ import S3API
 import Testing
 
 /// The object of these vectors is 5 MiB of "a" and a second part "tail"; its checksums are what
-/// Amazon S3 answered for it.
+/// Amazon S3 returned for it.
 @Suite struct MultipartTests {
     private static let parts = [
         [UInt8](repeating: UInt8(ascii: "a"), count: 5 << 20), Array("tail".utf8),
     ]
 
-    @Test func `the entity tag of parts is the digest of their digests`() {
+    @Test func `a multipart ETag is the digest of the parts' digests`() {
         let tag = ComposedChecksum.etag(of: Self.parts.map { MD5.hash($0) })
         #expect(tag == "30dcfd3901d1c613b7fb532281748544-2")
     }
@@ -34,13 +34,13 @@ import Testing
     @Test(arguments: [
         (ChecksumAlgorithm.crc32, "cX+/tw=="), (.crc64nvme, "b4bnuwQ4s4A="),
     ])
-    func `the checksum of the whole follows from those of the parts`(
+    func `a full-object checksum is derived from those of the parts`(
         algorithm: ChecksumAlgorithm, expected: String
     ) throws {
         let parts = Self.parts.map {
             (value: BodyChecksum.of($0, algorithm), sizeBytes: UInt64($0.count))
         }
-        let checksum = try #require(JoinedChecksum.whole(of: parts, algorithm))
+        let checksum = try #require(CombinedChecksum.whole(of: parts, algorithm))
         #expect(Base64.encode(checksum.value) == expected)
         #expect(checksum.partCount == 0)
     }
@@ -59,17 +59,17 @@ import Testing
             let known = parts.map {
                 (value: BodyChecksum.of($0, algorithm), sizeBytes: UInt64($0.count))
             }
-            let whole = try #require(JoinedChecksum.whole(of: known, algorithm))
+            let whole = try #require(CombinedChecksum.whole(of: known, algorithm))
             #expect(whole.value == BodyChecksum.of(Array(parts.joined()), algorithm))
         }
     }
 
     @Test(arguments: [ChecksumAlgorithm.sha1, .sha256])
-    func `a digest of the whole does not follow from those of the parts`(
+    func `a full-object SHA digest can't be derived from those of the parts`(
         algorithm: ChecksumAlgorithm
     ) {
         let parts = [(value: BodyChecksum.of([1], algorithm), sizeBytes: UInt64(1))]
-        #expect(JoinedChecksum.whole(of: parts, algorithm) == nil)
+        #expect(CombinedChecksum.whole(of: parts, algorithm) == nil)
     }
 
     private static func document(_ parts: String) -> [UInt8] {
@@ -77,7 +77,7 @@ import Testing
     }
 
     @Test(arguments: ["\"abc\"", "&quot;abc&quot;", "abc", "&#34;abc&#34;"])
-    func `entity tags come with quotes, escaped quotes and without`(tag: String) throws {
+    func `ETags are accepted with quotes, escaped quotes or none`(tag: String) throws {
         let document = try CompleteDocument(
             Self.document("<Part><ETag>\(tag)</ETag><PartNumber>7</PartNumber></Part>"))
         #expect(document.parts.map(\.number.rawValue) == [7])
@@ -113,7 +113,7 @@ import Testing
                 + "<ChecksumCRC32>AA==</ChecksumCRC32></Part>", "InvalidRequest"
         ),
     ])
-    func `what is no list of parts is refused`(parts: String, code: String) {
+    func `an invalid list of parts is refused`(parts: String, code: String) {
         #expect {
             try CompleteDocument(Self.document(parts))
         } throws: { ($0 as? S3Refusal)?.code == code }

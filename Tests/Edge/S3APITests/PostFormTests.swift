@@ -24,13 +24,14 @@ import Testing
         return Array(text.utf8)
     }
 
-    private static func decoder(boundary: String = "xYz") throws -> FormDecoder {
+    private static func decoder(boundary: String = "xYz") throws -> MultipartDecoder {
         try #require(
-            FormDecoder(
-                contentType: Array("multipart/form-data; boundary=\(boundary)".utf8)[...]))
+            MultipartDecoder(
+                .formData, contentType: Array("multipart/form-data; boundary=\(boundary)".utf8)[...]
+            ))
     }
 
-    /// Gives its bytes in pieces of a size.
+    /// A body that returns its bytes in pieces of a fixed size.
     private final class Pieces: BodySource {
         private var rest: ArraySlice<UInt8>
         private let size: Int
@@ -51,7 +52,7 @@ import Testing
         _ body: [UInt8], pieces: Int, allowed: ClosedRange<UInt64> = 0...UInt64.max
     ) async throws -> (form: PostForm, file: [UInt8]) {
         let file = FormFile(Pieces(body, of: pieces), try self.decoder())
-        let form = try await file.readHeaders()
+        let form = try await file.readFields()
         file.allowed = allowed
         var bytes: [UInt8] = []
         while true {
@@ -67,8 +68,8 @@ import Testing
     }
 
     @Test(arguments: [1, 2, 3, 17, 100, 100_000])
-    func `fields and file come out however the bytes arrive`(pieces: Int) async throws {
-        // With what looks like a delimiter almost to its end.
+    func `fields and file are decoded however the input is split`(pieces: Int) async throws {
+        // The content includes a near-complete delimiter.
         let content = "line\r\n--xY\r\n--xYy\r\r\n\r\n-"
         let body = Self.body(
             [("key", "a/${filename}"), ("Empty", ""), ("x-amz-meta-ü", "grün")], file: content)
@@ -89,11 +90,11 @@ import Testing
     }
 
     @Test func `fields are bounded and the file is not`() async throws {
-        let long = String(repeating: "v", count: FormDecoder.fieldsLimitBytes)
+        let long = String(repeating: "v", count: MultipartDecoder.maxFieldsBytes)
         await #expect(throws: S3Refusal(.formFieldsTooLarge)) {
             try await Self.read(Self.body([("key", long)], file: ""), pieces: 1_000)
         }
-        let large = String(repeating: "f", count: 3 * FormDecoder.fieldsLimitBytes)
+        let large = String(repeating: "f", count: 3 * MultipartDecoder.maxFieldsBytes)
         let (_, file) = try await Self.read(Self.body([("key", "k")], file: large), pieces: 5_000)
         #expect(file.count == large.utf8.count)
         await #expect(throws: S3Refusal(.entityTooLarge)) {
@@ -104,7 +105,7 @@ import Testing
         }
     }
 
-    @Test func `random and mutated bodies are read or refused`() async throws {
+    @Test func `random and mutated bodies are parsed or refused`() async throws {
         var random = SeededGenerator(seed: 5)
         let good = Self.body([("key", "k"), ("policy", "p")], file: "content\r\n--x")
         for _ in 0..<1_000 {
@@ -131,8 +132,8 @@ import Testing
         ("multipart/form-data; boundary=", false),
         ("multipart/form-data; boundary=" + String(repeating: "b", count: 71), false),
     ])
-    func `a form is known by its content type`(type: String, isForm: Bool) {
-        #expect((FormDecoder(contentType: Array(type.utf8)[...]) != nil) == isForm)
+    func `a form is recognized by its content type`(type: String, isForm: Bool) {
+        #expect((MultipartDecoder(.formData, contentType: Array(type.utf8)[...]) != nil) == isForm)
     }
 
     // MARK: Fields
@@ -146,13 +147,13 @@ import Testing
     @Test(arguments: [
         ("a.txt", "a.txt"), ("C:\\folder\\a.txt", "a.txt"), ("/home/me/a.txt", "a.txt"), ("", ""),
     ])
-    func `the folders of a browser's machine are not part of the name`(
+    func `directories are stripped from the file name`(
         sent: String, name: String
     ) throws {
         #expect(try Self.form([], fileName: sent).fileName == name)
     }
 
-    @Test func `the form is stored as if it had been put`() throws {
+    @Test func `form fields are stored like the headers of a PUT`() throws {
         let form = try Self.form([
             ("key", "k"), ("Content-Type", "image/x"), ("x-amz-meta-colour", "green"),
             ("x-amz-date", "20130524T000000Z"), ("acl", "private"), ("x-ignore-me", "1"),
@@ -173,7 +174,7 @@ import Testing
                 == "InvalidArgument")
     }
 
-    @Test func `the browser is told what the form asks for`() throws {
+    @Test func `the form selects the success response`() throws {
         let key = try #require(ObjectKey("a b"))
         let bucket = try #require(BucketName("photos"))
         func success(_ fields: [(String, String)]) throws -> PostForm.Success {
@@ -224,7 +225,7 @@ import Testing
             ("", [("key", "a")], "AccessDenied"),
             ("", [("x-ignore-a", "1"), ("policy", "p"), ("x-amz-signature", "s")], nil),
             (#"{"acl": "private"}"#, [("x-amz-meta-a", "1")], "AccessDenied"),
-            // Documents that are none.
+            // Invalid policy documents.
             (#"["neq", "$key", "a"]"#, [], "InvalidPolicyDocument"),
             (#"["eq", "key", "a"]"#, [], "InvalidPolicyDocument"),
             (#"["eq", "$key"]"#, [], "InvalidPolicyDocument"),
@@ -238,7 +239,7 @@ import Testing
         #expect(Self.verdict(conditions, fields) == refusal)
     }
 
-    @Test func `a policy ends with its time and bounds the file`() throws {
+    @Test func `a policy expires and limits the file size`() throws {
         #expect(Self.verdict("", [], expiration: "2023-11-14T22:13:20Z") == nil)
         #expect(Self.verdict("", [], expiration: "2023-11-14T22:13:19.999Z") == "AccessDenied")
         for expiration in ["", "tomorrow", "2030-01-01", "2030-13-01T00:00:00Z"] {

@@ -36,7 +36,7 @@ import Testing
         return try PutRequest(head, payload: payload)
     }
 
-    @Test func `what is to be stored beside the bytes is taken from the head`() throws {
+    @Test func `object attributes are taken from the headers`() throws {
         let put = try Self.read([
             ("Content-Length", "11"), ("Content-Type", "text/plain"),
             ("Cache-Control", "max-age=60"), ("Content-Encoding", "aws-chunked, gzip"),
@@ -57,7 +57,7 @@ import Testing
         #expect(put.options.stated.sizeBytes == 11)
         #expect(put.options.stated.crc32 == [0x0d, 0x4a, 0x11, 0x85])
         #expect(put.options.stated.md5?.count == 16)
-        #expect(put.form == BodyForm())
+        #expect(put.form == BodyFormat())
     }
 
     @Test(arguments: [
@@ -73,7 +73,7 @@ import Testing
     }
 
     /// Some clients always send these.
-    @Test func `a field that is empty, or asks for what is so anyway, changes nothing`() throws {
+    @Test func `empty headers and default values are ignored`() throws {
         let headers = [
             ("x-amz-tagging", ""), ("x-amz-acl", ""), ("x-amz-grant-read", ""),
             ("x-amz-storage-class", ""), ("x-amz-website-redirect-location", ""),
@@ -97,13 +97,13 @@ import Testing
         #expect(put.options.attributes.metadata == [ObjectHeader(name: "a", value: "1,2")])
     }
 
-    @Test func `a write may want another object than the one with a tag`() throws {
+    @Test func `a write may require that an ETag doesn't match`() throws {
         let tag = try #require(ObjectETag("abc"))
         let put = try Self.read([("Content-Length", "0"), ("If-None-Match", "\"abc\"")])
         #expect(put.options.precondition == .differs(tag))
     }
 
-    @Test func `a tag is matched with and without its quotes`() throws {
+    @Test func `an ETag is matched with and without its quotes`() throws {
         let tag = try #require(ObjectETag("9e107d9d372bb6826bd81d3542a419d6"))
         for text in ["\"\(tag)\"", tag.text] {
             let put = try Self.read([("Content-Length", "0"), ("If-Match", text)])
@@ -137,14 +137,14 @@ import Testing
         ([("If-Match", "\"a")], "InvalidArgument"),
         ([("x-amz-meta-a", String(repeating: "x", count: 2_048))], "MetadataTooLarge"),
     ])
-    func `what would be stored as something else is refused`(
+    func `headers that can't be honored are refused`(
         headers: [(String, String)], expected: String
     ) {
         let length = headers.isEmpty ? [] : [("Content-Length", "1")]
         #expect(code { () throws(S3Refusal) in try Self.read(length + headers) } == expected)
     }
 
-    @Test func `an aws-chunked body has the length behind its encoding`() throws {
+    @Test func `an aws-chunked body has its decoded length`() throws {
         let put = try Self.read(
             [
                 ("Transfer-Encoding", "chunked"), ("x-amz-decoded-content-length", "18"),
@@ -167,7 +167,7 @@ import Testing
             } == "InvalidRequest")
     }
 
-    @Test func `two statements of one hash must agree`() throws {
+    @Test func `two declarations of the same hash must agree`() throws {
         let sum = "uU0nuZNNPgilLlLX2n2r+sSE7+N6U4DukIj3rOLvzek="
         let digest = try #require(Base64.decode(sum))
         let headers = [("Content-Length", "11"), ("x-amz-checksum-sha256", sum)]

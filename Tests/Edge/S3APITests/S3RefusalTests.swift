@@ -10,7 +10,7 @@ import Signing
 import Testing
 
 @Suite struct S3RefusalTests {
-    @Test func `every fault of access has its status and code`() throws {
+    @Test func `every access error has its status and code`() throws {
         let bucket = try #require(BucketName("photos"))
         let table: [(AccessError, Int, String)] = [
             (.noSuchBucket(bucket), 404, "NoSuchBucket"),
@@ -40,7 +40,7 @@ import Testing
         }
     }
 
-    @Test func `every refused signature has its status, code and facts`() {
+    @Test func `every refused signature has its status, code and details`() {
         let at = Timestamp(milliseconds: 1_369_353_600_000)
         let table: [(SigV4Refusal, Int, String, [String])] = [
             (.unknownAccessKey("AK"), 403, "InvalidAccessKeyId", ["AWSAccessKeyId"]),
@@ -63,20 +63,20 @@ import Testing
             (.notImplemented("x"), 501, "NotImplemented", []),
         ]
         for (refusal, status, code, details) in table {
-            let answer = S3Refusal(Refusal(of: refusal))
-            #expect(answer.status.rawValue == UInt16(status), "\(refusal)")
-            #expect(answer.code == code, "\(refusal)")
-            #expect(answer.details.map(\.name) == details, "\(refusal)")
+            let operation = S3Refusal(Refusal(of: refusal))
+            #expect(operation.status.rawValue == UInt16(status), "\(refusal)")
+            #expect(operation.code == code, "\(refusal)")
+            #expect(operation.details.map(\.name) == details, "\(refusal)")
         }
     }
 
-    @Test func `codes are told apart by their words`() {
+    @Test func `error codes are distinct`() {
         #expect(Set(S3ErrorCode.allCases.map(\.rawValue)).count == S3ErrorCode.allCases.count)
         #expect(S3ErrorCode.allCases.allSatisfy { $0.status.rawValue >= 400 })
     }
 
-    @Test func `what all doors refuse has one code of S3`() {
-        for kind in Refusal.Kind.allCases where kind != .ofProtocol {
+    @Test func `every shared kind of error has exactly one S3 code`() {
+        for kind in Refusal.Kind.allCases where kind != .protocolSpecific {
             #expect(S3ErrorCode.allCases.count { $0.kind == kind } == 1, "\(kind)")
             let refusal = S3Refusal(Refusal(kind))
             #expect(refusal.status == kind.status && refusal.message == kind.message)

@@ -95,13 +95,13 @@ import Testing
         ("PATCH", "/photos/a", "MethodNotAllowed"),
         ("OPTIONS", "*", "MethodNotAllowed"),
     ])
-    func `what is no operation of ours is refused by its name`(
+    func `unsupported operations are refused by name`(
         method: String, target: String, expected: String
     ) {
         #expect(code { () throws(S3Refusal) in try Self.read(method, target) } == expected)
     }
 
-    @Test func `a method that a resource does not take is refused with those that it takes`() {
+    @Test func `an unsupported method is refused with the allowed methods`() {
         do throws(S3Refusal) {
             _ = try Self.read("PATCH", "/photos/a")
             Issue.record("taken")
@@ -126,18 +126,18 @@ import Testing
     }
 
     @Test(arguments: ["", "uploadId=", "uploadId=-1"])
-    func `what names no upload names one that does not exist`(query: String) {
+    func `a malformed upload ID gets NoSuchUpload`(query: String) {
         #expect(
             code { () throws(S3Refusal) in try Self.query(query).uploadID() } == "NoSuchUpload")
     }
 
-    @Test func `a version that nobody could have made is an invalid argument`() {
+    @Test func `a malformed version ID is an invalid argument`() {
         #expect(
             code { () throws(S3Refusal) in try Self.query("versionId=7").version() }
                 == "InvalidArgument")
     }
 
-    @Test func `a key of 1024 bytes is taken and one of 1025 is not`() throws {
+    @Test func `a key of 1024 bytes is accepted and one of 1025 is not`() throws {
         let longest = String(repeating: "k", count: 1_024)
         _ = try Self.read("GET", "/photos/" + longest)
         #expect(
@@ -145,8 +145,8 @@ import Testing
                 == "KeyTooLongError")
     }
 
-    /// No target may stop the process, and none that is taken may reach outside its own words.
-    @Test func `random targets are read or refused`() {
+    /// No target may trap, or resolve to a bucket or key that it doesn't name.
+    @Test func `random targets are parsed or refused`() {
         var random = SeededGenerator(seed: 11)
         let pieces = [
             "/", "photos", "%2F", "%00", "?", "&", "=", "delete", "acl", "list-type=2", "%", "..",

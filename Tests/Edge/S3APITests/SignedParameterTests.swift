@@ -17,7 +17,7 @@ import Testing
         #expect(counted.headers.text("x-amz-checksum-crc32") == "AAAAAA==")
         #expect(counted.headers.count == head.headers.count + 3)
         #expect(Array(counted.path) == Array(head.path))
-        // They are no parameters any more, which a write would refuse.
+        // They are removed from the query, where a write would refuse them.
         let query = try S3Query(head.query, isPresigned: true)
         #expect(try S3Call(.put, path: head.path, query: query).route.name == "PutObject")
     }
@@ -31,14 +31,14 @@ import Testing
                 == "InvalidArgument")
     }
 
-    @Test func `a parameter cannot write headers of its own`() throws {
+    @Test func `a parameter cannot inject headers`() throws {
         let head = try #require(parsedHead("PUT", "/photos/a?x-amz-meta-a=b%0D%0AX%3A1"))
         #expect(
             code { () throws(Refusal) in try head.addingSignedParameters() }
                 == "InvalidArgument")
     }
 
-    @Test func `more parameters than a head has room for are refused`() throws {
+    @Test func `parameters beyond the header limit are refused`() throws {
         let long = String(repeating: "a", count: 15_000)
         let headers = (0..<5).map { ("b\($0)", String(repeating: "b", count: 10_000)) }
         let head = try #require(parsedHead("PUT", "/photos/a?x-amz-meta-a=\(long)", headers))

@@ -14,7 +14,7 @@ import Wire
         "<Tag><Key>\(key)</Key><Value>\(value)</Value></Tag>"
     }
 
-    @Test func `tags come back as they were set, from the document and from the bucket's row`()
+    @Test func `tags round-trip through XML and the stored form`()
         throws
     {
         let tags = TagSet([.init("team", "a & b"), .init("Größe", ""), .init("a", "<x>")])
@@ -36,7 +36,7 @@ import Wire
         #expect(code { () throws(S3Refusal) in try Self.read(tags) } == expected)
     }
 
-    @Test func `as many tags are taken as S3 allows, and as long`() throws {
+    @Test func `tags are accepted up to S3's limits`() throws {
         let longest = Self.tag(
             String(repeating: "ü", count: 128), String(repeating: "ü", count: 256))
         let set = try Self.read(longest + (1..<50).map { Self.tag("\($0)") }.joined())

@@ -18,12 +18,12 @@ import Testing
         ("null", VersionName.null), ("18000", number), ("7", nil), ("", nil), ("018000", nil),
         ("+18000", nil), ("1F8000", nil), ("NULL", nil),
     ])
-    func `a version is read by the one name that it has`(text: String, name: VersionName?) {
+    func `a version ID has one canonical form`(text: String, name: VersionName?) {
         #expect(VersionName(text) == name)
         if let name { #expect(name.text == text) }
     }
 
-    @Test func `a listing of versions, golden`() throws {
+    @Test func `ListObjectVersions matches the golden response`() throws {
         let key = try #require(ObjectKey("a b"))
         let object = ListedObject(
             key: key, version: VersionID(rawValue: 1), size: 43,
@@ -62,7 +62,7 @@ import Testing
     @Test(arguments: [
         "version-id-marker=null", "key-marker=a&version-id-marker=7", "max-keys=-1",
     ])
-    func `markers that mark nothing are invalid arguments`(query: String) {
+    func `invalid markers are invalid arguments`(query: String) {
         #expect(code { () throws(S3Refusal) in try Self.request(query) } == "InvalidArgument")
     }
 
@@ -70,7 +70,7 @@ import Testing
         ("<Status>Enabled</Status>", Versioning.enabled),
         ("<Status>Suspended</Status><MfaDelete>Disabled</MfaDelete>", .suspended),
     ])
-    func `a bucket is told what to do with old versions`(
+    func `a versioning configuration round-trips`(
         settings: String, versioning: Versioning
     ) throws {
         let text = "<VersioningConfiguration>\(settings)</VersioningConfiguration>"
@@ -93,13 +93,13 @@ import Testing
         "<Rule><ID>a</ID><Prefix/><Status>Enabled</Status>\(thirtyDays)</Rule>",
         "<Rule><Filter><Prefix></Prefix></Filter><Status>Enabled</Status>\(thirtyDays)</Rule>",
     ])
-    func `a bucket is told for how long to keep old versions`(rule: String) throws {
+    func `a lifecycle configuration sets the lifetime of old versions`(rule: String) throws {
         let month = Duration.seconds(30 * 86_400)
         #expect(try Self.lifetime(rule) == month)
         #expect(try LifecycleDocument.read(LifecycleDocument.text(month).bytes) == month)
     }
 
-    /// Nobody should count on a rule that is not carried out.
+    /// Clients must not rely on a rule that isn't enforced.
     @Test(arguments: [
         ("", "MalformedXML"),
         ("<Rule><Status>Disabled</Status>\(thirtyDays)</Rule>", "NotImplemented"),
@@ -131,7 +131,7 @@ import Testing
             "MalformedXML"
         ),
     ])
-    func `a rule that would not be carried out is refused`(rules: String, expected: String) {
+    func `an unimplemented lifecycle rule is refused`(rules: String, expected: String) {
         #expect(code { () throws(S3Refusal) in try Self.lifetime(rules) } == expected)
     }
 
@@ -143,7 +143,7 @@ import Testing
         ),
         ("<Versioning><Status>Enabled</Status></Versioning>", "MalformedXML"),
     ])
-    func `what says nothing of versions is refused`(text: String, expected: String) {
+    func `an invalid versioning configuration is refused`(text: String, expected: String) {
         #expect(
             code { () throws(S3Refusal) in try VersioningDocument.read(Array(text.utf8)) }
                 == expected)

@@ -1,15 +1,15 @@
 import Catalog
 import Gateway
 import IORuntime
-import SignedURLs
 import ObjectAccess
 import Primitives
+import SignedURLs
 import SimulatedRuntime
 import Synchronization
 import Testing
 
 struct LinkScopesTests {
-    /// Metadata with one bucket, that is silent now and then and counts the lists it gives.
+    /// Fake metadata for one bucket. It can be unavailable, and counts the lists that it returns.
     private final class Metadata: LinkScopeSource {
         struct State {
             var bucket: Bucket?
@@ -53,7 +53,7 @@ struct LinkScopesTests {
             throw .unavailable("no answer before the deadline")
         }
 
-        /// Withdraws links as a command with this version would.
+        /// Revokes links as a command with this version would.
         func revoke(_ numbers: [UInt64], version: UInt64) {
             self.state.withLock { state in
                 state.revoked = numbers.map { RevokedLink(expirySeconds: 9_999, number: $0) }
@@ -94,7 +94,7 @@ struct LinkScopesTests {
         simulator.discard()
     }
 
-    @Test func `the list is asked for when the bucket says that it is another, and never else`() {
+    @Test func `the revocation list is fetched only when its revision changes`() {
         self.run { metadata, scopes, loop in
             func scope() async throws -> LinkScope {
                 try await scopes.scope(of: Self.name, deadline: loop.now + .seconds(30))
@@ -117,7 +117,7 @@ struct LinkScopesTests {
         }
     }
 
-    @Test func `what was last heard counts while metadata is silent, and not for long`() {
+    @Test func `a stale scope is used briefly while metadata is unavailable`() {
         self.run { metadata, scopes, loop in
             _ = try await scopes.scope(of: Self.name, deadline: loop.now + .seconds(30))
             let heard = loop.now
@@ -127,17 +127,17 @@ struct LinkScopesTests {
                 do throws(AccessError) {
                     let began = loop.now
                     _ = try await scopes.scope(of: Self.name, deadline: began + .seconds(30))
-                    #expect(loop.now - began <= MetadataSilence.timeout)
+                    #expect(loop.now - began <= MetadataOutage.timeout)
                     lastAnswer = loop.now
                 } catch { #expect(error == .unavailable("no answer before the deadline")) }
                 try await loop.sleep(for: .milliseconds(100))
             }
             #expect(lastAnswer > heard)
-            #expect(lastAnswer - heard <= LinkScopes.lastAnswerLifetime)
+            #expect(lastAnswer - heard <= LinkScopes.maxStaleAge)
         }
     }
 
-    @Test func `a bucket that is gone opens nothing, whatever was heard before`() {
+    @Test func `a deleted bucket has no scope, even if one was cached`() {
         self.run { metadata, scopes, loop in
             _ = try await scopes.scope(of: Self.name, deadline: loop.now + .seconds(30))
             metadata.state.withLock { $0.bucket = nil }
@@ -150,7 +150,7 @@ struct LinkScopesTests {
 
     @Test(
         arguments: [
-            ("", LinkCall.make), ("expires-in=60", .make), ("revoke=link", .revokeLink),
+            ("", LinkOperation.create), ("expires-in=60", .create), ("revoke=link", .revokeLink),
             ("hf-policy=AA&revoke=all", .revokeAll), ("%72evoke=link", .revokeLink),
             ("check=link", .check),
             (
@@ -160,13 +160,13 @@ struct LinkScopesTests {
             ("revoke=", nil), ("revoke", nil), ("revoke=link&revoke=all", nil), ("revoke=key", nil),
             ("check=all", nil), ("check=link&revoke=link", nil), ("revoke=signed", nil),
             ("revoke=signed&number=x&until=9", nil), ("revoke=signed&number=1&until=", nil),
-        ] as [(String, LinkCall?)])
-    func `a post says whether it makes links, withdraws or checks them`(
-        query: String, expected: LinkCall?
+        ] as [(String, LinkOperation?)])
+    func `a POST's query selects creating, revoking or checking links`(
+        query: String, expected: LinkOperation?
     ) {
-        let read: LinkCall?
+        let read: LinkOperation?
         do throws(Refusal) {
-            read = try LinkCall(rawQuery: Array(query.utf8)[...])
+            read = try LinkOperation(rawQuery: Array(query.utf8)[...])
         } catch {
             #expect(error.kind == .invalidArgument)
             read = nil

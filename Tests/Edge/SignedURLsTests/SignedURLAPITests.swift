@@ -2,8 +2,8 @@ import Catalog
 import Formats
 import Gateway
 import HTTPSyntax
-import SignedURLs
 import Primitives
+import SignedURLs
 import Signing
 import Testing
 
@@ -36,7 +36,7 @@ import Testing
         #expect(wanted.path == .prefix(Array("photos/a/".utf8)))
     }
 
-    @Test func `a request for a link bounds when, from where, how much and which version`() throws {
+    @Test func `a request for a link can restrict time, network, size and version`() throws {
         let wanted = try Self.read(
             "photos/a", "expires-in=60&starts-in=30&network=10.0.0.0%2F8&methods=PUT&body-limit=5")
         #expect(wanted.startsSeconds == 30 && wanted.bodyLimitBytes == 5)
@@ -65,13 +65,13 @@ import Testing
         ("photos/%zz", "expires-in=60", "InvalidURI"),
         ("Ph/a", "expires-in=60", "InvalidBucketName"),
     ])
-    func `a request for a link that may not be is refused`(
+    func `an invalid request for a link is refused`(
         path: String, query: String, expected: String
     ) {
         #expect(Self.code { () throws(Refusal) in try Self.read(path, query) } == expected)
     }
 
-    @Test func `the answer is one line with the link and its end`() {
+    @Test func `the response is one line with the link and its expiry`() {
         let answer = SignedURLAPI.document(
             of: .exact(Array("photos/a b\"é.jpg".utf8)), query: "hf-policy=AA&hf-signature=BB",
             expirySeconds: 1_369_353_600)
@@ -82,7 +82,7 @@ import Testing
     }
 
     @Test(arguments: [(1_000, 60), (1_030, 60), (1_050, 50), (1_100, 0)] as [(Int64, Int64)])
-    func `a copy is fresh for a minute and never past the link's end`(
+    func `a response is cacheable for a minute and never past the link's expiry`(
         now: Int64, expected: Int64
     ) {
         let policy = LinkPolicy(
@@ -90,7 +90,7 @@ import Testing
             path: .exact(Array("photos/a".utf8)), notBeforeSeconds: 0, expirySeconds: 1_100,
             epochs: LinkEpochs(bucket: Epoch(0), creator: Epoch(0)))
         #expect(
-            SignedURLAPI.freshness(of: policy, Timestamp(milliseconds: now * 1_000))
+            SignedURLAPI.cacheControl(of: policy, Timestamp(milliseconds: now * 1_000))
                 == "private, max-age=\(expected)")
     }
 
@@ -121,10 +121,10 @@ import Testing
     @Test(arguments: [
         LinkRefusal.malformed, .unknownKey(LinkKeyID(7)), .badSignature,
         .notYetValid(fromSeconds: 1), .expired(atSeconds: 1), .wrongMethod, .wrongPath,
-        .wrongNetwork, .staleEpoch, .revoked, .unknownSigner("K"), .beyondGrant,
-        .unsoundPolicy(.noResource),
+        .wrongNetwork, .staleEpoch, .revoked, .unknownSigner("K"), .outsideGrant,
+        .invalidPolicy(.noResource),
     ])
-    func `every refused link is forbidden, and told why`(refusal: LinkRefusal) {
+    func `every refused link gets 403 with a reason`(refusal: LinkRefusal) {
         let answer = Refusal(of: refusal)
         #expect(answer.status == .forbidden)
         #expect(LinkErrorDocument.code(of: answer) == "AccessDenied")
@@ -132,7 +132,7 @@ import Testing
     }
 
     /// Clients of earlier releases read these bytes.
-    @Test func `an error document, golden`() {
+    @Test func `an error document matches the golden response`() {
         let id = RequestID(incarnation: 0xab, count: 31, node: NodeID(3))
         let document = LinkErrorDocument.write(
             Refusal(of: LinkRefusal.expired(atSeconds: 1_369_353_600)),
@@ -146,7 +146,7 @@ import Testing
                 """)
     }
 
-    @Test func `random requests are read or refused`() {
+    @Test func `random requests are parsed or refused`() {
         var random = SeededGenerator(seed: 4)
         let pieces = [
             "photos", "/", "%2e", "..", "expires-in=", "60", "&", "methods=", "GET", ",", "%",
@@ -160,7 +160,7 @@ import Testing
             }
             do throws(Refusal) {
                 let wanted = try Self.read(text(), "expires-in=60&" + text())
-                #expect(wanted.path.isSound)
+                #expect(wanted.path.isValid)
             } catch {
                 #expect(error.status == .badRequest)
             }

@@ -1,9 +1,9 @@
-import WebDAV
 import HTTPSyntax
 import Testing
+import WebDAV
 
 @Suite struct IfHeaderTests {
-    @Test func `the field If has lists of conditions`() throws {
+    @Test func `the If header is parsed into lists of conditions`() throws {
         let field = try #require(
             IfHeader("(<urn:a> [\"t\"]) (Not <DAV:no-lock>) <http://h/x> ([W/\"u\"])"))
         let (strong, weak) = (try #require(ETag("t")), try #require(ETag("u", isWeak: true)))
@@ -13,7 +13,7 @@ import Testing
                     resource: nil,
                     conditions: [
                         IfHeader.Condition(state: .token("urn:a"), isNegated: false),
-                        IfHeader.Condition(state: .tag(strong), isNegated: false),
+                        IfHeader.Condition(state: .etag(strong), isNegated: false),
                     ]),
                 IfHeader.List(
                     resource: nil,
@@ -22,13 +22,13 @@ import Testing
                     ]),
                 IfHeader.List(
                     resource: "http://h/x",
-                    conditions: [IfHeader.Condition(state: .tag(weak), isNegated: false)]),
+                    conditions: [IfHeader.Condition(state: .etag(weak), isNegated: false)]),
             ])
         #expect(field.tokens == ["urn:a", "DAV:no-lock"])
     }
 
     @Test(arguments: ["", "()", "(<a>", "<a>", "(a)", "(Not)", "(<a>) x", "([\"])", "(["])
-    func `a malformed field If is refused`(text: String) {
+    func `a malformed If header is refused`(text: String) {
         #expect(IfHeader(text) == nil)
     }
 }

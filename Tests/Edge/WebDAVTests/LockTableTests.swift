@@ -1,7 +1,7 @@
 import Catalog
-import WebDAV
 import Primitives
 import Testing
+import WebDAV
 import Wire
 
 @Suite struct LockTableTests {
@@ -15,8 +15,9 @@ import Wire
         DAVLock(
             token: token, user: try #require(UserName(user)),
             drive: try #require(BucketName("ada")),
-            ancestors: ancestors.map(ItemNumber.init(rawValue:)), isDeep: isDeep, isShared: isShared,
-            owner: "", ends: Self.start + .seconds(60))
+            ancestors: ancestors.map(ItemNumber.init(rawValue:)), isDeep: isDeep,
+            isShared: isShared,
+            owner: "", expires: Self.start + .seconds(60))
     }
 
     /// Whether the second lock is possible beside the first.
@@ -31,7 +32,7 @@ import Wire
             ([1, 2, 3], false, [1, 2], false, true),
             ([1, 2, 3], false, [1, 2], true, false),
         ] as [([UInt64], Bool, [UInt64], Bool, Bool)])
-    func `an exclusive lock keeps others away`(
+    func `an exclusive lock conflicts with all overlapping locks`(
         first: [UInt64], isDeep: Bool, second: [UInt64], secondIsDeep: Bool, isPossible: Bool
     ) throws {
         let one = try self.lock("a", on: first, isDeep: isDeep)
@@ -48,21 +49,21 @@ import Wire
         return locks.map { table.insert($0.lock, at: $0.time) }
     }
 
-    @Test func `shared locks are possible together, and with no exclusive one`() throws {
+    @Test func `shared locks coexist with each other but not with an exclusive one`() throws {
         let shared = try ["a", "b"].map { try self.lock($0, on: [1, 2], isShared: true) }
         let exclusive = try self.lock("c", on: [1, 2])
         #expect(
             self.granted((shared + [exclusive]).map { ($0, Self.start) }) == [true, true, false])
     }
 
-    @Test func `only the user who made a lock can renew it, and not after its end`() throws {
+    @Test func `only a lock's holder can renew it, and only before it expires`() throws {
         var table = LockTable()
         let lock = try self.lock("a", on: [1, 2])
         _ = table.insert(lock, at: Self.start)
         let end = Self.start + .seconds(90)
         let carl = try #require(UserName("carl"))
         let renewed = [(carl, Self.start), (lock.user, Self.start), (lock.user, end)].map {
-            table.renew("a", of: $0, seconds: 90, at: $1)?.ends
+            table.renew("a", of: $0, seconds: 90, at: $1)?.expires
         }
         #expect(renewed == [nil, end, nil])
     }
@@ -72,45 +73,45 @@ import Wire
         let lock = try self.lock("a", on: [1, 2])
         _ = table.insert(lock, at: Self.start)
         let renewed = table.renew("a", of: lock.user, seconds: 2, at: Self.start)
-        #expect(renewed?.ends == lock.ends)
+        #expect(renewed?.expires == lock.expires)
     }
 
-    @Test func `edges understand each other's locks`() throws {
+    @Test func `lock messages round-trip`() throws {
         let lock = try self.lock("a", on: [1, 2], isDeep: true, isShared: true)
         var table = LockTable()
         table.learn(lock, at: Self.start)
         let moved = table.place("a", at: [.root])
-        let all: [LockNews] = [
-            .held(try #require(moved)), .ended(token: "a", expires: lock.ends),
+        let all: [LockMessage] = [
+            .held(try #require(moved)), .ended(token: "a", expires: lock.expires),
             .digest(table.digest(at: Self.start), since: Timestamp(milliseconds: 7)),
         ]
-        for news in all {
-            #expect(try LockNews(decoding: news.encoded) == news)
+        for update in all {
+            #expect(try LockMessage(decoding: update.encoded) == update)
         }
     }
 
-    @Test func `an edge that is late to tell of a lock doesn't bring it back`() throws {
+    @Test func `a late message doesn't revive a released lock`() throws {
         var table = LockTable()
         let lock = try self.lock("a", on: [1, 2])
         table.learn(lock, at: Self.start)
         #expect(table.all(at: Self.start) == [lock])
-        table.remove("a", expires: lock.ends)
+        table.remove("a", expires: lock.expires)
         table.learn(lock, at: Self.start)
         let isBack = table.insert(lock, at: Self.start)
         #expect(!isBack)
         #expect(table.all(at: Self.start).isEmpty)
     }
 
-    @Test func `a lock stays ended however many have ended before`() throws {
+    @Test func `a lock stays released however many were released before`() throws {
         var table = LockTable()
         for number in 0..<12_000 { table.remove("old \(number)", expires: Self.start) }
         let lock = try self.lock("a", on: [1, 2])
-        table.remove("a", expires: lock.ends)
+        table.remove("a", expires: lock.expires)
         table.learn(lock, at: Self.start)
         #expect(table.all(at: Self.start).isEmpty)
     }
 
-    @Test func `a token says what is locked`() throws {
+    @Test func `a token encodes what is locked`() throws {
         let time = Timestamp(milliseconds: 1_700_000_000_500)
         for (isDeep, isShared) in [(false, false), (true, false), (false, true), (true, true)] {
             let token = LockToken(

@@ -1,10 +1,10 @@
 import Catalog
-import WebDAV
 import IORuntime
 import Primitives
 import SimulatedRuntime
 import Synchronization
 import Testing
+import WebDAV
 
 /// Edges that receive each other's messages at once, or never while the network is down.
 private final class Edges: Sendable {
@@ -83,7 +83,7 @@ private final class Edges: Sendable {
             token: token.text, user: user,
             drive: try #require(BucketName("ada")), ancestors: Array(Self.ancestors[..<2]),
             isDeep: true, isShared: false, owner: "",
-            ends: environment.now + .seconds(600))
+            expires: environment.now + .seconds(600))
     }
 
     private static func known(to locks: Locks) -> [String] {
@@ -101,7 +101,7 @@ private final class Edges: Sendable {
         }
     }
 
-    @Test func `an edge that was cut off learns which locks have begun and ended`() {
+    @Test func `an edge that was cut off learns which locks were taken and released`() {
         self.run(edges: 3) { edges, loop in
             try await edges.begin(on: loop)
             let old = try Self.lock(of: "ada", at: edges[0])
@@ -129,7 +129,8 @@ private final class Edges: Sendable {
             }
             let latest = edges[active].with { $0.all(at: $1) }
             #expect(
-                latest.allSatisfy { $0.ends > lock.ends } && latest.map(\.ancestors) == [Self.ancestors]
+                latest.allSatisfy { $0.expires > lock.expires }
+                    && latest.map(\.ancestors) == [Self.ancestors]
             )
             try await loop.sleep(for: .seconds(5))
             for edge in 0..<2 { #expect(edges[edge].with { $0.all(at: $1) } == latest) }
@@ -148,7 +149,7 @@ private final class Edges: Sendable {
         }
     }
 
-    @Test func `an expired lock stays so while edges restart one after the other`() {
+    @Test func `an expired lock stays expired while edges restart one after the other`() {
         self.run(edges: 2) { edges, loop in
             try await edges.begin(on: loop)
             let lock = try Self.lock(of: "ada", at: edges[0])
@@ -157,7 +158,7 @@ private final class Edges: Sendable {
             for edge in 0..<2 {
                 edges.restart(edge, on: loop)
                 try await loop.sleep(for: .seconds(5))
-                edges[edge].takeUp(lock.token, of: lock.user, on: Self.ancestors, in: lock.drive)
+                edges[edge].recover(lock.token, of: lock.user, on: Self.ancestors, in: lock.drive)
                 #expect(Self.known(to: edges[edge]).isEmpty)
             }
         }
@@ -172,20 +173,20 @@ private final class Edges: Sendable {
             #expect(Self.known(to: edges[0]).isEmpty)
             // Others can read tokens, too.
             let carl = try #require(UserName("carl"))
-            edges[0].takeUp(lock.token, of: carl, on: Self.ancestors, in: lock.drive)
+            edges[0].recover(lock.token, of: carl, on: Self.ancestors, in: lock.drive)
             #expect(Self.known(to: edges[0]).isEmpty)
-            // The lock holds for everything in the folder.
-            edges[0].takeUp(lock.token, of: lock.user, on: Self.ancestors, in: lock.drive)
+            // The lock covers everything in the folder.
+            edges[0].recover(lock.token, of: lock.user, on: Self.ancestors, in: lock.drive)
             #expect(Self.known(to: edges[0]) == [lock.token])
             #expect(!edges[0].insert(try Self.lock(of: "carl", at: edges[0])))
-            // Once given up, it stays so.
+            // A released lock isn't recovered.
             edges[0].remove(lock.token)
-            edges[0].takeUp(lock.token, of: lock.user, on: Self.ancestors, in: lock.drive)
+            edges[0].recover(lock.token, of: lock.user, on: Self.ancestors, in: lock.drive)
             #expect(Self.known(to: edges[0]).isEmpty)
         }
     }
 
-    @Test func `a lock is not taken up where somebody else has one by now`() {
+    @Test func `a lock is not recovered if another user has locked the item since`() {
         self.run(edges: 1) { edges, loop in
             let old = try Self.lock(of: "ada", at: edges[0])
             #expect(edges[0].insert(old))
@@ -193,7 +194,7 @@ private final class Edges: Sendable {
             edges.restart(0, on: loop)
             let new = try Self.lock(of: "carl", at: edges[0])
             #expect(edges[0].insert(new))
-            edges[0].takeUp(old.token, of: old.user, on: Self.ancestors, in: old.drive)
+            edges[0].recover(old.token, of: old.user, on: Self.ancestors, in: old.drive)
             #expect(Self.known(to: edges[0]) == [new.token])
         }
     }

@@ -1,8 +1,8 @@
 import Catalog
-import WebDAV
 import DriveAccess
 import Primitives
 import Testing
+import WebDAV
 
 @Suite struct MountTests {
     private static func item(_ drive: String, _ number: UInt64 = 5) throws -> DriveItem {
@@ -28,7 +28,7 @@ import Testing
             .map(\.name.description)
     }
 
-    @Test func `items of one name get different ones, and say whose they are`() throws {
+    @Test func `mounts of the same name get distinct names that include the owner`() throws {
         let wanted = [
             try Self.wanted("Plans", of: "anna"), try Self.wanted("PLANS", of: "carl"),
             try Self.wanted("plans", of: "carl", 6),
@@ -42,17 +42,17 @@ import Testing
         #expect(Self.names([wanted[0]], taken: ["plans (anna)"]) == ["Plans (anna 2)"])
     }
 
-    @Test func `a name stays until an own item gets it`() throws {
+    @Test func `a mount keeps its name until one of the user's items takes it`() throws {
         let wanted = [try Self.wanted("Plans", of: "anna"), try Self.wanted("Plans", of: "carl")]
         let first = MountPlan.mounts(for: wanted, after: Self.table([]), taken: [])
-        // The other share has ended.
+        // The other share was removed.
         let second = MountPlan.mounts(for: [wanted[1]], after: Self.table(first), taken: [])
         #expect(second == [first[1]])
         let hidden = Self.table(first, hidden: [wanted[0].item])
         #expect(Self.names(wanted, after: hidden) == ["Plans (carl)", "Plans (anna 2)"])
     }
 
-    @Test func `no item gets the name of a share that has ended`() throws {
+    @Test func `the name of a removed share is not reused`() throws {
         let (old, new) = (
             try Self.wanted("Plans", of: "anna"), try Self.wanted("plans", of: "anna", 6)
         )
@@ -64,7 +64,7 @@ import Testing
         #expect(Self.names([old, new], after: after) == ["Plans (anna 2)", "plans (anna 3)"])
     }
 
-    @Test func `a long part behind a dot leaves room to tell two files apart`() throws {
+    @Test func `two files with a very long extension get distinct names`() throws {
         let name = "a." + String(repeating: "x", count: 253)
         let wanted = [
             try Self.wanted(name, of: "anna", isFolder: false),
@@ -75,7 +75,7 @@ import Testing
             names[0].hasSuffix("x (anna)") && names[1].hasSuffix("x (carl)") && names.count == 2)
     }
 
-    @Test func `long names are shortened, and names that can't be have another one`() throws {
+    @Test func `long names are shortened and invalid names are replaced`() throws {
         let long = try Self.wanted(String(repeating: "ä", count: 127) + "b", of: "anna")
         #expect(Self.names([long])[0].hasSuffix("ä (anna)"))
         #expect(Self.names([try Self.wanted("..", of: "anna")]) == ["Shared (anna)"])
@@ -84,18 +84,20 @@ import Testing
     @Test(arguments: [
         ("Work (carl)", true), ("a (carl 2).txt", true), ("Work", false), ("Work (carla)", false),
     ])
-    func `a new name must say whose the item is`(name: String, isAllowed: Bool) throws {
+    func `a mount's new name must include the owner`(name: String, isAllowed: Bool) throws {
         let mount = MountedItem(
             try Self.item("carl"), named: try #require(ItemName("Plans (carl)")), from: .share)
         #expect(mount.mayBeNamed(try #require(ItemName(name))) == isAllowed)
     }
 
-    @Test func `a path leads into the mount that has its first name`() throws {
+    @Test func `a path resolves into the mount that its first segment names`() throws {
         let anna = try #require(UserName("anna"))
         let mount = MountedItem(
             try Self.item("carl"), named: try #require(ItemName("Plans")), from: .share)
         func path(_ text: String) throws -> DAVPath {
-            try DAVPath(Array(text.utf8)[...], for: anna).entering([mount])
+            try DAVPath(segments: DAVPath.segments(of: Array(text.utf8)[...]), for: anna).entering([
+                mount
+            ])
         }
         let inside = try path("/remote.php/webdav/plans/a")
         let name = try #require(ItemName("a"))
@@ -107,7 +109,7 @@ import Testing
         }
     }
 
-    @Test func `numbers of files lead back to their drives`() throws {
+    @Test func `file IDs map back to their drives`() throws {
         let (own, other) = (try Self.item("anna"), try Self.item("carl"))
         let ids = [own, other].map { SyncID($0.number, in: $0.drive, isOwn: $0 == own) }
         #expect(ids[0].text == "00000005ocanna" && ids[0].number == 5)

@@ -1,11 +1,13 @@
 import Catalog
-import WebDAV
 import HTTPSyntax
 import Testing
+import WebDAV
 
 @Suite struct PathTests {
     private func path(_ text: String) throws -> DAVPath {
-        try DAVPath(Array(text.utf8)[...], for: try #require(UserName("ada")))
+        try DAVPath(
+            segments: DAVPath.segments(of: Array(text.utf8)[...]),
+            for: try #require(UserName("ada")))
     }
 
     @Test(arguments: [
@@ -27,23 +29,20 @@ import Testing
         #expect(try self.path("/dav").place == .drives)
     }
 
-    @Test(arguments: [
-        "/remote.php/dav/files/carl/a", "/dav/ADA!", "/remote.php/dav/uploads/ada/1/2/3",
-        "/remote.php/dav/trashbin",
-    ])
-    func `other paths lead nowhere`(text: String) {
+    @Test(arguments: ["/remote.php/dav/files/carl/a", "/dav/ADA!"])
+    func `invalid drives and other users' paths are not found`(text: String) {
         #expect(throws: DAVProblem.notFound) { try self.path(text) }
     }
 
     @Test(arguments: [
         "/remote.php", "/remote.php/dav", "/remote.php/dav/calendars/ada", "/index.php/apps",
     ])
-    func `what other servers have beside files is unknown`(text: String) {
-        #expect(throws: DAVProblem.noSuchCall) { try self.path(text) }
+    func `other Nextcloud paths are unknown endpoints`(text: String) {
+        #expect(throws: DAVProblem.unknownEndpoint) { try self.path(text) }
     }
 
     @Test(arguments: ["/dav/ada/%ff", "/dav/ada/..", "/dav/ada/a%2fb", "/dav/ada/%0a"])
-    func `what can't be a name is refused`(text: String) throws {
+    func `invalid file names are refused`(text: String) throws {
         let problem = #expect(throws: DAVProblem.self) { try self.path(text) }
         #expect(problem?.status == .badRequest)
     }

@@ -1,6 +1,9 @@
 """A cluster of real processes on loopback, and a client of its files API."""
 
+import base64
 import contextlib
+import functools
+import hmac
 import http.client
 import json
 import os
@@ -33,6 +36,13 @@ def unique(prefix):
     return f"{prefix}-{secrets.token_hex(3)}"
 
 
+def totp(secret):
+    """The current code of an authenticator app (RFC 6238)."""
+    digest = hmac.digest(base64.b32decode(secret), (int(time.time()) // 30).to_bytes(8, "big"), "sha1")
+    offset = digest[-1] & 15
+    return f"{(int.from_bytes(digest[offset:offset + 4], 'big') & 0x7fffffff) % 1_000_000:06}"
+
+
 def free_base_port():
     """A base port, below the ephemeral range, at which all listeners of nine nodes are free."""
     for _ in range(50):
@@ -45,9 +55,9 @@ def free_base_port():
 
 
 class Cluster:
-    """Creates and starts the nodes on entry, and kills them on exit. Nodes are numbered from 1.
+    """Starts the nodes on entry, and kills them on exit. Nodes are numbered from 1.
 
-    `edges` has the `host:port` of each node's HTTP listener, and `env` the variables for clients.
+    The cluster is created first unless the directory already has one.
     """
 
     def __init__(self, directory, nodes=5, node_options=()):
@@ -57,12 +67,8 @@ class Cluster:
         self.processes = {}
 
     def __enter__(self):
-        subprocess.run(
-            [PROGRAM, "init", "--dir", self.directory, "--nodes", str(len(self.nodes)),
-             "--base-port", str(free_base_port())], check=True, stdout=subprocess.DEVNULL, timeout=60)
-        words = shlex.split((self.directory / "env").read_text(), comments=True)
-        self.env = os.environ | dict(word.split("=", 1) for word in words if "=" in word)
-        self.edges = [self.setting(node, "edge") for node in self.nodes]
+        if not (self.directory / "node-1").exists():
+            self.admin("init", "--nodes", str(len(self.nodes)), "--base-port", str(free_base_port()))
         try:
             self.start(*self.nodes)
         except BaseException:
@@ -76,6 +82,21 @@ class Cluster:
             process.wait()
         for node in self.nodes:
             shutil.rmtree(self.directory / f"node-{node}/data", ignore_errors=True)
+
+    @functools.cached_property
+    def edges(self):
+        """The `host:port` of each node's HTTP listener."""
+        return [self.setting(node, "edge") for node in self.nodes]
+
+    @functools.cached_property
+    def env(self):
+        """This process's environment, plus the edges, first access key and CA file that clients need."""
+        words = shlex.split((self.directory / "env").read_text(), comments=True)
+        return os.environ | dict(word.split("=", 1) for word in words if "=" in word)
+
+    def url(self, edge, scheme="http"):
+        """The base URL of an edge, by its index in `edges`."""
+        return f"{scheme}://{self.setting(edge + 1, 'edge' if scheme == 'http' else 'https')}"
 
     def setting(self, node, name):
         """A value from the node's `node.conf`, such as the address of `https` or `admin`."""

@@ -1,80 +1,92 @@
-"""A connection to an edge that a test can break, for the scripts of this folder."""
+"""A TCP proxy in front of an edge, with which a test stalls, cuts, delays or rewrites requests."""
 
+import contextlib
+import math
 import socket
 import threading
 
 
 class WeakLine:
-    """Carries a number of bytes to a server. Then everything stands still until it is cut or mended."""
+    """Listens at `address` and forwards to `server` (`host:port`). Use it in a `with` statement.
 
-    def __init__(self, server, limit_bytes):
+    After `limit_bytes` from clients, uploads stall until `cut` or `restore`. Small requests still pass.
+    """
+
+    def __init__(self, server, limit_bytes=math.inf):
         self.server = server
         self.state = threading.Condition()
         self.left_bytes = limit_bytes
         self.is_cut = False
         self.sockets = []
-        self.traps = {}
+        self.hooks = {}  # The beginning of a request -> what to run before it is forwarded.
         self.replacements = {}  # Bytes that a client sends -> those that the server gets.
         self.listener = socket.create_server(("127.0.0.1", 0))
-        # What the system keeps for the server counts as sent for the client. Large buffers would take whole chunks.
+        # A client counts buffered bytes as sent, and a large buffer would swallow whole chunks.
         self.listener.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
         self.address = "127.0.0.1:%d" % self.listener.getsockname()[1]
+        self.url = f"http://{self.address}"
         threading.Thread(target=self.accept, daemon=True).start()
 
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.cut()
+        close(self.listener)
+
     def cut(self):
-        """Ends all connections, and new ones at once."""
+        """Closes all connections, and new ones as soon as they arrive."""
         with self.state:
             self.is_cut = True
             self.state.notify_all()
-            for end in self.sockets:
-                close(end)
-            self.sockets.clear()
+            while self.sockets:
+                close(self.sockets.pop())
 
-    def mend(self, limit_bytes):
+    def restore(self, limit_bytes=math.inf):
+        """Forwards traffic again, up to a new limit."""
         with self.state:
             self.is_cut = False
             self.left_bytes = limit_bytes
             self.state.notify_all()
 
-    def before(self, start, action):
-        """Holds back the next request that begins with these bytes, until an action is done."""
-        self.traps[start] = action
+    def before(self, prefix, action):
+        """Holds back the next request that begins with the bytes `prefix` until `action` has run."""
+        self.hooks[prefix] = action
 
     def accept(self):
-        while True:
-            client, _ = self.listener.accept()
-            with self.state:
-                if self.is_cut:
-                    close(client)
-                    continue
-                host, port = self.server.split(":")
-                server = socket.create_connection((host, int(port)))
-                self.sockets += [client, server]
-            for source, target, counts in ((client, server, True), (server, client, False)):
-                threading.Thread(target=self.carry, args=(source, target, counts), daemon=True).start()
-
-    def carry(self, source, target, counts):
-        try:
-            while some := source.recv(1 << 16):
+        with contextlib.suppress(OSError):
+            while True:
+                client, _ = self.listener.accept()
                 with self.state:
-                    for start in [start for start in self.traps if some.startswith(start)]:
-                        self.traps.pop(start)()
-                    # Small requests always pass.
-                    while counts and len(some) > 1 << 13 and self.left_bytes <= 0 and not self.is_cut:
-                        self.state.wait()
-                    self.left_bytes -= len(some) if counts else 0
-                for old, new in self.replacements.items() if counts else ():
-                    some = some.replace(old, new)
-                target.sendall(some)
-        except OSError:
-            pass
-        close(source)
-        close(target)
+                    if self.is_cut:
+                        close(client)
+                        continue
+                    server = socket.create_connection(self.server.split(":"))
+                    self.sockets += [client, server]
+                for arguments in (client, server, self.intercept), (server, client, bytes):
+                    threading.Thread(target=forward, args=arguments, daemon=True).start()
+
+    def intercept(self, data):
+        """Applies hooks, the limit and replacements to bytes from a client."""
+        with self.state:
+            for prefix in [prefix for prefix in self.hooks if data.startswith(prefix)]:
+                self.hooks.pop(prefix)()
+            self.state.wait_for(lambda: len(data) <= 1 << 13 or self.left_bytes > 0 or self.is_cut)
+            self.left_bytes -= len(data)
+        for old, new in self.replacements.items():
+            data = data.replace(old, new)
+        return data
 
 
-def close(end):
-    try:
-        end.shutdown(socket.SHUT_RDWR)
-    except OSError:
-        pass
-    end.close()
+def forward(source, target, transform):
+    with contextlib.suppress(OSError):
+        while data := source.recv(1 << 16):
+            target.sendall(transform(data))
+    close(source)
+    close(target)
+
+
+def close(connection):
+    with contextlib.suppress(OSError):
+        connection.shutdown(socket.SHUT_RDWR)
+    connection.close()

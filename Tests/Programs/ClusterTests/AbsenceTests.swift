@@ -5,13 +5,13 @@ import Primitives
 import Testing
 
 extension ClusterTests {
-    @Test func `a node that was away for longer than the logs reach is given a state under load`()
+    @Test func `a node that lags beyond the log retention gets a snapshot under load`()
         async throws
     {
-        try await withCluster(arguments: ["--log-kept-mib", "1"]) { fixture in
+        try await withCluster(arguments: ["--raft-retention-mib", "1"]) { fixture in
             let (cluster, away) = (fixture.cluster, NodeID(5))
             let others = cluster.nodes.filter { $0 != away }
-            // In metadata, all of one group, and more than twice what its log keeps.
+            // Inline objects in one group, totalling more than twice its log retention.
             let objects = KnownObjects(on: cluster, "absent", buckets: 1, sizeBytes: 8_000)
             try await objects.makeBuckets()
             try await cluster.kill([away])
@@ -28,7 +28,7 @@ extension ClusterTests {
                 away, say: "holdfast_snapshots_installed_total", above: 0)
             try await written
 
-            // Two of the five, so that no write is acknowledged without the one that was away.
+            // With two of five down, every write needs the node that was offline.
             try await cluster.kill([NodeID(1), NodeID(2)])
             try await objects.write(20)
             try await objects.compareAll(through: [NodeID(3), NodeID(4), away])

@@ -1,4 +1,3 @@
-import Checkout
 import ChaosKit
 import FileClient
 import Foundation
@@ -6,6 +5,7 @@ import HTTPSyntax
 import HTTPTransport
 import IORuntime
 import Primitives
+import TestSupport
 import Testing
 
 extension ClusterTests {
@@ -32,7 +32,7 @@ extension ClusterTests {
             let query = try #require(link.target.firstIndex(of: "?"))
             let otherQuery = try #require(otherLink.target.firstIndex(of: "?"))
             let tampered = [
-                // Another object under this link's signature.
+                // Another object with this link's signature.
                 String(otherLink.target[..<otherQuery]) + link.target[query...],
                 String(link.target[..<query]),
                 String(link.target.dropLast()),
@@ -46,7 +46,8 @@ extension ClusterTests {
         }
     }
 
-    /// Several ranges of what a link gives come as several parts, across the borders of frames.
+    /// Checks that a request for several ranges returns several parts, also across frame
+    /// boundaries.
     private static func expectRanges(
         of target: String, _ content: [UInt8], _ fixture: ClusterFixture
     ) async throws {
@@ -65,15 +66,15 @@ extension ClusterTests {
         }
         #expect(answer.body.count > expected.count)
 
-        // HEAD tells what GET would, byte for byte but for what is of one answer alone.
+        // HEAD returns the same headers as GET, except those that vary per response.
         let whole = try await fixture.fetch(target, from: edge)
         let head = try await fixture.fetch(target, from: edge, method: .head)
         #expect(head.status == whole.status && head.body.isEmpty)
-        #expect(Self.lasting(head.headers) == Self.lasting(whole.headers))
+        #expect(Self.stableHeaders(head.headers) == Self.stableHeaders(whole.headers))
     }
 
-    /// The fields that do not differ from one answer to the next.
-    private static func lasting(_ headers: Headers) -> [String] {
+    /// Returns the headers that don't vary between responses.
+    private static func stableHeaders(_ headers: Headers) -> [String] {
         (0..<headers.count).map {
             String(decoding: headers.name(at: $0), as: UTF8.self) + ": "
                 + String(decoding: headers.value(at: $0), as: UTF8.self)
@@ -82,8 +83,7 @@ extension ClusterTests {
         }
     }
 
-    /// The same text with another hexadecimal or Base64 digit at its end, such that the bits that
-    /// count differ.
+    /// Changes the second-to-last character, because the last Base64 digit may have unused bits.
     private static func changingLast(_ text: String) -> String {
         let last = text.index(before: text.endIndex)
         let before = text.index(before: last)
@@ -91,7 +91,7 @@ extension ClusterTests {
         return String(text[..<before]) + String(other) + String(text[last])
     }
 
-    @Test func `folders go in and come out by the command line`() async throws {
+    @Test func `the command line uploads and downloads folders`() async throws {
         let files = try RealFiles(limitBytes: 20 << 20, perSize: 6)
         try await withCluster { fixture in
             let source = fixture.directory + "/source"
@@ -115,7 +115,8 @@ extension ClusterTests {
                 _ = try await fixture.holdfast(["get", "--quiet", "folders/nothing-here", target])
             }
 
-            // A name that is not UTF-8 is no key: it is told of, and the others are stored.
+            // A name that isn't UTF-8 can't be a key. It is reported, and the other files are
+            // uploaded.
             let odd = fixture.directory + "/odd"
             let script = """
                 mkdir "$1" && printf 1 >"$1/good" && printf 2 >"$1/"$'bad\\xff'
@@ -123,12 +124,13 @@ extension ClusterTests {
                 "$2" cat folders/odd/good | "$2" put --quiet - folders/piped.txt
                 "$2" stat folders/piped.txt
                 """
-            let said = try await fixture.run(
+            let output = try await fixture.run(
                 "bash", ["-c", script, "-", odd, fixture.cluster.plan.program])
-            #expect(said.contains("bad\u{FFFD}: its name cannot be a key (it is not UTF-8)"))
-            #expect(said.contains("status 3\n"))
+            #expect(output.contains("bad\u{FFFD}: file name is not valid UTF-8"))
+            #expect(output.contains("status 3\n"))
             #expect(
-                said.contains("size") && said.contains("1 bytes") && said.contains("text/plain"))
+                output.contains("size") && output.contains("1 bytes")
+                    && output.contains("text/plain"))
         }
     }
 
@@ -149,16 +151,16 @@ extension ClusterTests {
             do {
                 let up = try await script("up", "--nodes", "3", "--base-port", "\(base)")
                 #expect(up.contains("nodes 1 2 3 are ready"))
-                #expect(up.contains("by a signed link: equal"))
+                #expect(up.contains("by a signed link: identical"))
                 #expect(try await script("status").contains("node 3  ready"))
                 #expect(try await script("kill", "2").contains("sent KILL to node 2"))
                 await #expect(throws: TestError.self) { try await script("status") }
                 #expect(try await script("start", "2").contains("node 2 is ready"))
                 #expect(try await script("up", "--no-demo").contains("nodes 1 2 3 are ready"))
-                #expect(try await script("down", "--wipe").contains("all nodes have ended"))
+                #expect(try await script("down", "--wipe").contains("all nodes are stopped"))
                 #expect(!FileManager.default.fileExists(atPath: directory))
 
-                // Of machines that are each other's neighbours, every one has its own address.
+                // With several hosts, each node gets its own address.
                 let hosts = "10.0.0.1,10.0.0.2,10.0.0.3"
                 _ = try await fixture.holdfast(
                     ["init", "--dir", directory, "--nodes", "3", "--host", hosts])
@@ -174,7 +176,7 @@ extension ClusterTests {
 }
 
 extension ClusterFixture {
-    /// What anybody gets who asks an edge for a target, without a key.
+    /// Sends an unauthenticated request to an edge.
     func fetch(
         _ target: String, from edge: EdgeAddress, _ headers: HeaderBlock = HeaderBlock(),
         method: HTTPSyntax.Method = .get

@@ -5,21 +5,21 @@ import IORuntime
 import Primitives
 import Testing
 
-/// Everything that one test of real processes needs.
+/// A cluster of real processes for one test.
 struct ClusterFixture: Sendable {
     let cluster: ProcessCluster
     let environment: RealEnvironment
-    /// For the test's own files; removed at its end.
+    /// A scratch directory that is deleted after the test.
     let directory: String
 
     var client: FileClient { self.cluster.client() }
 
-    /// Runs the program as a user would, with the cluster's variables; the standard output.
+    /// Runs `holdfast` with the cluster's variables, and returns its standard output.
     func holdfast(_ arguments: [String]) async throws -> String {
         try await self.run(self.cluster.plan.program, arguments)
     }
 
-    /// Runs a program to its end; a failure fails the test with what it has said.
+    /// Runs a program and returns its standard output. Throws with all its output if it fails.
     func run(_ program: String, _ arguments: [String]) async throws -> String {
         var variables = ProgramEnvironment.variables
         variables.merge(self.cluster.variables.all) { $1 }
@@ -29,7 +29,7 @@ struct ClusterFixture: Sendable {
                 output: .captured(limitBytes: 1 << 20), errors: .captured(limitBytes: 1 << 20)))
         guard let status = await process.exitStatus(by: self.environment.now + .seconds(240)) else {
             process.send(.kill)
-            throw TestError("\(program) \(arguments) does not end")
+            throw TestError("\(program) \(arguments) timed out")
         }
         let errors = String(decoding: await process.capturedErrors(), as: UTF8.self)
         let output = String(decoding: await process.capturedOutput(), as: UTF8.self)
@@ -45,15 +45,15 @@ struct TestError: Error, CustomStringConvertible {
     init(_ description: String) { self.description = description }
 }
 
-/// Runs `body`, on a loop, beside a cluster of five processes that all take part, and ends each of
-/// them at the end, however that comes. The logs of the nodes go into the message of a failure.
+/// Starts a five-node cluster, runs `body` on an event loop, and always kills the nodes afterwards.
+/// If `body` throws, the end of each node's log is recorded.
 ///
-/// - Parameter arguments: given to each node.
+/// - Parameter arguments: Extra arguments for every node.
 func withCluster(
     arguments: [String] = [],
     _ body: @escaping @Sendable (ClusterFixture) async throws -> Void
 ) async throws {
-    let program = try #require(HoldfastProgram.besideThisOne)
+    let program = try #require(HoldfastProgram.path)
     try #require(
         FileManager.default.isExecutableFile(atPath: program),
         "\(program) is not built: run the tests by ops/check, or build the product holdfast first")
@@ -67,7 +67,7 @@ func withCluster(
     plan.nodeArguments = arguments
     let checked = plan
     try await on(environment.loops[0]) {
-        let cluster = try await ProcessCluster.make(checked, in: environment)
+        let cluster = try await ProcessCluster.create(checked, in: environment)
         do {
             try await cluster.startAll()
             try environment.files.makeDirectory(directory + "/work")
@@ -85,7 +85,7 @@ func withCluster(
     }
 }
 
-/// Runs `body` as a task of `loop`, and returns what it returns.
+/// Runs `body` as a task on `loop`.
 private func on<Value: Sendable>(
     _ loop: any EventLoop, _ body: @escaping @Sendable () async throws -> Value
 ) async throws -> Value {

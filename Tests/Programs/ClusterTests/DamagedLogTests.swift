@@ -6,10 +6,10 @@ import Primitives
 import Testing
 
 extension ClusterTests {
-    /// What `Sources/Design/failure.md` says about damaged logs, with the files of real stores: a bad
-    /// block of a table is made good by the leader; a log file with a bad middle is not opened; one
-    /// that is cut goes back in time, which somebody else has to notice. Three of five nodes at the
-    /// end, the one that recovered among them, have all that was acknowledged.
+    /// Checks `Sources/Design/failure.md` against real RocksDB files. A corrupt table block is
+    /// repaired from the leader. A write-ahead log with a corrupt middle isn't opened. A truncated
+    /// one loses entries silently, which another node must detect. Finally, the three remaining
+    /// nodes, including the recovered one, have all acknowledged writes.
     @Test func `nodes with damaged Raft logs recover, or refuse and say so`() async throws {
         try await withCluster { fixture in
             let damage = LogDamage(fixture)
@@ -17,12 +17,12 @@ extension ClusterTests {
 
             try await damage.flipByteInTable(of: NodeID(3))
             try await fixture.cluster.start(NodeID(3))
-            try await damage.untilWhole(NodeID(3))
-            let said = try damage.log(of: NodeID(3))
-            #expect(said.contains("the disk did not give back what it held"))
+            try await damage.untilRecovered(NodeID(3))
+            let output = try damage.log(of: NodeID(3))
+            #expect(output.contains("found a damaged replica at startup"))
             #expect(
-                said.contains("nothing is lost: the log now begins behind")
-                    || said.contains("the log is whole again"))
+                output.contains("nothing is lost: the log now starts after")
+                    || output.contains("Raft log recovered"))
 
             try await damage.flipByteInLogFile(of: NodeID(5))
             try await fixture.cluster.start(NodeID(5))
@@ -39,14 +39,14 @@ extension ClusterTests {
     }
 }
 
-/// Damages the Raft logs of nodes that do not run.
+/// Corrupts the Raft logs of stopped nodes.
 private struct LogDamage: Sendable {
     private static let batch = 32
     private static let maxTries = 10
     private static let timeout: Duration = .seconds(90)
 
     private let cluster: ProcessCluster
-    /// Their names stand in the log as they are.
+    /// Objects whose keys appear verbatim in the log.
     let objects: KnownObjects
 
     private var loop: any EventLoop { self.cluster.loop }
@@ -61,8 +61,8 @@ private struct LogDamage: Sendable {
         try String(contentsOfFile: self.cluster.directory(of: node) + "/log", encoding: .utf8)
     }
 
-    /// Waits until a node takes part and lacks no entry.
-    func untilWhole(_ node: NodeID) async throws {
+    /// Waits until a node is ready and has recovered all its entries.
+    func untilRecovered(_ node: NodeID) async throws {
         try await self.cluster.awaitReady([node])
         try await self.until(node, "recover") { $0.recovering == nil }
     }
@@ -80,36 +80,36 @@ private struct LogDamage: Sendable {
         }
     }
 
-    /// A node that may have forgotten a vote does not start again, and says what to do.
+    /// Checks that a node that may have lost a vote refuses to start, and says what to do.
     func expectRefusal(of node: NodeID) async throws {
-        let status = try await self.cluster.awaitEnd(node, within: Self.timeout)
+        let status = try await self.cluster.awaitExit(node, within: Self.timeout)
         #expect(status == .exited(1))
-        let said = await self.cluster.logTail(of: node)
-        #expect(said.contains("holdfast node remove"), "\(said)")
+        let output = await self.cluster.logTail(of: node)
+        #expect(output.contains("holdfast node remove"), "\(output)")
     }
 
     // MARK: - Damage
 
-    /// Kills a node, and flips a byte of an entry that rests in a table.
+    /// Kills a node, and corrupts an entry in an SST file.
     func flipByteInTable(of node: NodeID) async throws {
         for _ in 0..<Self.maxTries {
             try await self.objects.write(Self.batch)
             try await self.cluster.kill([node])
-            // A start brings into tables what the log file has.
+            // A restart flushes the write-ahead log into SST files.
             try await self.cluster.start(node)
             try await self.cluster.awaitReady([node])
             try await self.cluster.kill([node])
             for path in try self.files(of: node, ending: ".sst") {
                 if try self.flip(in: path) { return }
             }
-            // The state was made durable just now, and the entries are needed no more.
+            // The log was just truncated, so no entry is left. Try again.
             try await self.cluster.start(node)
             try await self.cluster.awaitReady([node])
         }
-        throw TestError("no entry rests in a table")
+        throw TestError("no entry found in a table")
     }
 
-    /// Kills a node, and flips a byte of an entry that its log file holds, with others behind it.
+    /// Kills a node, and corrupts an entry in the middle of its write-ahead log.
     func flipByteInLogFile(of node: NodeID) async throws {
         for _ in 0..<Self.maxTries {
             try await self.objects.write(Self.batch)
@@ -122,24 +122,24 @@ private struct LogDamage: Sendable {
             try await self.cluster.start(node)
             try await self.cluster.awaitReady([node])
         }
-        throw TestError("no entry rests in the log file")
+        throw TestError("no entry found in the log file")
     }
 
-    /// Kills a node, cuts its log file before the last batch of entries, and starts it. Returns how
-    /// it ends.
+    /// Kills a node, truncates its write-ahead log before the last batch, restarts it, and returns
+    /// its exit status.
     ///
-    /// Only a *witness* can notice the cut: another node that has received the node's
-    /// acknowledgement of these entries as the leader of their group, and still leads in that term.
+    /// Only a *witness* can detect the truncation: another node that received the acknowledgement
+    /// of these entries as their group's leader, and still leads in that term.
     func cutLogFile(of node: NodeID) async throws -> ChildProcess.ExitStatus {
         for _ in 0..<Self.maxTries {
             let count = await self.objects.count
             let witnesses = await self.leadersOfObjects(besides: node)
             try await self.objects.write(Self.batch)
-            // A majority without this node is enough for the writes, so it may be behind.
+            // The writes only needed a majority, so this node may lag.
             try await self.untilCaughtUp(node)
             try await self.cluster.kill([node])
             let path = try self.files(of: node, ending: ".log").last
-            // A node that leads every group has no witness. Its restart gives the groups to others.
+            // A node that leads every group has no witness. Its restart moves the leaderships.
             let isCut = try !witnesses.isEmpty && self.cut(path, holding: count)
             try await self.cluster.start(node)
             guard isCut else {
@@ -151,7 +151,7 @@ private struct LogDamage: Sendable {
         throw TestError("no log file could be cut under leaders that stay")
     }
 
-    /// Waits until a node has applied what is committed now. It has acknowledged these entries then.
+    /// Waits until a node has applied, and therefore acknowledged, everything committed so far.
     private func untilCaughtUp(_ node: NodeID) async throws {
         let commits = Dictionary(
             await self.groups(of: self.cluster.nodes).map { ($0.group, $0.commit) },
@@ -159,8 +159,8 @@ private struct LogDamage: Sendable {
         try await self.until(node, "catch up") { $0.applied >= commits[$0.group, default: 0] }
     }
 
-    /// How a node ended. Nil if all groups of the witnesses have gone on to later terms, because a
-    /// new leader does not know what the node had.
+    /// Returns a node's exit status, or `nil` if all witnesses' groups have moved to later terms,
+    /// since a new leader doesn't know what the node had acknowledged.
     private func end(
         of node: NodeID, noticedBy witnesses: [NodeStatus.Group]
     ) async throws -> ChildProcess.ExitStatus? {
@@ -178,30 +178,30 @@ private struct LogDamage: Sendable {
     }
 
     private func endSoon(of node: NodeID) async -> ChildProcess.ExitStatus? {
-        do { return try await self.cluster.awaitEnd(node, within: .milliseconds(200)) } catch {
+        do { return try await self.cluster.awaitExit(node, within: .milliseconds(200)) } catch {
             return nil
         }
     }
 
-    /// The groups that other nodes lead, without the system group, which has no objects.
+    /// Returns the data groups that other nodes lead.
     private func leadersOfObjects(besides node: NodeID) async -> [NodeStatus.Group] {
         await self.groups(of: self.cluster.nodes.filter { $0 != node })
             .filter { $0.role == "leader" && GroupID($0.group) != .system }
     }
 
-    /// The replicas of those nodes that answer.
+    /// Returns the replicas of those nodes that respond.
     private func groups(of nodes: [NodeID]) async -> [NodeStatus.Group] {
         await self.cluster.statuses(of: nodes).flatMap { $0?.groups ?? [] }
     }
 
-    /// The files of a node's Raft log that end so, by age.
+    /// Returns the files of a node's Raft log with the given suffix, oldest first.
     private func files(of node: NodeID, ending suffix: String) throws -> [String] {
         let directory = self.cluster.directory(of: node) + "/data/meta/raft"
         return try FileManager.default.contentsOfDirectory(atPath: directory)
             .filter { $0.hasSuffix(suffix) }.sorted().map { directory + "/" + $0 }
     }
 
-    /// Flips a bit of the first name that a file holds; false where it holds none.
+    /// Flips a bit in the first object key in a file. Returns `false` if there is none.
     private func flip(in path: String) throws -> Bool {
         var bytes = try Data(contentsOf: URL(fileURLWithPath: path))
         guard let place = bytes.range(of: Data("damaged-object-".utf8)) else { return false }
@@ -210,7 +210,7 @@ private struct LogDamage: Sendable {
         return true
     }
 
-    /// Cuts a file before the first of the objects from this number on; false where it holds none.
+    /// Truncates a file before the batch that starts at `first`. Returns `false` if it isn't there.
     private func cut(_ path: String?, holding first: Int) throws -> Bool {
         guard let path else { return false }
         let bytes = try Data(contentsOf: URL(fileURLWithPath: path))

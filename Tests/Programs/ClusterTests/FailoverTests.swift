@@ -3,35 +3,35 @@ import Primitives
 import Testing
 
 extension ClusterTests {
-    /// The small form of `chaos/failover`. How long it takes is not this machine's to promise: other
-    /// tests share its processors and its disk.
-    @Test func `writes go on behind a leader that is killed, and behind one that stands still`()
+    /// A short run of `chaos/failover`. It doesn't check recovery times, because other tests share
+    /// the processors and the disk.
+    @Test func `writes resume after a leader is killed or paused`()
         async throws
     {
         try await withCluster { fixture in
             let plan = Failover.Plan(kills: 2, pauses: 1)
             let report = try await Failover(plan, on: fixture.cluster, report: { _ in }).run()
-            #expect(report.outages.map(\.blow) == [.killed, .killed, .paused])
+            #expect(report.outages.map(\.fault) == [.killed, .killed, .paused])
             #expect(report.outages.allSatisfy { $0.recovery != nil && !$0.ledGroups.isEmpty })
         }
     }
 }
 
-/// The judge of failovers, judged.
+/// Tests of the criteria by which failover runs pass or fail.
 @Suite struct FailoverReportTests {
     private static func report(
-        _ blow: Failover.Blow, _ milliseconds: [Int?]
+        _ fault: Failover.Fault, _ milliseconds: [Int?]
     ) -> FailoverReport {
         FailoverReport(
             outages: milliseconds.map { span in
                 Failover.Outage(
-                    blow: blow, node: NodeID(1), ledGroups: [1],
+                    fault: fault, node: NodeID(1), ledGroups: [1],
                     recovery: span.map { .milliseconds($0) })
             })
     }
 
     @Test(arguments: [
-        (Failover.Blow.killed, [100, 200, 2_900], true),
+        (Failover.Fault.killed, [100, 200, 2_900], true),
         (.killed, [100, 1_000, 1_100], false),
         (.killed, [100, 200, 3_000], false),
         (.killed, [100, 200, nil], false),
@@ -39,13 +39,13 @@ extension ClusterTests {
         (.paused, [1_500, 2_000, 2_100], false),
         (.paused, [], true),
     ])
-    func `the median and the 99th percentile each have a bar, and never is too late`(
-        blow: Failover.Blow, spans: [Int?], holds: Bool
+    func `the median and the 99th percentile have limits, and no recovery fails`(
+        fault: Failover.Fault, spans: [Int?], passed: Bool
     ) {
-        #expect(Self.report(blow, spans).holds == holds)
+        #expect(Self.report(fault, spans).passed == passed)
     }
 
-    @Test func `a percentile is the least value that so many do not exceed`() {
+    @Test func `percentiles use the nearest rank`() {
         let spans = (1...50).map { Duration.milliseconds($0) }.shuffled()
         #expect(FailoverReport.quantile(50, of: spans) == .milliseconds(25))
         #expect(FailoverReport.quantile(99, of: spans) == .milliseconds(50))

@@ -5,7 +5,7 @@ import Primitives
 import Testing
 
 extension ClusterTests {
-    @Test func `an owner's key opens that owner's buckets alone, until it is taken away`()
+    @Test func `an access key opens only its owner's buckets, until it is revoked`()
         async throws
     {
         try await withCluster { fixture in
@@ -14,18 +14,18 @@ extension ClusterTests {
             let file = fixture.directory + "/secret"
             try Data(secret.utf8).write(to: URL(fileURLWithPath: file))
             let asBob = ["--key", id, "--secret-file", file]
-            let letter = fixture.directory + "/letter"
-            try Data("a letter".utf8).write(to: URL(fileURLWithPath: letter))
+            let note = fixture.directory + "/note"
+            try Data("a note".utf8).write(to: URL(fileURLWithPath: note))
 
-            _ = try await fixture.holdfast(["put", letter, "bobs/"] + asBob)
-            #expect(try await fixture.holdfast(["cat", "bobs/letter"] + asBob) == "a letter")
+            _ = try await fixture.holdfast(["put", note, "bobs/"] + asBob)
+            #expect(try await fixture.holdfast(["cat", "bobs/note"] + asBob) == "a note")
             await #expect(throws: TestError.self, "it is bob's") {
-                _ = try await fixture.holdfast(["cat", "bobs/letter"])
+                _ = try await fixture.holdfast(["cat", "bobs/note"])
             }
             #expect(try await fixture.key(["list"]).contains("\(id)  access key of bob, active\n"))
 
             func opens(_ edge: String) async throws -> Bool {
-                try await fixture.succeeds(["cat", "bobs/letter", "--edges", edge] + asBob)
+                try await fixture.succeeds(["cat", "bobs/note", "--edges", edge] + asBob)
             }
             _ = try await fixture.key(["disable", id])
             for edge in fixture.edges { try await fixture.until { try await !opens(edge) } }
@@ -37,43 +37,43 @@ extension ClusterTests {
         }
     }
 
-    @Test func `links are shown, revoked one by one, and end with the key that signed them`()
+    @Test func `links can be shown and revoked, singly or with their signing key`()
         async throws
     {
         try await withCluster { fixture in
-            let letter = fixture.directory + "/letter"
-            try Data("a letter".utf8).write(to: URL(fileURLWithPath: letter))
-            _ = try await fixture.holdfast(["put", letter, "letters/"])
-            let first = try await fixture.link(["letters/letter", "--expires", "1h"])
-            let other = try await fixture.link(["create", "letters/", "--prefix", "--current"])
+            let note = fixture.directory + "/note"
+            try Data("a note".utf8).write(to: URL(fileURLWithPath: note))
+            _ = try await fixture.holdfast(["put", note, "notes/"])
+            let first = try await fixture.link(["notes/note", "--expires", "1h"])
+            let other = try await fixture.link(["create", "notes/", "--prefix", "--current"])
             #expect(other == nil, "a folder has no version")
             let second = try await fixture.link(
-                ["create", "letters/letter", "--current", "--network", "127.0.0.0/8"])
+                ["create", "notes/note", "--current", "--network", "127.0.0.0/8"])
 
             let shown = try await fixture.holdfast(["link", "show", try #require(first)])
-            #expect(shown.hasPrefix("opens    letters/letter\nallows   read\nuntil    20"))
-            #expect(shown.hasSuffix("holds    yes\n"))
+            #expect(shown.hasPrefix("target   notes/note\nallows   read\nexpires  20"))
+            #expect(shown.hasSuffix("valid    yes\n"))
             let old = try #require(first)
             let pinned = try #require(second)
-            #expect(try await fixture.holds(pinned))
+            #expect(try await fixture.isValid(pinned))
 
-            #expect(try await fixture.key(["rotate-links"]).hasPrefix("key 2 signs links"))
-            let young = try #require(try await fixture.link(["letters/letter"]))
+            #expect(try await fixture.key(["rotate-links"]).hasPrefix("created link signing key 2"))
+            let recent = try #require(try await fixture.link(["notes/note"]))
             for edge in fixture.edges {
-                #expect(try await fixture.holds(young, "--edges", edge), "\(edge)")
+                #expect(try await fixture.isValid(recent, "--edges", edge), "\(edge)")
             }
-            #expect(try await fixture.holds(old))
+            #expect(try await fixture.isValid(old))
             _ = try await fixture.holdfast(["link", "revoke", pinned])
             _ = try await fixture.key(["revoke", "1"])
             await #expect(throws: TestError.self, "no other key would sign links") {
                 _ = try await fixture.key(["revoke", "2"])
             }
-            try await fixture.until { try await !fixture.holds(pinned) }
-            try await fixture.until { try await !fixture.holds(old) }
-            #expect(try await fixture.holds(young))
+            try await fixture.until { try await !fixture.isValid(pinned) }
+            try await fixture.until { try await !fixture.isValid(old) }
+            #expect(try await fixture.isValid(recent))
 
-            _ = try await fixture.holdfast(["link", "revoke", "--all", "letters"])
-            try await fixture.until { try await !fixture.holds(young) }
+            _ = try await fixture.holdfast(["link", "revoke", "--all", "notes"])
+            try await fixture.until { try await !fixture.isValid(recent) }
         }
     }
 }
@@ -87,7 +87,7 @@ extension ClusterFixture {
         try await self.holdfast(["key"] + words + ["--dir", self.cluster.plan.directory])
     }
 
-    /// Nil where no link is made.
+    /// Creates a link and returns its URL, or `nil` if the command fails.
     fileprivate func link(_ words: [String]) async throws -> String? {
         do {
             return try await self.holdfast(["link"] + words).split(separator: "\n").first.map(
@@ -95,12 +95,12 @@ extension ClusterFixture {
         } catch is TestError { return nil }
     }
 
-    /// By the status of `holdfast link show`, which says that somebody has no right to something.
-    fileprivate func holds(_ url: String, _ words: String...) async throws -> Bool {
+    /// Whether `holdfast link show` accepts the link.
+    fileprivate func isValid(_ url: String, _ words: String...) async throws -> Bool {
         try await self.succeeds(["link", "show", url] + words)
     }
 
-    /// False where the program ends with the status of a lack of rights.
+    /// Runs `holdfast`, and returns `false` if it exits with "permission denied".
     fileprivate func succeeds(_ words: [String]) async throws -> Bool {
         do {
             _ = try await self.holdfast(words)
@@ -111,11 +111,11 @@ extension ClusterFixture {
         }
     }
 
-    /// Waits for what comes about soon, for a minute at most.
-    fileprivate func until(_ isSo: () async throws -> Bool) async throws {
+    /// Polls a condition for up to a minute.
+    fileprivate func until(_ condition: () async throws -> Bool) async throws {
         let end = self.environment.now + .seconds(60)
-        while try await !isSo() {
-            guard self.environment.now < end else { throw TestError("it never came about") }
+        while try await !condition() {
+            guard self.environment.now < end else { throw TestError("timed out") }
             try await self.environment.loops[0].sleep(for: .milliseconds(100))
         }
     }

@@ -4,8 +4,7 @@ import IORuntime
 import Primitives
 import Testing
 
-/// Small objects that rest in metadata, in buckets of all groups or of one, each written once: what
-/// was acknowledged, and must be there.
+/// A set of small inline objects, each written once, that can later be verified.
 actor KnownObjects {
     private static let writers = 4
 
@@ -21,8 +20,8 @@ actor KnownObjects {
     private(set) var count = 0
 
     /// - Parameters:
-    ///   - name: begins the names of buckets and objects.
-    ///   - buckets: one in each of so many equal ranges of slots.
+    ///   - name: The prefix of bucket names and keys.
+    ///   - buckets: The number of buckets, spread evenly over the slots.
     init(on cluster: ProcessCluster, _ name: String, buckets: Int, sizeBytes: Int) {
         self.cluster = cluster
         self.loop = cluster.loop
@@ -36,7 +35,7 @@ actor KnownObjects {
         for bucket in self.buckets { try await self.client.objects.ensureBucket(bucket) }
     }
 
-    /// The key of an object, which no other's begins with.
+    /// Returns an object's key, which is never a prefix of another key.
     nonisolated func key(_ number: Int) -> String { "\(self.name)-object-\(number)." }
 
     private nonisolated func object(_ number: Int) -> RemotePath {
@@ -47,7 +46,7 @@ actor KnownObjects {
         SeededContent(seed: UInt64(number), sizeBytes: self.sizeBytes)
     }
 
-    /// Writes so many more, and returns when all are acknowledged.
+    /// Writes more objects, and returns when all are acknowledged.
     func write(_ more: Int) async throws {
         let numbers = self.count..<self.count + more
         try await withThrowingTaskGroup(of: Void.self) { group in
@@ -64,7 +63,7 @@ actor KnownObjects {
         self.count += more
     }
 
-    /// Reads all of them through the edges of the nodes, each through one, by turns.
+    /// Reads and verifies every object, round-robin through the edges of `nodes`.
     func compareAll(through nodes: [NodeID]) async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
             let count = self.count

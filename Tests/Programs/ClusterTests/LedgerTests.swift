@@ -3,7 +3,7 @@ import FileClient
 import IORuntime
 import Testing
 
-/// The judge of real clusters, judged: it must see what is wrong, and only that.
+/// Tests of the checker for real clusters: it must report every violation, and nothing else.
 @Suite struct LedgerTests {
     private static let object = RemotePath(bucket: "bucket", key: "key")
     private static let first = SeededContent(seed: 1, sizeBytes: 100)
@@ -35,60 +35,60 @@ import Testing
         return ledger
     }
 
-    /// The verdict on an object that is read as `content` after the steps.
+    /// Returns the verdict on reading `bytes` after the steps.
     private static func verdict(_ steps: [Step], read bytes: [UInt8]?) -> WriteLedger.Verdict {
         let ledger = Self.ledger(steps)
-        return ledger.judge(Self.object, read: bytes, since: ledger.readFloor(Self.object))
+        return ledger.check(Self.object, read: bytes, since: ledger.readFloor(Self.object))
     }
 
     @Test func `what was acknowledged last must be read`() {
         let steps: [Step] = [.acknowledged(Self.first), .acknowledged(Self.second)]
-        #expect(Self.verdict(steps, read: Self.second.bytes) == .right)
-        #expect(Self.verdict(steps, read: Self.first.bytes) == .outdated)
+        #expect(Self.verdict(steps, read: Self.second.bytes) == .correct)
+        #expect(Self.verdict(steps, read: Self.first.bytes) == .stale)
         #expect(Self.verdict(steps, read: nil) == .lost)
-        #expect(Self.verdict(steps, read: [1, 2, 3]) == .foreign)
+        #expect(Self.verdict(steps, read: [1, 2, 3]) == .corrupt)
     }
 
     @Test func `one flipped bit is foreign`() {
         var bytes = Self.first.bytes
         bytes[99] ^= 0x80
-        #expect(Self.verdict([.acknowledged(Self.first)], read: bytes) == .foreign)
+        #expect(Self.verdict([.acknowledged(Self.first)], read: bytes) == .corrupt)
     }
 
-    @Test func `a write of unknown outcome may be seen or not, and what was before it not lost`() {
+    @Test func `a write of unknown outcome is optional, but earlier data must stay`() {
         let steps: [Step] = [.acknowledged(Self.first), .unknown(Self.second)]
-        #expect(Self.verdict(steps, read: Self.first.bytes) == .right)
-        #expect(Self.verdict(steps, read: Self.second.bytes) == .right)
+        #expect(Self.verdict(steps, read: Self.first.bytes) == .correct)
+        #expect(Self.verdict(steps, read: Self.second.bytes) == .correct)
         #expect(Self.verdict(steps, read: nil) == .lost)
     }
 
-    @Test func `a write that nobody heard must not be seen`() {
+    @Test func `a write that was never sent must not be visible`() {
         let steps: [Step] = [.acknowledged(Self.first), .unsent(Self.second)]
-        #expect(Self.verdict(steps, read: Self.first.bytes) == .right)
-        #expect(Self.verdict(steps, read: Self.second.bytes) == .foreign)
+        #expect(Self.verdict(steps, read: Self.first.bytes) == .correct)
+        #expect(Self.verdict(steps, read: Self.second.bytes) == .corrupt)
     }
 
-    @Test func `an object that was removed is gone, and stays so`() {
+    @Test func `a deleted object must stay deleted`() {
         let steps: [Step] = [.acknowledged(Self.first), .acknowledged(nil)]
-        #expect(Self.verdict(steps, read: nil) == .right)
-        #expect(Self.verdict(steps, read: Self.first.bytes) == .outdated)
+        #expect(Self.verdict(steps, read: nil) == .correct)
+        #expect(Self.verdict(steps, read: Self.first.bytes) == .stale)
     }
 
     @Test func `an object that was never acknowledged may be missing`() {
-        #expect(Self.verdict([.unknown(Self.first)], read: nil) == .right)
-        #expect(Self.verdict([.pending(Self.first)], read: nil) == .right)
-        #expect(Self.verdict([.pending(Self.first)], read: Self.first.bytes) == .right)
+        #expect(Self.verdict([.unknown(Self.first)], read: nil) == .correct)
+        #expect(Self.verdict([.pending(Self.first)], read: nil) == .correct)
+        #expect(Self.verdict([.pending(Self.first)], read: Self.first.bytes) == .correct)
     }
 
-    @Test func `a read may be as old as its beginning and no older`() {
+    @Test func `a read must reflect all writes acknowledged before it began`() {
         var ledger = Self.ledger([.acknowledged(Self.first)])
         let floor = ledger.readFloor(Self.object)
         ledger.began(Self.object, Self.second)
         ledger.acknowledged(Self.object)
-        #expect(ledger.judge(Self.object, read: Self.first.bytes, since: floor) == .right)
-        #expect(ledger.judge(Self.object, read: Self.second.bytes, since: floor) == .right)
+        #expect(ledger.check(Self.object, read: Self.first.bytes, since: floor) == .correct)
+        #expect(ledger.check(Self.object, read: Self.second.bytes, since: floor) == .correct)
         let later = ledger.readFloor(Self.object)
-        #expect(ledger.judge(Self.object, read: Self.first.bytes, since: later) == .outdated)
+        #expect(ledger.check(Self.object, read: Self.first.bytes, since: later) == .stale)
     }
 
     @Test func `a seed and a size decide every byte`() {

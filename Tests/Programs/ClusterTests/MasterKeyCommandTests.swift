@@ -6,7 +6,7 @@ import Primitives
 import Testing
 
 extension ClusterTests {
-    @Test func `the master key is replaced by the commands of the readme, while the cluster runs`()
+    @Test func `the master key can be rotated while the cluster runs`()
         async throws
     {
         try await withCluster { fixture in
@@ -20,14 +20,14 @@ extension ClusterTests {
                 .trimmingCharacters(in: .whitespacesAndNewlines)
             #expect(MasterKeyID(old) != nil)
             let drop = ["key", "drop-master", "--key", old] + identities
-            await #expect(throws: TestError.self, "it is in force") {
+            await #expect(throws: TestError.self, "the key is active") {
                 _ = try await fixture.holdfast(drop)
             }
 
             let made = try await fixture.holdfast(["key", "rotate-master"] + identities)
-            #expect(made.hasPrefix("made key ") && made.hasSuffix(", in 5 files\n"))
+            #expect(made.hasPrefix("added master key ") && made.hasSuffix(" to 5 files\n"))
             try await fixture.untilStatusSays("master key \(old): retired, may be dropped")
-            #expect(try await fixture.holdfast(drop) == "dropped key \(old)\n")
+            #expect(try await fixture.holdfast(drop) == "dropped master key \(old)\n")
             let left = try await fixture.holdfast(["key", "list-master"] + identities)
             #expect(left.split(separator: "\n").count == 1 && !left.contains(old))
 
@@ -43,13 +43,13 @@ extension ClusterTests {
 }
 
 extension ClusterFixture {
-    /// Asks again until a line of the status is this one, for a minute at most.
+    /// Polls `holdfast status` for up to a minute until it prints this line.
     fileprivate func untilStatusSays(_ line: String) async throws {
         let end = self.environment.now + .seconds(60)
         while true {
             let status = try await self.holdfast(["status"])
             if status.split(separator: "\n").contains(where: { $0 == line }) { return }
-            guard self.environment.now < end else { throw TestError("never said: \(status)") }
+            guard self.environment.now < end else { throw TestError("timed out: \(status)") }
             try await self.environment.loops[0].sleep(for: .milliseconds(500))
         }
     }

@@ -6,7 +6,7 @@ import Primitives
 import Testing
 
 extension ClusterTests {
-    @Test func `a node whose disk is gone is replaced by a new one while writes go on`()
+    @Test func `a node that lost its disk is replaced while writes continue`()
         async throws
     {
         try await withCluster { fixture in
@@ -15,30 +15,30 @@ extension ClusterTests {
             try await cluster.kill([lost])
             try fixture.environment.files.removeTree(cluster.directory(of: lost) + "/data")
             try await cluster.start(lost)
-            #expect(try await cluster.awaitEnd(lost, within: .seconds(60)) == .exited(1))
+            #expect(try await cluster.awaitExit(lost, within: .seconds(60)) == .exited(1))
             #expect(await cluster.logTail(of: lost).contains("holdfast node remove"))
 
             async let written: Void = fixture.writeObjects(60)
-            await #expect(throws: TestError.self, "it votes") {
+            await #expect(throws: TestError.self, "the node is still a voter") {
                 _ = try await fixture.node(["remove", "5"])
             }
             _ = try await fixture.node(["remove", "5", "--lost"])
             let made = try await fixture.node(["add"])
-            #expect(made.hasPrefix("made node 6 in zone node-6"))
+            #expect(made.hasPrefix("added node 6 in zone node-6"))
             try await cluster.start(new)
             let all = try await fixture.groups(ofNode: 1)
             try await fixture.untilNode(6, votesIn: all)
             try await written
             #expect(try await fixture.node(["list"]).contains("node 5: removed"))
-            try await fixture.untilStatusIsWhole(nodes: 5, without: lost)
+            try await fixture.untilStatusIsHealthy(nodes: 5, without: lost)
 
-            // Two of the five that vote now, the new one among them, and all is still there.
+            // Everything stays readable with two of the five voters down, including the new one.
             try await cluster.kill([NodeID(1), new])
             try await fixture.compareObjects(60, through: [NodeID(2), NodeID(3), NodeID(4)])
         }
     }
 
-    @Test func `a node that is well is drained, removed, and refused from then on`() async throws {
+    @Test func `a healthy node is drained, removed, and rejected from then on`() async throws {
         try await withCluster { fixture in
             let cluster = fixture.cluster
             try await fixture.client.objects.ensureBucket("members")
@@ -46,12 +46,12 @@ extension ClusterTests {
             let drained = try await fixture.node(["drain", "2"])
             #expect(
                 drained.hasSuffix(
-                    "node 2 is drained: it votes nowhere, and others hold its chunks\n"))
+                    "node 2 is drained and can be removed\n"))
             try await fixture.untilNode(2, votesIn: "none")
             _ = try await fixture.node(["remove", "2"])
             try await written
 
-            // It runs on and does not know; nobody lets it in.
+            // The removed node keeps running, but its peers reject its certificate.
             try await fixture.untilMetricsOf(
                 NodeID(1), say: "holdfast_certificates_refused_total", above: 0)
             try await cluster.kill([NodeID(2)])
@@ -61,7 +61,7 @@ extension ClusterTests {
 }
 
 extension ClusterTests {
-    @Test func `what a lost disk held is copied elsewhere, and status says when that is done`()
+    @Test func `the chunks of a lost disk are re-replicated, and status reports it`()
         async throws
     {
         try await withCluster { fixture in
@@ -82,16 +82,16 @@ extension ClusterTests {
             _ = try await fixture.node(["add", "--zone", "b"])
             try await cluster.start(new)
             try await fixture.untilNode(6, votesIn: try await fixture.groups(ofNode: 1))
-            // The lost one gives its share, and the new one gets its own.
+            // The lost node's share goes away, and the new node gets one.
             try await fixture.until(["layout", "show", "--dir", cluster.plan.directory]) { lines in
                 lines.contains { $0.hasPrefix("node 6: active") && !$0.contains(" 0.0 %") }
                     && !lines.contains { $0.hasPrefix("node 3:") }
-                    && lines.last == "every chunk has all its copies"
+                    && lines.last == "all chunks are fully replicated"
             }
-            let admins = try fixture.variablesOfNow().adminAddresses
+            let admins = try fixture.currentVariables().adminAddresses
             try await fixture.until(
                 ["status", "--admin", admins.map(\.description).joined(separator: ",")]
-            ) { $0.contains("copies: none to be made") }
+            ) { $0.contains("copies: none pending") }
 
             try await cluster.kill([NodeID(1), NodeID(4)])
             let client = cluster.client(edgesOf: [NodeID(2), NodeID(5)])
@@ -104,26 +104,26 @@ extension ClusterTests {
 }
 
 extension ClusterFixture {
-    /// Repeats a command until the lines that it writes are such.
+    /// Repeats a command until its output satisfies a condition.
     fileprivate func until(_ words: [String], _ holds: ([Substring]) -> Bool) async throws {
         let end = self.environment.now + Self.timeout
         while true {
             let text = try await self.holdfast(words)
             if holds(text.split(separator: "\n")) { return }
-            guard self.environment.now < end else { throw TestError("never so: \(text)") }
+            guard self.environment.now < end else { throw TestError("timed out: \(text)") }
             try await self.environment.loops[0].sleep(for: .seconds(1))
         }
     }
 
     private static let timeout: Duration = .seconds(90)
 
-    /// Runs `holdfast node VERB …` with the directory of the cluster.
+    /// Runs `holdfast node VERB …` with the cluster's directory.
     fileprivate func node(_ words: [String]) async throws -> String {
         try await self.holdfast(
             ["node", words[0], "--dir", self.cluster.plan.directory] + words.dropFirst())
     }
 
-    /// The groups that a node votes in, as `holdfast node list` has them.
+    /// Returns the groups in which a node votes, as `holdfast node list` prints them.
     fileprivate func groups(ofNode number: Int) async throws -> String? {
         let lines = try await self.node(["list"]).split(separator: "\n")
         guard let line = lines.first(where: { $0.hasPrefix("node \(number):") }),
@@ -136,22 +136,22 @@ extension ClusterFixture {
         let end = self.environment.now + Self.timeout
         while try await self.groups(ofNode: number) != groups {
             guard self.environment.now < end else {
-                throw TestError("never so: \(try await self.node(["list"]))")
+                throw TestError("timed out: \(try await self.node(["list"]))")
             }
             try await self.environment.loops[0].sleep(for: .milliseconds(500))
         }
     }
 
-    fileprivate func variablesOfNow() throws -> ClusterVariables {
+    fileprivate func currentVariables() throws -> ClusterVariables {
         let path = self.cluster.plan.directory + "/env"
         let text = String(decoding: try self.environment.files.contents(of: path), as: UTF8.self)
         return try #require(ClusterVariables(text: text))
     }
 
-    /// Until `holdfast status`, asked by what the cluster's `env` says now, shows a leader of every
-    /// group. It fails where a node of `env` does not answer.
-    fileprivate func untilStatusIsWhole(nodes: Int, without removed: NodeID) async throws {
-        let variables = try self.variablesOfNow()
+    /// Waits until `holdfast status` shows a leader for every group, using the addresses in the
+    /// updated `env`. Fails if one of those nodes doesn't respond.
+    fileprivate func untilStatusIsHealthy(nodes: Int, without removed: NodeID) async throws {
+        let variables = try self.currentVariables()
         let gone = self.cluster.variables.adminAddresses[Int(removed.rawValue) - 1]
         #expect(variables.edges.count == nodes && !variables.adminAddresses.contains(gone))
         let addresses = variables.adminAddresses.map(\.description)
@@ -161,12 +161,12 @@ extension ClusterFixture {
                 ["status", "--admin", addresses.joined(separator: ",")])
             let showsAll = addresses.allSatisfy { status.contains($0) }
             if showsAll, status.contains("LEADER"), !status.contains("NONE") { return }
-            guard self.environment.now < end else { throw TestError("never whole: \(status)") }
+            guard self.environment.now < end else { throw TestError("timed out: \(status)") }
             try await self.environment.loops[0].sleep(for: .milliseconds(500))
         }
     }
 
-    /// Writes small objects, some in a second.
+    /// Writes small objects, about five per second.
     fileprivate func writeObjects(_ count: Int) async throws {
         for number in 0..<count {
             try await self.client.objects.put(
@@ -198,7 +198,7 @@ extension ClusterFixture {
                 return
             }
             guard self.environment.now < end else {
-                throw TestError("\(name) stays: \(line ?? "")")
+                throw TestError("timed out waiting for \(name): \(line ?? "")")
             }
             try await self.environment.loops[0].sleep(for: .milliseconds(500))
         }

@@ -3,8 +3,7 @@ import IORuntime
 import Primitives
 import Synchronization
 
-/// A way to an edge that lets so many bytes through in one direction and then no more: whoever waits
-/// for the next is held there, wherever that is.
+/// A TCP proxy to an edge that stalls after a number of bytes in one direction.
 final class MeteredGate: Sendable {
     enum Direction: Sendable {
         case up
@@ -19,7 +18,7 @@ final class MeteredGate: Sendable {
     private let limitBytes: Int
     private let state = Mutex(0)
 
-    /// A test of real processes ends long before.
+    /// Longer than any test takes.
     private static let timeout: Duration = .seconds(600)
 
     init(
@@ -74,7 +73,7 @@ final class MeteredGate: Sendable {
         }
     }
 
-    /// None at the end of the stream.
+    /// Returns the next bytes, or none at the end of the stream.
     private func read(_ source: any ByteStream) async throws(StreamError) -> [UInt8] {
         while true {
             var failure: StreamError?

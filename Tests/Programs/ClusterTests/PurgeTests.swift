@@ -7,8 +7,8 @@ import Primitives
 import Testing
 
 extension ClusterTests {
-    /// What a change takes to reach the links of every edge, measured from its acknowledgement to the
-    /// last request that was still shown what was before (promise P2).
+    /// Measures how long links serve stale content: from a write's acknowledgement to the last
+    /// request at any edge that still returned the old content.
     @Test func `a change is shown by links at every edge within 150 ms`() async throws {
         try await withCluster { fixture in
             let object = RemotePath(bucket: "purged", key: "page.html")
@@ -19,7 +19,7 @@ extension ClusterTests {
                 LinkTerms(object, expiresInSeconds: 600))
             var spans: [Duration] = []
             for round in 1...30 as ClosedRange<UInt8> {
-                // So that each edge remembers it, and what it knows of the group is new.
+                // Warm each edge's cache, and refresh its contact with the group.
                 for edge in edges {
                     for _ in 0..<2 { _ = try await fixture.fetch(link.target, from: edge) }
                 }
@@ -44,14 +44,14 @@ extension ClusterTests {
             let median = spans[spans.count / 2]
             let p99 = spans[spans.count * 99 / 100]
             print("a change was shown after \(median) at the median, \(p99) at p99")
-            // A machine that stalls may hold up a few; they are for whoever reads the line above.
+            // A stalled machine can delay a few rounds, so p99 is only printed.
             #expect(median < .milliseconds(150))
         }
     }
 }
 
 extension ClusterFixture {
-    /// How long after a time an edge was last asked and still answered with what was before.
+    /// Returns how long after `began` the last request was sent that returned stale content.
     fileprivate func lastSeen(
         before current: UInt8, at target: String, _ edge: EdgeAddress, since began: Instant
     ) async throws -> Duration {
@@ -62,6 +62,6 @@ extension ClusterFixture {
             if answer.status == .ok, answer.body == [current] { return last }
             last = asked - began
         }
-        throw TestError("\(edge) goes on showing what was before")
+        throw TestError("\(edge) keeps serving stale content")
     }
 }

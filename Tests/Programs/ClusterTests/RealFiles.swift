@@ -2,12 +2,11 @@ import Foundation
 import IORuntime
 import Primitives
 
-/// Files that somebody else has made, of every size: those of the Swift toolchain that runs the
-/// tests.
+/// Real files of all sizes, taken from the Swift toolchain that runs the tests.
 struct RealFiles {
     struct Item: Sendable {
         let path: String
-        /// Below the toolchain.
+        /// The path relative to the toolchain.
         let name: String
         let sizeBytes: Int
     }
@@ -15,11 +14,11 @@ struct RealFiles {
     let items: [Item]
     var totalBytes: Int { self.items.reduce(0) { $0 + $1.sizeBytes } }
 
-    /// A file larger than this says nothing that a smaller one does not.
+    /// Larger files would add time but no coverage.
     private static let largestBytes = 64 << 20
 
-    /// Chooses regular files in the order of their names: of each power of two of sizes as many
-    /// bytes as of any other, as far as there are.
+    /// Picks up to `perSize` regular files, by name, for each power of two of size, up to a total
+    /// of `limitBytes`.
     init(limitBytes: Int, perSize: Int) throws {
         let root = try Self.toolchain()
         guard let walker = FileManager.default.enumerator(atPath: root) else {
@@ -47,7 +46,7 @@ struct RealFiles {
         self.items = items
     }
 
-    /// The directory that holds `bin/swift`, found as a shell finds it.
+    /// Returns the directory that contains `bin/swift`, found through `PATH`.
     private static func toolchain() throws -> String {
         for directory in (ProgramEnvironment.variable("PATH") ?? "").split(separator: ":") {
             let program = URL(fileURLWithPath: "\(directory)/swift").resolvingSymlinksInPath()

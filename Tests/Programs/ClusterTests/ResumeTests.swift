@@ -6,7 +6,7 @@ import Primitives
 import Testing
 
 extension ClusterTests {
-    @Test func `a put and a get that are killed go on where they stopped`() async throws {
+    @Test func `a killed put or get resumes where it stopped`() async throws {
         try await withCluster { fixture in
             let (part, parts) = (5 << 20, 8)
             let size = part * parts
@@ -16,7 +16,7 @@ extension ClusterTests {
             try Data(content).write(to: URL(fileURLWithPath: source))
             let put = ["put", source, "resumed/file.bin"]
             let get = ["get", "resumed/file.bin", target]
-            // Beyond four parts, with the heads of their requests: the fifth is under way.
+            // Four parts plus their request headers pass, so the fifth is in flight.
             let limit = 4 * part + part / 2
 
             try await fixture.killedAtGate(put, .up, limitBytes: limit)
@@ -35,8 +35,8 @@ extension ClusterTests {
     }
 
     @Test func `every page of help fits a screen, and every shell gets its script`() async throws {
-        let program = try #require(HoldfastProgram.besideThisOne)
-        func said(_ words: String...) throws -> String {
+        let program = try #require(HoldfastProgram.path)
+        func output(_ words: String...) throws -> String {
             let process = Process()
             process.executableURL = URL(fileURLWithPath: program)
             process.arguments = words
@@ -53,7 +53,7 @@ extension ClusterTests {
             #expect(lines.count <= 24, "\(name) has \(lines.count) lines")
             for line in lines { #expect(line.count <= 80, "\(name): \(line)") }
         }
-        let overview = try said("--help")
+        let overview = try output("--help")
         fits(overview, "holdfast")
         // Commands with the same summary share a row: "  cp, mv  copy …".
         let commands = overview.split(separator: "\n").filter { $0.hasPrefix("  ") }.flatMap {
@@ -62,17 +62,19 @@ extension ClusterTests {
                 .split(separator: ", ").map(String.init)
         }
         #expect(commands.count > 15)
-        let topics = (overview.split(separator: "\n").last ?? "").split(separator: " ")
-        for name in commands + topics.map(String.init) { fits(try said("help", name), name) }
+        let topics = overview[try #require(overview.firstRange(of: "Help topics:")).upperBound...]
+            .split(whereSeparator: \.isWhitespace)
+        #expect(topics.count > 10)
+        for name in commands + topics.map(String.init) { fits(try output("help", name), name) }
         for shell in ["bash", "zsh", "fish"] {
-            let script = try said("completion", shell)
+            let script = try output("completion", shell)
             for command in commands { #expect(script.contains(command), "\(shell)") }
         }
     }
 }
 
 extension ClusterFixture {
-    /// Options and variables of a client that goes through `gate` alone, a part after the other.
+    /// Starts a client that connects only through `gate`, and transfers one part at a time.
     private func process(
         _ arguments: [String], through gate: MeteredGate
     ) async throws -> ChildProcess {
@@ -87,7 +89,7 @@ extension ClusterFixture {
                 output: .captured(limitBytes: 1 << 20), errors: .captured(limitBytes: 1 << 20)))
     }
 
-    /// Runs the program until the gate holds it, and kills it there.
+    /// Runs the program until the gate stalls it, and then kills it.
     fileprivate func killedAtGate(
         _ arguments: [String], _ metered: MeteredGate.Direction, limitBytes: Int
     ) async throws {
@@ -105,7 +107,7 @@ extension ClusterFixture {
         try #require(gate.isShut, "\(gate.passedBytes) bytes passed")
     }
 
-    /// Runs the program to its end; how many bytes passed.
+    /// Runs the program to completion, and returns how many bytes passed the gate.
     fileprivate func throughGate(
         _ arguments: [String], _ metered: MeteredGate.Direction
     ) async throws -> Int {
@@ -115,11 +117,11 @@ extension ClusterFixture {
         let process = try await self.process(arguments, through: gate)
         guard let status = await process.exitStatus(by: self.environment.now + .seconds(100)) else {
             process.send(.kill)
-            throw TestError("\(arguments) does not end")
+            throw TestError("\(arguments) timed out")
         }
         let errors = String(decoding: await process.capturedErrors(), as: UTF8.self)
         #expect(status == .exited(0), "\(errors)")
-        #expect(errors.contains("were there from an earlier run"), "\(errors)")
+        #expect(errors.contains("resumed from an earlier run"), "\(errors)")
         return gate.passedBytes
     }
 }

@@ -6,24 +6,25 @@ import Primitives
 import Testing
 
 extension ClusterTests {
-    @Test func `slots move to and fro under load, and no request fails`() async throws {
+    @Test func `slots move between groups under load without a failed request`() async throws {
         try await withCluster { fixture in
             let load = SlotLoad(on: fixture.cluster)
             try await load.fill()
             async let work: Void = load.run()
             for group in [4, 2] {
                 let before = await load.requests
-                let said = try await fixture.holdfast([
+                let output = try await fixture.holdfast([
                     "slots", "move", "--dir", fixture.cluster.plan.directory,
                     "--from", "\(SlotLoad.slots.lowerBound)",
                     "--to", "\(SlotLoad.slots.upperBound)", "--group", "\(group)",
                 ])
-                let last = said.split(separator: "\n").last ?? ""
+                let last = output.split(separator: "\n").last ?? ""
                 #expect(
                     last == "slots \(SlotLoad.slots.lowerBound)-\(SlotLoad.slots.upperBound) "
-                        + "are group \(group)'s")
-                // Every edge has been asked since by everybody, whatever it believed of the slots.
-                try await load.goesOn(
+                        + "now belong to group \(group)")
+                // Wait until every client has used every edge, including those with a stale slot
+                // table.
+                try await load.awaitRequests(
                     from: before, by: SlotLoad.clientCount * fixture.cluster.nodes.count * 2)
             }
             await load.end()
@@ -34,16 +35,16 @@ extension ClusterTests {
     }
 }
 
-/// Clients that put and get through all edges, each in keys of its own, so that each knows what it
-/// must find. Every request is made once, at one edge: none may fail and be saved by a second try.
+/// Clients that write and read their own keys through all edges, so each knows what to expect.
+/// Requests aren't retried, so any failure is visible.
 private actor SlotLoad {
-    /// The slots that move; they are the first group's when a cluster is made.
+    /// The slots to move. In a new cluster they belong to the first data group.
     static let slots = 0...8_191
     static let clientCount = 6
     private static let bucketCount = 3
     private static let keysPerClient = 30
     private static let timeout: Duration = .seconds(90)
-    /// Failures that are kept; one is too many.
+    /// The maximum number of failures to record.
     private static let maxFailures = 10
 
     nonisolated let loop: any EventLoop
@@ -53,7 +54,7 @@ private actor SlotLoad {
     private nonisolated let everyEdge: FileClient
     private nonisolated let edges: [FileClient]
     private nonisolated let buckets: [String]
-    /// What was acknowledged last of each object.
+    /// The last acknowledged content of each object.
     private var contents: [RemotePath: SeededContent] = [:]
     private var isEnding = false
     private(set) var requests = 0
@@ -70,7 +71,7 @@ private actor SlotLoad {
             Self.bucketCount, "moving", in: Range(Self.slots))
     }
 
-    /// Makes the buckets, and some objects in them for the move to carry.
+    /// Creates the buckets, and some objects for the move to carry.
     func fill() async throws {
         for bucket in self.buckets { try await self.everyEdge.objects.ensureBucket(bucket) }
         try await withThrowingTaskGroup(of: Void.self) { group in
@@ -87,16 +88,16 @@ private actor SlotLoad {
 
     func end() { self.isEnding = true }
 
-    /// Waits until so many more requests are answered than had been.
-    func goesOn(from before: Int, by more: Int) async throws {
+    /// Waits until `more` requests have been made since the count was `before`.
+    func awaitRequests(from before: Int, by more: Int) async throws {
         let end = self.loop.now + Self.timeout
         while self.requests < before + more, self.failures.isEmpty {
-            guard self.loop.now < end else { throw TestError("requests do not go on") }
+            guard self.loop.now < end else { throw TestError("requests have stalled") }
             try await self.loop.sleep(for: .milliseconds(20))
         }
     }
 
-    /// Works until it is told to end.
+    /// Runs the clients until `end` is called.
     func run() async {
         await withTaskGroup(of: Void.self) { group in
             for client in 0..<Self.clientCount { group.addTask { await self.work(client) } }
@@ -137,7 +138,7 @@ private actor SlotLoad {
         _ client: Int, _ number: Int, through edge: FileClient
     ) async throws(FileClientError) {
         self.requests += 1
-        // Every third one is of chunks; the others rest in metadata.
+        // Every third object is stored in chunks, and the others inline.
         let content = SeededContent(
             seed: UInt64(self.requests), sizeBytes: self.requests % 3 == 0 ? 40_000 : 700)
         let object = self.object(client, number)

@@ -5,12 +5,11 @@ import IORuntime
 import Primitives
 import Testing
 
-/// Real processes, real files, real sockets: what users will do with the program, and what will
-/// happen to them meanwhile. One at a time, because each has five processes.
+/// Tests with real processes, files and sockets. They run serially, because each starts five nodes.
 @Suite(.serialized, .timeLimit(.minutes(5))) struct ClusterTests {}
 
 extension ClusterTests {
-    @Test func `files of every size outlive the kill of any two nodes, byte for byte`()
+    @Test func `files of every size survive the loss of two nodes`()
         async throws
     {
         let files = try RealFiles(limitBytes: 300 << 20, perSize: 20)
@@ -34,7 +33,7 @@ extension ClusterTests {
         }
     }
 
-    @Test func `what was acknowledged outlives the kill of all nodes at once`() async throws {
+    @Test func `acknowledged writes survive killing all nodes at once`() async throws {
         let files = try RealFiles(limitBytes: 30 << 20, perSize: 5)
         try await withCluster { fixture in
             let cluster = fixture.cluster
@@ -46,10 +45,10 @@ extension ClusterTests {
         }
     }
 
-    @Test func `a node that is told to end finishes the upload that it has begun`() async throws {
+    @Test func `a node finishes an upload in progress after SIGTERM`() async throws {
         try await withCluster { fixture in
             let cluster = fixture.cluster
-            // Less than goes up in parts, which would be requests of their own.
+            // Below the multipart threshold, so that the upload is a single request.
             let content = SeededContent(seed: 1, sizeBytes: 30 << 20)
             let path = fixture.directory + "/large"
             try fixture.environment.files.replace(path, with: content.bytes)
@@ -68,7 +67,7 @@ extension ClusterTests {
             let wasUnderWay = progress.counts.bytesDone < UInt64(content.sizeBytes)
             let status = try await cluster.terminate(ending)
             try await upload
-            #expect(wasUnderWay, "the upload was over before the node was told to end")
+            #expect(wasUnderWay, "the upload finished before the signal was sent")
             #expect(status == .exited(0))
             let bytes = try await fixture.client.objects.bytes(of: object, limit: content.sizeBytes)
             #expect(bytes == content.bytes)
@@ -85,14 +84,14 @@ extension ClusterTests {
 
             try files.rename(data, to: data + "-kept")
             try await cluster.start(node)
-            #expect(try await cluster.awaitEnd(node, within: .seconds(60)) == .exited(1))
-            #expect(await cluster.logTail(of: node).contains("has run before and votes"))
+            #expect(try await cluster.awaitExit(node, within: .seconds(60)) == .exited(1))
+            #expect(await cluster.logTail(of: node).contains("this node has run before"))
 
             try files.removeTree(data)
             try files.rename(foreign, to: data)
             try await cluster.start(node)
-            #expect(try await cluster.awaitEnd(node, within: .seconds(60)) == .exited(1))
-            #expect(await cluster.logTail(of: node).contains("holds data of cluster"))
+            #expect(try await cluster.awaitExit(node, within: .seconds(60)) == .exited(1))
+            #expect(await cluster.logTail(of: node).contains("belongs to cluster"))
 
             try files.rename(data, to: foreign)
             try files.rename(data + "-kept", to: data)
@@ -106,7 +105,7 @@ private let bucket = "real-files"
 extension ClusterFixture {
     private static let jobs = 4
 
-    /// Puts files through the edges of `nodes`.
+    /// Uploads files through the edges of `nodes`.
     fileprivate func store(_ items: [RealFiles.Item], through nodes: [NodeID]) async throws {
         let client = self.cluster.client(edgesOf: nodes)
         try await self.inParallel(items) { item in
@@ -114,7 +113,7 @@ extension ClusterFixture {
         }
     }
 
-    /// Gets files through the edges of `nodes` and compares each with its original.
+    /// Downloads files through the edges of `nodes`, and compares them with the originals.
     fileprivate func compare(_ items: [RealFiles.Item], through nodes: [NodeID]) async throws {
         let client = self.cluster.client(edgesOf: nodes)
         let target = self.directory + "/fetched"

@@ -2,13 +2,13 @@ import FileClient
 import Testing
 
 extension ClusterTests {
-    @Test func `older versions are listed, brought back and removed for good by the command line`()
+    @Test func `the command line lists, restores and deletes old versions`()
         async throws
     {
         try await withCluster { fixture in
             let note = RemotePath(bucket: "kept", key: "notes/a")
             try await fixture.client.objects.ensureBucket("kept")
-            _ = try await fixture.holdfast(["versions", "keep", "kept", "--days", "30"])
+            _ = try await fixture.holdfast(["versions", "enable", "kept", "--days", "30"])
             for text in ["first", "second"] {
                 try await fixture.client.objects.put(bytes: Array(text.utf8), as: note)
             }
@@ -30,7 +30,7 @@ extension ClusterTests {
             _ = try await fixture.holdfast(["rm", "--recursive", "--versions", "kept/notes"])
             let left = try await fixture.holdfast(["versions", "list", "kept"])
             #expect(left.split(separator: "\n").count == 1 && left.hasSuffix(" b\n"), "\(left)")
-            // With nothing left in it the bucket goes, too.
+            // This also deletes the bucket once it is empty.
             _ = try await fixture.holdfast(["rm", "--recursive", "--versions", "kept"])
             await #expect(throws: TestError.self) { try await fixture.holdfast(["ls", "kept"]) }
         }

@@ -29,7 +29,7 @@ import Testing
             parts: ["meta", "chunks"])
     }
 
-    @Test func `a part of the data that has gone is not taken for one that never was`() throws {
+    @Test func `a missing role directory is not mistaken for a first start`() throws {
         let disk = try self.disk()
         let data = try self.withParts()
         try data.claim(disk.files)
@@ -39,7 +39,7 @@ import Testing
             #expect(throws: NodeError.dataGone(directory: "/data/\(part)")) {
                 try data.claim(disk.files)
             }
-            // A file system that is not mounted looks like this.
+            // An unmounted file system looks like this.
             try disk.files.makeDirectory("/data/\(part)")
             #expect(throws: NodeError.dataGone(directory: "/data/\(part)")) {
                 try data.claim(disk.files)
@@ -49,7 +49,7 @@ import Testing
         }
     }
 
-    @Test func `a part that is another node's is refused`() throws {
+    @Test func `a role directory of another node is rejected`() throws {
         let disk = try self.disk()
         let data = try self.withParts()
         try data.claim(disk.files)
@@ -60,15 +60,25 @@ import Testing
         ) { try data.claim(disk.files) }
     }
 
-    @Test func `a role that comes later begins with a part of its own`() throws {
+    @Test func `a role that is added later gets its own directory, which must then stay`() throws {
         let disk = try self.disk()
         try self.directory().claim(disk.files)
+        #expect(try disk.files.list("/data") == ["node"])
+
         try self.withParts().claim(disk.files)
+        disk.powerCut()
+        for part in ["meta", "chunks"] {
+            #expect(try disk.files.contents(of: "/data/\(part)/node") == Array(self.ours.utf8))
+        }
         try self.withParts().claim(disk.files)
+        try disk.files.removeTree("/data/chunks")
+        #expect(throws: NodeError.dataGone(directory: "/data/chunks")) {
+            try self.withParts().claim(disk.files)
+        }
     }
 
     struct Case: Sendable {
-        /// What the marker in the data says; nil: there is none.
+        /// The content of the data's marker, or `nil` if there is none.
         let marker: String?
         let hasBegun: Bool
         let outcome: Outcome
@@ -89,17 +99,17 @@ import Testing
     private static let foreign = "cluster 00 node 1"
 
     @Test(arguments: [
-        // A first start, a later one, and one behind a crash between the two marks.
+        // A first start, a later start, and a start after a crash between the two markers.
         Case(nil, begun: false, .claimed),
         Case("ours", begun: true, .claimed),
         Case("ours", begun: false, .claimed),
-        // The data is not there any more, or is another's.
+        // The data is missing, or belongs to another node.
         Case(nil, begun: true, .gone),
         Case(Self.foreign, begun: true, .foreign),
         Case(Self.foreign, begun: false, .foreign),
         Case("", begun: true, .foreign),
     ])
-    func `a node takes data that is its own, and no other`(given: Case) throws {
+    func `a node accepts only its own data`(given: Case) throws {
         let disk = try self.disk()
         let marker = given.marker == "ours" ? self.ours : given.marker
         if let marker {
@@ -129,7 +139,7 @@ import Testing
         return .claimed
     }
 
-    @Test func `another node's data and data that went are told apart`() throws {
+    @Test func `foreign data and missing data are both rejected`() throws {
         let disk = try self.disk()
         try self.directory().claim(disk.files)
         #expect(throws: NodeError.self) { try self.directory(2).claim(disk.files) }
@@ -139,50 +149,50 @@ import Testing
         }
     }
 
-    private func note(_ disk: TestDisk, at seconds: Int64) throws -> DiskFailureNote? {
-        try self.directory().failureToTake(
+    private func note(_ disk: TestDisk, at seconds: Int64) throws -> DiskFailureRecord? {
+        try self.directory().pendingFailure(
             at: Timestamp(milliseconds: seconds * 1000), disk.files)
     }
 
-    @Test func `a node that ended for want of room starts as if nothing had been`() throws {
+    @Test func `a node that exited on a full disk restarts without a recovery`() throws {
         let disk = try self.disk()
-        try self.directory().noteEnd(MetaSettings.diskFullStatus, "no room", disk.files)
+        try self.directory().recordExit(MetaSettings.diskFullStatus, "disk full", disk.files)
         #expect(try self.note(disk, at: 0) == nil)
     }
 
-    @Test func `a failed disk is taken by the next start, and once`() throws {
+    @Test func `the next start recovers from a disk failure, once`() throws {
         let disk = try self.disk()
         #expect(try self.note(disk, at: 0) == nil)
-        try self.directory().noteEnd(MetaSettings.logFailureStatus, "sync\nfailed", disk.files)
+        try self.directory().recordExit(MetaSettings.logFailureStatus, "sync\nfailed", disk.files)
         disk.powerCut()
-        // Starts that end before they are through find it again.
+        // The record stays open until a start completes the recovery.
         for _ in 1...2 {
             #expect(
                 try self.note(disk, at: 10)
-                    == DiskFailureNote(.open, reason: "sync\nfailed"))
+                    == DiskFailureRecord(.open, reason: "sync\nfailed"))
         }
         let note = try #require(try self.note(disk, at: 10))
-        try self.directory().tookFailure(note, at: Timestamp(milliseconds: 10_000), disk.files)
+        try self.directory().markRecovered(note, at: Timestamp(milliseconds: 10_000), disk.files)
         disk.powerCut()
         #expect(try self.note(disk, at: 11) == nil)
     }
 
     @Test(arguments: [(-1, false), (0, false), (3599, false), (3600, true)] as [(Int64, Bool)])
-    func `a disk that fails again soon is left to a user`(after: Int64, isTaken: Bool) throws {
+    func `a disk that fails again soon needs an operator`(after: Int64, recovers: Bool) throws {
         let disk = try self.disk()
         let data = try self.directory()
-        data.noteEnd(MetaSettings.logFailureStatus, "first", disk.files)
+        data.recordExit(MetaSettings.logFailureStatus, "first", disk.files)
         let first = try #require(try self.note(disk, at: 100))
-        try data.tookFailure(first, at: Timestamp(milliseconds: 100_000), disk.files)
-        data.noteEnd(MetaSettings.logFailureStatus, "second", disk.files)
-        if isTaken {
+        try data.markRecovered(first, at: Timestamp(milliseconds: 100_000), disk.files)
+        data.recordExit(MetaSettings.logFailureStatus, "second", disk.files)
+        if recovers {
             #expect(try self.note(disk, at: 100 + after)?.reason == "second")
         } else {
             #expect(
                 throws: NodeError.diskFailing(
                     directory: "/data", reason: "second", note: "/identity/damaged")
             ) { try self.note(disk, at: 100 + after) }
-            // A user who has looked at the disk removes the note.
+            // The operator checks the disk and deletes the record.
             try disk.files.remove("/identity/damaged")
             #expect(try self.note(disk, at: 100 + after) == nil)
         }
@@ -190,7 +200,7 @@ import Testing
 
     @Test func `a node that may have forgotten a vote never starts again`() throws {
         let disk = try self.disk()
-        try self.directory().noteEnd(MetaSettings.forgottenStatus, "it went back", disk.files)
+        try self.directory().recordExit(MetaSettings.rolledBackStatus, "it went back", disk.files)
         for seconds in [0, 1_000_000] as [Int64] {
             #expect(throws: NodeError.damaged(directory: "/data", reason: "it went back")) {
                 try self.note(disk, at: seconds)
@@ -199,7 +209,7 @@ import Testing
     }
 
     @Test(arguments: ["", "the disk is on fire", "open", "open\n-", "open\nsoon\nwhy"])
-    func `a note that nobody understands is still one`(text: String) {
-        #expect(DiskFailureNote(text: text) == DiskFailureNote(.open, reason: text))
+    func `an unrecognized record counts as an open failure`(text: String) {
+        #expect(DiskFailureRecord(text: text) == DiskFailureRecord(.open, reason: text))
     }
 }

@@ -20,7 +20,7 @@ import Testing
         return known
     }
 
-    @Test func `who was removed is refused by the next process, from its first moment`() throws {
+    @Test func `a removed node is rejected immediately after a restart`() throws {
         let disk = try self.disk()
         #expect(try self.read(disk).removed.isEmpty)
         let first = KnownNodes()
@@ -31,13 +31,13 @@ import Testing
         #expect(second.removed == [NodeID(4), NodeID(7)])
         #expect(second.refuses(NodeID(7)))
         #expect(!second.refuses(NodeID(5)))
-        // What it hears comes on top.
+        // New removals are added to the saved ones.
         second.update(addresses: [:], removed: [NodeID(5)])
         try second.write(into: "/identity", disk.files)
         #expect(try self.read(disk).removed == [NodeID(4), NodeID(5), NodeID(7)])
     }
 
-    @Test func `the next process knows where those are that came later`() throws {
+    @Test func `the addresses of nodes added later survive a restart`() throws {
         let disk = try self.disk()
         let first = KnownNodes()
         first.update(addresses: [NodeID(5): Self.fifth, NodeID(6): Self.sixth], removed: [])
@@ -51,7 +51,7 @@ import Testing
                 == Array("6 10.0.0.6:9206\n5 removed\n".utf8))
     }
 
-    @Test func `only what is new is worth writing down, and nobody comes back`() {
+    @Test func `an update reports only changes, and never restores a removed node`() {
         let known = KnownNodes()
         #expect(known.update(addresses: [NodeID(4): Self.fifth], removed: []))
         #expect(!known.update(addresses: [NodeID(4): Self.fifth], removed: []))
@@ -64,7 +64,7 @@ import Testing
         "seven removed", "7 removed\n-1 removed", "4294967296 removed", "7", "7 10.0.0.7",
         "7 removed twice",
     ])
-    func `a list that cannot be understood is not passed over`(text: String) throws {
+    func `a malformed list of nodes is an error`(text: String) throws {
         let disk = try self.disk()
         try disk.files.replace("/identity/nodes", with: Array(text.utf8))
         #expect(throws: NodeError.self) { try self.read(disk) }

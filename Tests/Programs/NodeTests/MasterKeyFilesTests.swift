@@ -9,7 +9,7 @@ import Testing
     private let files: any FileSystem
     private static let directories = ["/one", "/two", "/three"]
 
-    /// Three identities, the last without the meta role.
+    /// Creates three identities. The last doesn't have the meta role.
     init() throws {
         self.files = Simulator(seed: 1).makeNode("n", host: "10.0.0.1").environment.files
         for directory in Self.directories {
@@ -60,7 +60,7 @@ import Testing
         }
     }
 
-    @Test func `a command that stopped half-way is finished by the next, without another key`()
+    @Test func `an interrupted rotation is completed without adding another key`()
         throws
     {
         let (old, new) = (try self.key(1), try self.key(2))
@@ -69,16 +69,16 @@ import Testing
         #expect(files.keys.map(\.id) == [old.id, new.id])
         #expect(try files.rotate(randomness: self.bytes(3), self.files) == .completed(new.id))
         #expect(try self.ids(in: "/one") == [old.id, new.id])
-        // A drop that had come to the first file alone.
+        // Simulate a drop that was interrupted after the first file.
         try self.put(MasterKeyRing(new), in: "/one")
         files = try self.open()
         try files.drop(old.id, self.files)
         #expect(try self.ids(in: "/two") == [new.id])
     }
 
-    @Test func `a file that is no ring stops the command before it changes anything`() throws {
+    @Test func `a malformed file stops the command before it changes anything`() throws {
         try self.files.replace("/two/master.keys", with: Array("version = 1\n".utf8))
-        #expect(throws: MasterKeyFilesError.unreadable("/two/master.keys", .wrongKeys)) {
+        #expect(throws: MasterKeyFilesError.unreadable("/two/master.keys", .invalidKeyCount)) {
             _ = try self.open()
         }
         #expect(throws: MasterKeyFilesError.noKeys) {
@@ -89,7 +89,7 @@ import Testing
         }
     }
 
-    @Test func `a full ring takes no further key`() throws {
+    @Test func `a full ring rejects another key`() throws {
         var files = try self.open()
         for byte in 2...8 { _ = try files.rotate(randomness: self.bytes(UInt8(byte)), self.files) }
         #expect(throws: MasterKeyFilesError.tooManyKeys) {

@@ -23,7 +23,7 @@ import Testing
         #expect(NewCluster.voters(of: plans(zones).reversed()).map(\.rawValue) == voters)
     }
 
-    @Test func `two nodes are refused, and none`() {
+    @Test func `a cluster of zero or two nodes is rejected`() {
         #expect(throws: NewCluster.Failure.layout(.twoNodes)) { try newCluster(["a", "b"]) }
         #expect(throws: NewCluster.Failure.layout(.noNodes)) { try newCluster([]) }
     }
@@ -32,7 +32,7 @@ import Testing
         ["a"], ["a", "b", "c"], ["a", "b", "c", "c"], ["a", "a", "b", "b", "c"],
         ["a", "a", "b", "b", "c", "c", "c"],
     ])
-    func `every voter gets the master key and the first facts, and nobody else`(
+    func `only voters get the master key and the initial state`(
         zones: [String]
     ) throws {
         let cluster = try newCluster(zones)
@@ -46,7 +46,7 @@ import Testing
             #expect(identity.configuration.roles == (isVoter ? .all : [.store, .edge]))
             #expect(identity.configuration.voters == voters)
             #expect(identity.configuration.peers.count == zones.count)
-            // What the node will read is what was meant.
+            // The configuration survives a round trip through its file.
             #expect(
                 try NodeConfiguration(text: identity.configuration.text)
                     == identity.configuration)
@@ -62,26 +62,26 @@ import Testing
         #expect(bootstrap.groupTable.group(owning: Slot(rawValue: .max)) == GroupID(4))
     }
 
-    @Test func `of five voters each is preferred to lead one of five groups`() throws {
+    @Test func `each of five voters is the preferred leader of one group`() throws {
         let table = try newCluster(["a", "a", "b", "b", "c"]).bootstrap.groupTable
         #expect(table.groups.map(\.id.rawValue) == [0, 1, 2, 3, 4])
         #expect(table.groups.compactMap(\.preferredLeader?.rawValue) == [1, 2, 3, 4, 5])
     }
 
-    @Test func `certificates are those of their nodes and of this cluster`() throws {
+    @Test func `each node gets its own certificates from the cluster's authority`() throws {
         let cluster = try newCluster(["a", "b", "c"])
         for identity in cluster.identities {
             _ = try TLSChannelSecurity.peers(
                 identity: identity.node, authority: identity.authority,
                 cluster: cluster.cluster, isRevoked: { _ in false })
-            _ = try TLSChannelSecurity.doors(certificate: identity.door)
+            _ = try TLSChannelSecurity.https(certificate: identity.server)
             #expect(identity.authority == cluster.authority.pem.certificatePEM)
             #expect(!identity.node.certificatePEM.contains("PRIVATE"))
         }
         #expect(Set(cluster.identities.map(\.node.keyPEM)).count == 3)
     }
 
-    @Test func `secrets open with the master key, in their own context alone`() throws {
+    @Test func `secrets unwrap only with the master key and their own context`() throws {
         let cluster = try newCluster(["a"])
         let master = try #require(cluster.identities[0].masterKeys?.newest)
         let key = cluster.bootstrap.firstAccessKey
@@ -113,13 +113,13 @@ import Testing
         return (disk, identity)
     }
 
-    @Test func `an identity is read as it was written, also behind a power cut`() throws {
+    @Test func `an identity survives a power cut unchanged`() throws {
         for (zones, position) in [(["a"], 0), (["a", "b", "c", "c"], 3)] {
             let (disk, identity) = try self.written(zones, position)
             disk.powerCut()
             let read = try NodeIdentity.read("/identity", disk.files)
             #expect(read.configuration == identity.configuration)
-            #expect(read.node == identity.node && read.door == identity.door)
+            #expect(read.node == identity.node && read.server == identity.server)
             #expect(read.authority == identity.authority)
             #expect(read.bootstrap == identity.bootstrap)
             #expect(read.administrator == identity.administrator)
@@ -133,7 +133,7 @@ import Testing
         NodeIdentity.File.serverCertificate, NodeIdentity.File.serverKey,
         NodeIdentity.File.masterKeys, NodeIdentity.File.bootstrap, NodeIdentity.File.administrator,
     ])
-    func `a file that is missing or no text is named, with what to do`(name: String) throws {
+    func `a missing or binary file is reported with its path and a remedy`(name: String) throws {
         let (disk, _) = try self.written(["a"], 0)
         let path = "/identity/" + name
         try disk.files.replace(path, with: [0xff, 0xfe])
@@ -145,7 +145,7 @@ import Testing
     @Test(arguments: [
         "", "ab", String(repeating: "g", count: 64), String(repeating: "a", count: 66),
     ])
-    func `a master key of other than 64 digits is refused`(text: String) throws {
+    func `a malformed master key file is rejected`(text: String) throws {
         let (disk, _) = try self.written(["a"], 0)
         try disk.files.replace("/identity/master.keys", with: Array(text.utf8))
         try self.expectRefusal(of: "/identity/master.keys", disk)

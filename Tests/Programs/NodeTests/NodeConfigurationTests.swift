@@ -14,7 +14,7 @@ import Testing
     ]
     private static let text = Self.lines.joined(separator: "\n") + "\n"
 
-    /// The text with the line of one name replaced.
+    /// Returns the sample with one setting replaced, or removed if `value` is `nil`.
     private func text(_ name: String, _ value: String?) -> String {
         Self.lines.compactMap { line in
             guard line.hasPrefix(name + " ") else { return line }
@@ -22,7 +22,7 @@ import Testing
         }.joined(separator: "\n")
     }
 
-    @Test func `a configuration writes itself as it was read`() throws {
+    @Test func `a configuration round-trips through its text`() throws {
         let configuration = try NodeConfiguration(text: Self.text)
         #expect(configuration.text == Self.text)
         #expect(configuration.zone == "north 1")
@@ -32,14 +32,14 @@ import Testing
         #expect(configuration.voters == [NodeID(1), NodeID(2), NodeID(3)])
     }
 
-    @Test func `blanks, comments and the line ends of Windows do not matter`() throws {
+    @Test func `whitespace, comments and CRLF are ignored`() throws {
         let loose =
             "# a comment\r\n\r\n"
             + Self.lines.map { "  \($0.replacing(" = ", with: "="))\t" }.joined(separator: "\r\n")
         #expect(try NodeConfiguration(text: loose) == NodeConfiguration(text: Self.text))
     }
 
-    @Test func `every name must stand there once`() {
+    @Test func `every setting must appear exactly once`() {
         for line in Self.lines {
             let name = String(line.prefix { $0 != " " })
             #expect(throws: NodeConfiguration.Failure.missing(name)) {
@@ -54,7 +54,7 @@ import Testing
         }
     }
 
-    @Test func `what is no setting is refused with its place`() {
+    @Test func `a malformed or unknown line is reported`() {
         #expect(throws: NodeConfiguration.Failure.malformedLine(number: 12)) {
             try NodeConfiguration(text: Self.text + "what")
         }
@@ -70,7 +70,7 @@ import Testing
         ("peers", "1@a:1,1@a:2"), ("peers", "1"), ("peers", "x@a:1"), ("voters", "1,x"),
         ("voters", "1,2,3,"), ("groups", "0,-1"),
     ])
-    func `a value that cannot be is refused by its name`(name: String, value: String) {
+    func `an invalid value is reported with its name`(name: String, value: String) {
         #expect(throws: NodeConfiguration.Failure.invalid(name: name, value: value)) {
             try NodeConfiguration(text: self.text(name, value))
         }
@@ -88,7 +88,7 @@ import Testing
         }
     }
 
-    @Test func `no text traps`() {
+    @Test func `randomly mutated text never crashes the parser`() {
         var generator = SeededGenerator(seed: 4)
         let alphabet = Array("=#,@:[]. 019azmetsorclu\n\r\u{301}")
         for _ in 0..<2_000 {

@@ -6,7 +6,7 @@ import SimulatedRuntime
 import Synchronization
 import Testing
 
-/// Plans of nodes in these zones, numbered from 1.
+/// Returns plans for nodes in the given zones, numbered from 1.
 func plans(_ zones: [String]) -> [NewCluster.NodePlan] {
     zones.enumerated().map { position, zone in
         func at(_ port: Int) -> SocketAddress {
@@ -18,7 +18,7 @@ func plans(_ zones: [String]) -> [NewCluster.NodePlan] {
     }
 }
 
-/// Clusters made before: one takes half a second, most of it for its layout.
+/// A cache, since creating a cluster takes half a second, mostly for its layout.
 private let made = Mutex<[[String]: NewCluster]>([:])
 
 func newCluster(_ zones: [String]) throws -> NewCluster {
@@ -42,7 +42,7 @@ final class TestDisk {
 
     var files: any FileSystem { self.node.environment.files }
 
-    /// What a power cut leaves.
+    /// Discards everything that isn't durable.
     func powerCut() {
         self.node.powerCut()
         self.node.restart()

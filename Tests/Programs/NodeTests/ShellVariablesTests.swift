@@ -4,9 +4,9 @@ import Primitives
 import Testing
 
 struct ShellVariablesTests {
-    private static func doors(_ numbers: Int...) -> [ShellVariables.Doors] {
+    private static func listeners(_ numbers: Int...) -> [ShellVariables.Listeners] {
         numbers.map { number in
-            ShellVariables.Doors(
+            ShellVariables.Listeners(
                 edge: SocketAddress(host: "127.0.0.1", port: UInt16(9000 + number)),
                 https: SocketAddress(host: "127.0.0.1", port: UInt16(9400 + number)),
                 admin: SocketAddress(host: "127.0.0.1", port: UInt16(9100 + number)))
@@ -16,7 +16,7 @@ struct ShellVariablesTests {
     @Test func `a new cluster's variables name its nodes and its key`() throws {
         let cluster = try newCluster(["a", "b", "c"])
         let text = ShellVariables(
-            of: cluster, doors: Self.doors(1, 2, 3), directory: "/it's/here"
+            of: cluster, listeners: Self.listeners(1, 2, 3), directory: "/it's/here"
         ).text
         let edges = "http://127.0.0.1:9001,http://127.0.0.1:9002,http://127.0.0.1:9003"
         #expect(
@@ -34,19 +34,19 @@ struct ShellVariablesTests {
                 """)
     }
 
-    @Test func `where edges listen on the loopback alone, others reach them by HTTPS`() throws {
-        let doors = ShellVariables.Doors(
+    @Test func `the variables use HTTPS if plain HTTP listens only on loopback`() throws {
+        let listeners = ShellVariables.Listeners(
             edge: SocketAddress(host: "127.0.0.1", port: 9001),
             https: SocketAddress(host: "192.0.2.1", port: 9401),
             admin: SocketAddress(host: "127.0.0.1", port: 9101))
         let text = ShellVariables(
-            of: try newCluster(["a", "b", "c"]), doors: [doors], directory: "/d"
+            of: try newCluster(["a", "b", "c"]), listeners: [listeners], directory: "/d"
         ).text
         #expect(text.contains("export HOLDFAST_EDGES='https://192.0.2.1:9401'\n"))
         #expect(text.hasSuffix("export AWS_CA_BUNDLE='/d/authority/ca.pem'\n"))
     }
 
-    @Test func `other nodes change three lines, and nothing that is its owner's`() {
+    @Test func `a membership change preserves the operator's edits`() {
         let text = """
             # mine
             export HOLDFAST_EDGES='http://127.0.0.1:9001'
@@ -58,7 +58,7 @@ struct ShellVariablesTests {
 
             """
         #expect(
-            ShellVariables.replacingAddresses(in: text, by: Self.doors(2, 6)) == """
+            ShellVariables.replacingAddresses(in: text, by: Self.listeners(2, 6)) == """
                 # mine
                 export HOLDFAST_EDGES='http://127.0.0.1:9002,http://127.0.0.1:9006'
                 export HOLDFAST_SECRET='it is'
@@ -70,7 +70,7 @@ struct ShellVariablesTests {
                 """)
     }
 
-    @Test func `the file names the nodes that are beside it and not removed`() throws {
+    @Test func `the file lists the directory's nodes except removed ones`() throws {
         let disk = TestDisk()
         let files = disk.files
         let cluster = try newCluster(["a", "b", "c"])
@@ -79,16 +79,18 @@ struct ShellVariablesTests {
             try identity.write(
                 into: "/cluster/node-\(identity.configuration.node)/identity", files)
         }
-        // Where nobody has a file, none is made.
+        // A missing file isn't created.
         try ShellVariables.update(clusterDirectory: "/cluster", without: [], files)
         #expect(try files.status("/cluster/env") == nil)
 
-        let text = ShellVariables(of: cluster, doors: Self.doors(1), directory: "/cluster").text
+        let text = ShellVariables(of: cluster, listeners: Self.listeners(1), directory: "/cluster")
+            .text
         try files.replace("/cluster/env", with: Array((text + "export MINE=1\n").utf8))
         try ShellVariables.update(clusterDirectory: "/cluster", without: [NodeID(2)], files)
         disk.powerCut()
         let changed = String(decoding: try disk.files.contents(of: "/cluster/env"), as: UTF8.self)
-        let whole = ShellVariables(of: cluster, doors: Self.doors(1, 3), directory: "/cluster")
+        let whole = ShellVariables(
+            of: cluster, listeners: Self.listeners(1, 3), directory: "/cluster")
         #expect(changed == whole.text + "export MINE=1\n")
     }
 }

@@ -55,7 +55,7 @@ import Testing
         #expect(!verifier.isValid(signature: [], of: message))
     }
 
-    @Test func `a public key with which anybody could sign is refused`() {
+    @Test func `a small-order public key is rejected`() {
         #expect(Ed25519PublicKey(bytes: [1] + [UInt8](repeating: 0, count: 31)) == nil)
         #expect(Ed25519PublicKey(bytes: [UInt8](repeating: 0, count: 32)) == nil)
         #expect(

@@ -9,7 +9,7 @@ import Testing
 
     private static let nonce = [UInt8](repeating: 9, count: 12)
 
-    @Test func `a secret opens with the key it names, wherever that stands in the ring`() throws {
+    @Test func `a secret is unwrapped by the key it names, at any position in the ring`() throws {
         let (old, new, other) = (try self.key(1), try self.key(2), try self.key(3))
         let ring = try #require(MasterKeyRing(old).adding(new))
         #expect(ring.newest.id == new.id && ring.ids == [old.id, new.id])
@@ -26,7 +26,7 @@ import Testing
         #expect(throws: UnwrapError.damaged) { try ring.unwrap([1, 2, 3], context: "it") }
     }
 
-    /// What a key commits to: no envelope opens under a key that it does not name.
+    /// Key commitment: an envelope opens only under the key that it names.
     @Test func `an envelope that names another key of the ring does not open`() throws {
         let (old, new) = (try self.key(1), try self.key(2))
         let ring = try #require(MasterKeyRing([old, new]))
@@ -35,7 +35,7 @@ import Testing
         #expect(throws: UnwrapError.damaged) { try ring.unwrap(wrapped, context: "it") }
     }
 
-    @Test func `a ring has each key once, and always one`() throws {
+    @Test func `a ring has no duplicates and is never empty`() throws {
         let (old, new) = (try self.key(1), try self.key(2))
         let ring = try #require(MasterKeyRing([old, new]))
         #expect(ring.adding(old) == nil)
@@ -47,7 +47,7 @@ import Testing
         #expect(MasterKeyRing([]) == nil)
     }
 
-    /// A file that operators carry: its form never changes.
+    /// Operators keep these files, so the format must never change.
     @Test func `the file of a ring is read as it was written`() throws {
         let ring = try #require(MasterKeyRing([try self.key(1), try self.key(2)]))
         let text = ring.text
@@ -62,7 +62,7 @@ import Testing
         #expect(try MasterKeyRing(text: "# of photos\n\n" + text).ids == ring.ids)
     }
 
-    @Test func `thousands of damaged files give a ring of known keys or a fault`() throws {
+    @Test func `thousands of corrupted files give either known keys or an error`() throws {
         let keys = [try self.key(1), try self.key(2)]
         let text = Array(try #require(MasterKeyRing(keys)).text.utf8)
         let known = Set(keys.map(\.id))
@@ -94,10 +94,11 @@ import Testing
         let files: [(String, Failure)] = [
             ("", .unknownVersion), (line, .unknownVersion),
             ("version = 2\n" + line, .unknownVersion),
-            ("version = 1\n", .wrongKeys), ("version = 1\n\(line)\n\(line)", .wrongKeys),
+            ("version = 1\n", .invalidKeyCount),
+            ("version = 1\n\(line)\n\(line)", .invalidKeyCount),
             ("version = 1\n\(line.dropLast())", .malformedLine(number: 2)),
             ("version = 1\n\(line) x", .malformedLine(number: 2)),
-            ("version = 1\n\(line.dropLast())2", .wrongKey(line: 2)),
+            ("version = 1\n\(line.dropLast())2", .idMismatch(line: 2)),
         ]
         for (text, error) in files {
             #expect(throws: error) { try MasterKeyRing(text: text) }

@@ -1,7 +1,7 @@
 import IORuntime
 import Primitives
 
-/// One direction of a connection: bytes on their way, at most `capacity`.
+/// One direction of a connection, buffering at most `capacity` bytes.
 final class MemoryPipe {
     private let loop: SteppingLoop
     let capacity: Int
@@ -10,9 +10,9 @@ final class MemoryPipe {
     private var isBroken = false
     private var reader: UnsafeContinuation<Void, Never>?
     private var writer: UnsafeContinuation<Void, Never>?
-    /// Bytes that have ever gone in.
+    /// The total number of bytes written.
     private(set) var count = 0
-    /// Flips the byte at this place of the whole stream.
+    /// The stream offset of a byte to corrupt.
     var flip: (position: Int, bits: UInt8)?
 
     init(loop: SteppingLoop, capacity: Int) {
@@ -47,7 +47,7 @@ final class MemoryPipe {
         return taken
     }
 
-    /// What somebody between the ends does to the bytes under way.
+    /// Modifies the bytes in transit, as an attacker would.
     func edit(_ change: (inout [UInt8]) -> Void) { change(&self.bytes) }
 
     func end() {
@@ -55,7 +55,7 @@ final class MemoryPipe {
         self.wake(&self.reader)
     }
 
-    /// Lets the writing end find that it is closed.
+    /// Makes the writing side see the pipe as closed.
     func wakeWriter() { self.wake(&self.writer) }
 
     func breakOff() {

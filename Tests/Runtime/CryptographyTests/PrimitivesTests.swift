@@ -2,7 +2,7 @@ import Cryptography
 import Primitives
 import Testing
 
-/// Published vectors, and what they leave open.
+/// Published test vectors, and the cases that they don't cover.
 @Suite struct PrimitivesTests {
     @Test(arguments: [
         ("", "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"),
@@ -22,7 +22,7 @@ import Testing
             Hex.encode(SHA1.hash(Array("abc".utf8))) == "a9993e364706816aba3e25717850c26c9cd0d89d")
     }
 
-    @Test func `a digest of pieces is the digest of the whole, and a copy goes its own way`() {
+    @Test func `an incremental digest equals the one-shot digest, and copies are independent`() {
         let message = (0..<10_000).map { UInt8(truncatingIfNeeded: $0 &* 31) }
         var digest = SHA256Digest()
         digest.update(message[..<777])
@@ -104,7 +104,7 @@ import Testing
         }
     }
 
-    @Test func `a failed opening leaves zeros in the output`() throws {
+    @Test func `failed decryption zeroes the output`() throws {
         let key = try #require(SymmetricKey(bytes: Array(0..<32)))
         let nonce = [UInt8](repeating: 7, count: 12)
         var sealed = AES256GCM.seal([UInt8](repeating: 9, count: 64), key: key, nonce: nonce)
@@ -145,10 +145,10 @@ import Testing
     }
 }
 
-/// MD5 and SHA-256 together are held against OpenSSL's, and both forms against known answers.
-struct TwinDigestTests {
+/// Compares the stitched implementation with OpenSSL's, and both with known answers.
+struct DualDigestTests {
     @Test(arguments: [true, false])
-    func `known messages have their known digests`(isTogether: Bool) {
+    func `known messages have their known digests`(isStitched: Bool) {
         // RFC 1321 appendix A.5; FIPS 180-4's example and the empty message.
         for (text, md5, sha256) in [
             (
@@ -160,7 +160,7 @@ struct TwinDigestTests {
                 "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"
             ),
         ] {
-            var digest = TwinDigest(isTogether: isTogether)
+            var digest = DualDigest(isStitched: isStitched)
             Array(text.utf8).withUnsafeBytes { digest.update($0) }
             let finished = digest.finish()
             #expect(Hex.encode(finished.md5) == md5)
@@ -168,17 +168,17 @@ struct TwinDigestTests {
         }
     }
 
-    @Test func `messages of every length, however they are cut, have the digests of the whole`() {
+    @Test func `digests are correct for every length and split`() {
         var generator = SeededGenerator(seed: 1)
         let bytes = (0..<5_000).map { _ in UInt8.random(in: 0...255, using: &generator) }
         for length in Array(0...200) + [4_095, 4_096, 5_000] {
-            var digest = TwinDigest()
+            var digest = DualDigest()
             var position = 0
             while position < length {
                 let count = min(length - position, Int.random(in: 0...150, using: &generator))
                 let copy = digest
                 bytes[position..<position + count].withUnsafeBytes { digest.update($0) }
-                // A copy goes its own way.
+                // A copy is independent.
                 #expect(copy.finish().md5 == MD5.hash(bytes[..<position]))
                 position += count
             }

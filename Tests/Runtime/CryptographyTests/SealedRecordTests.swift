@@ -3,7 +3,7 @@ import IORuntime
 import Primitives
 import Testing
 
-/// Bytes that are ciphertext already, between the records of TLS.
+/// Tests of already encrypted payloads that are interleaved with TLS records.
 @Suite struct SealedRecordTests {
     private let clientSecurity: TLSChannelSecurity
     private let serverSecurity: TLSChannelSecurity
@@ -25,7 +25,7 @@ import Testing
         return (0..<count).map { _ in UInt8(truncatingIfNeeded: random.next()) }
     }
 
-    /// What one end says: plain bytes, and behind them a sealed payload.
+    /// What one side sends: plain bytes followed by a sealed payload.
     private struct Saying: Equatable {
         var plain: [UInt8]
         var payload: [UInt8]
@@ -44,12 +44,12 @@ import Testing
     private static func send(
         _ saying: Saying, over channel: any SecureChannel, by deadline: Instant
     ) async throws(StreamError) {
-        guard let passage = channel.sealedPassage else { throw .closed }
+        guard let passage = channel.sealedRecords else { throw .closed }
         while try !Self.sendNow(saying, passage) { try await channel.writable(by: deadline) }
     }
 
     private static func sendNow(
-        _ saying: Saying, _ passage: any SealedPassage
+        _ saying: Saying, _ passage: any SealedRecordTransport
     ) throws(StreamError) -> Bool {
         let result: Result<Bool, StreamError> = saying.plain.withUnsafeBytes { plain in
             saying.payload.withUnsafeBytes { payload in
@@ -61,7 +61,7 @@ import Testing
         return try result.get()
     }
 
-    /// Reads what has the lengths of `expected`.
+    /// Reads messages with the lengths of `expected`.
     private static func receive(
         like expected: Saying, from channel: any SecureChannel, by deadline: Instant
     ) async throws(StreamError) -> Saying {
@@ -69,7 +69,7 @@ import Testing
         if !expected.plain.isEmpty {
             plain = try await channel.readAll(limit: expected.plain.count, by: deadline)
         }
-        guard let passage = channel.sealedPassage else { throw .closed }
+        guard let passage = channel.sealedRecords else { throw .closed }
         var payload = [UInt8](repeating: 0, count: expected.payload.count)
         var filled = 0
         while filled < payload.count {
@@ -83,17 +83,18 @@ import Testing
     }
 
     private static func readNow(
-        _ passage: any SealedPassage, into payload: inout [UInt8], from filled: Int
+        _ passage: any SealedRecordTransport, into payload: inout [UInt8], from filled: Int
     ) throws(StreamError) -> Int? {
-        let result: Result<Int?, StreamError> = payload.withUnsafeMutableBytes { room in
+        let result: Result<Int?, StreamError> = payload.withUnsafeMutableBytes { destination in
             do throws(StreamError) {
-                return .success(try passage.readSealedNow(into: room, from: filled))
+                return .success(try passage.readSealedNow(into: destination, from: filled))
             } catch { return .failure(error) }
         }
         return try result.get()
     }
 
-    /// Sends everything from the client, and says what the server read before it was done or failed.
+    /// Sends everything from the client, and returns what the server read until it finished or
+    /// failed.
     private static func carry(
         _ sayings: [Saying], over handshake: Handshake,
         meanwhile change: @escaping @Sendable (MemoryPipe) -> Void = { _ in }
@@ -143,7 +144,7 @@ import Testing
         #expect(read == Self.sayings)
     }
 
-    @Test func `a payload is sent as it is, behind a head of 21 bytes`() throws {
+    @Test func `a payload is sent unencrypted after a 21-byte header`() throws {
         let handshake = self.handshake(capacity: 4_000_000)
         let before = handshake.streams.client.outgoing.count
         let saying = Saying(0, 50_000, seed: 7)
@@ -154,7 +155,7 @@ import Testing
         #expect(wire.value.dropFirst(21) == saying.payload[...])
     }
 
-    @Test func `a flipped bit anywhere is a fault`() throws {
+    @Test func `a flipped bit anywhere is an error`() throws {
         var random = SeededGenerator(seed: 8)
         let saying = Saying(0, 20_000, seed: 9)
         let places =
@@ -167,7 +168,7 @@ import Testing
         }
     }
 
-    @Test func `records cannot change places, be left out or be repeated`() throws {
+    @Test func `records cannot be reordered, dropped or replayed`() throws {
         let sayings = [Saying(0, 20_000, seed: 10), Saying(0, 20_000, seed: 11)]
         let size = 20_021
         let changes: [@Sendable (inout [UInt8]) -> Void] = [
@@ -175,7 +176,7 @@ import Testing
             { $0.removeFirst(size) },
             { $0.replaceSubrange(size..<2 * size, with: $0[..<size]) },
         ]
-        let refused = StreamError.insecure("a sealed record is not the one that was sent")
+        let refused = StreamError.insecure("sealed record failed authentication")
         for (number, change) in changes.enumerated() {
             let (read, error) = try Self.carry(
                 sayings, over: self.handshake(capacity: 4_000_000)
@@ -185,7 +186,7 @@ import Testing
         }
     }
 
-    @Test func `a sealed record that nobody announced, or that does not come, ends the channel`()
+    @Test func `an unexpected or missing sealed record fails the channel`()
         throws
     {
         for comes in [true, false] {
@@ -211,8 +212,8 @@ import Testing
                 failure.value
                     == .insecure(
                         comes
-                            ? "a sealed record came unannounced"
-                            : "a sealed record was announced and did not come"))
+                            ? "unexpected sealed record"
+                            : "missing sealed record"))
         }
     }
 }

@@ -16,8 +16,8 @@ import Testing
         #expect(Hex.encode(sealed) == "0306062c529a7adc08318d1d04acc0b6f78f6d0de8")
     }
 
-    /// The keys were computed by RFC 5869 with another library's HMAC (CPython's), and are written
-    /// here as they came: extract with a salt of 32 zeros, expand with the label and the name.
+    /// The keys were computed per RFC 5869 with CPython's HMAC: extract with a salt of 32 zeros,
+    /// then expand with the label and the chunk name.
     @Test(arguments: [
         (
             Self.chunk, UInt64(3), true, Array("hello".utf8),
@@ -63,7 +63,7 @@ import Testing
         }
     }
 
-    @Test func `a frame opens as itself and as no other`() throws {
+    @Test func `a frame opens only at its own position`() throws {
         let sealing = try self.sealing()
         let frame = [UInt8](repeating: 0xa5, count: FrameSealing.frameSizeBytes)
         let sealed = sealing.seal(frame, number: 1, isLast: false)

@@ -2,7 +2,7 @@ import Cryptography
 import Primitives
 import Testing
 
-/// The keys and signatures were made by the `openssl` program, for this test alone.
+/// The keys and signatures were generated with the `openssl` program and are used only here.
 @Suite struct SignerPublicKeyTests {
     private static let onP256 = """
         -----BEGIN PUBLIC KEY-----
@@ -17,7 +17,7 @@ import Testing
         "30460221008093e3207e4d62313a2f960ea9859e0e5c354cdd9b02b39c5d2154386c23c04f022100"
         + "f98e1f1162e819f4609d985caded48902af6ec645f11f490ffe71877a5f4cbbf"
 
-    @Test func `a signature by ECDSA holds for its message, its key and its hash`() throws {
+    @Test func `an ECDSA signature is valid only for its message, key and hash`() throws {
         let key = try SignerPublicKey(pem: Self.onP256)
         #expect(key.kind == .ecdsaP256)
         let again = try SignerPublicKey(bytes: key.bytes)
@@ -35,10 +35,10 @@ import Testing
 
     @Test(arguments: [
         ("", SignerKeyError.unreadable), ("-----BEGIN PUBLIC KEY-----", .unreadable),
-        ("-----BEGIN RSA PRIVATE KEY-----", .isPrivate), (Self.rsa1024, .unfitKind),
-        (Self.onP384, .unfitKind), (Self.ed25519, .unfitKind),
+        ("-----BEGIN RSA PRIVATE KEY-----", .isPrivate), (Self.rsa1024, .unsupportedType),
+        (Self.onP384, .unsupportedType), (Self.ed25519, .unsupportedType),
     ])
-    func `what is no public key of a signer is refused by what it is`(
+    func `unusable keys are rejected with the reason`(
         pem: String, error: SignerKeyError
     ) {
         #expect(throws: error) { try SignerPublicKey(pem: pem) }

@@ -1,10 +1,10 @@
 import IORuntime
 import Primitives
 
-/// A loop that the test drives from its own thread: runs all jobs in their order, and lets time
-/// jump to the next timer when nothing else is left.
+/// An event loop driven by the test's thread. It runs jobs in order, and advances time to the next
+/// timer when there are none.
 ///
-/// `@unchecked Sendable`: used by the one thread that calls `run`.
+/// `@unchecked Sendable`: only the thread that calls `run` uses it.
 final class SteppingLoop: EventLoop, @unchecked Sendable {
     private var jobs: [UnownedJob] = []
     private var timers: [(at: Instant, fire: () -> Void)] = []
@@ -23,7 +23,7 @@ final class SteppingLoop: EventLoop, @unchecked Sendable {
         try Task.checkCancellation()
     }
 
-    /// Runs `work` to its end; false when it waits for something that will never come.
+    /// Runs `work` to completion. Returns false if it deadlocks.
     func run(_ work: @escaping @Sendable () async -> Void) -> Bool {
         let done = Box(false)
         self.spawn {

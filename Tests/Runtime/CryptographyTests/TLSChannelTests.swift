@@ -36,8 +36,7 @@ import Testing
     }
 
     @Test(arguments: [1_000, 7_777, 300_000])
-    func `both ends send much at once through a narrow pipe, and all arrives`(capacity: Int) throws
-    {
+    func `large transfers in both directions pass through a narrow pipe`(capacity: Int) throws {
         let handshake = self.handshake(capacity: capacity)
         let client = try handshake.client.get()
         let server = try handshake.server.get()
@@ -80,7 +79,7 @@ import Testing
         #expect(received.value.atClient == down)
     }
 
-    @Test func `who writes and then only reads leaves nothing behind`() throws {
+    @Test func `buffered output is sent while the writer only reads`() throws {
         let handshake = self.handshake(capacity: 5_000)
         let client = try handshake.client.get()
         let server = try handshake.server.get()
@@ -109,7 +108,7 @@ import Testing
         #expect(answer.value == [1, 2, 3])
     }
 
-    @Test func `a writer whom nobody reads runs into the deadline`() throws {
+    @Test func `a writer without a reader times out`() throws {
         let handshake = self.handshake(capacity: 5_000)
         let client = try handshake.client.get()
         let loop = handshake.loop
@@ -147,7 +146,7 @@ import Testing
         #expect(handshake.streams.client.outgoing.count - before == 1_000 + overhead)
     }
 
-    @Test func `an end is heard, and the other direction goes on`() throws {
+    @Test func `a half-close is seen, and the other direction stays open`() throws {
         let handshake = self.handshake()
         let client = try handshake.client.get()
         let server = try handshake.server.get()
@@ -171,7 +170,7 @@ import Testing
         #expect(isDone)
     }
 
-    @Test func `a stream cut off between is told from one that has ended`() throws {
+    @Test func `truncation is distinguished from a clean close`() throws {
         let handshake = self.handshake()
         let client = try handshake.client.get()
         let server = try handshake.server.get()
@@ -188,35 +187,35 @@ import Testing
         #expect(error.value == .endedEarly)
     }
 
-    @Test func `who waits is woken when this side closes`() throws {
+    @Test func `closing wakes waiters`() throws {
         let handshake = self.handshake(capacity: 5_000)
         let client = try handshake.client.get()
         let loop = handshake.loop
-        let faults = Box<[StreamError?]>([])
+        let errors = Box<[StreamError?]>([])
         let isDone = loop.run {
             let deadline = loop.now + .seconds(50)
             let writing = loop.spawn {
                 let error = await Self.catching { () throws(StreamError) in
                     try await client.write([UInt8](repeating: 1, count: 500_000), by: deadline)
                 }
-                faults.value.append(error)
+                errors.value.append(error)
             }
             let reading = loop.spawn {
                 let error = await Self.catching { () throws(StreamError) in
                     try await client.readable(by: deadline)
                 }
-                faults.value.append(error)
+                errors.value.append(error)
             }
             loop.spawn { client.close() }
             await writing.finished()
             await reading.finished()
         }
         #expect(isDone)
-        #expect(faults.value == [.closed, .closed])
+        #expect(errors.value == [.closed, .closed])
         #expect(loop.now < Instant(nanoseconds: 1_000_000_000))
     }
 
-    @Test func `one connection's failure is not another's`() throws {
+    @Test func `an error on one connection does not leak into another`() throws {
         let good = self.handshake()
         let bad = self.handshake()
         let client = try good.client.get()
@@ -231,7 +230,7 @@ import Testing
                 _ = try await broken.readAll(limit: 3, by: bad.loop.now + .seconds(1))
             }
         }
-        #expect(error.value == .insecure("TLS: decryption failed or bad record mac"))
+        #expect(error.value == .insecure("decryption failed or bad record mac"))
         let received = Box<[UInt8]>([])
         _ = good.loop.run {
             _ = await Self.catching { () throws(StreamError) in
@@ -243,7 +242,7 @@ import Testing
         #expect(received.value == [7])
     }
 
-    @Test func `a flipped bit anywhere is a fault, never another byte and never a trap`() throws {
+    @Test func `a flipped bit anywhere is an error, never wrong data or a trap`() throws {
         var random = SeededGenerator(seed: 9)
         let message = Self.noise(40_000, seed: 10)
         for _ in 0..<150 {

@@ -4,15 +4,15 @@ import IORuntime
 import Primitives
 import Testing
 
-/// Two clusters with their authorities, made once.
+/// Two clusters and their certificate authorities, created once.
 struct TLSFixture {
     let cluster: ClusterID
     let authority: CertificateAuthority
 
-    /// Certificates are checked against the machine's own clock, so they are made for it.
+    /// OpenSSL validates certificates against the real clock, so they must be valid now.
     init(clusterByte: UInt8) throws {
         self.cluster = try #require(ClusterID(bytes: [UInt8](repeating: clusterByte, count: 16)))
-        self.authority = try CertificateAuthority.make(cluster: self.cluster, now: Self.today)
+        self.authority = try CertificateAuthority.create(cluster: self.cluster, now: Self.today)
     }
 
     static let today = Timestamp(milliseconds: Int64(Date().timeIntervalSince1970 * 1000))
@@ -37,7 +37,7 @@ struct TLSFixture {
     }
 }
 
-/// What came of a handshake at both ends.
+/// The results of a handshake on both sides.
 struct Handshake {
     let loop: SteppingLoop
     let streams: (client: MemoryStream, server: MemoryStream)
@@ -84,7 +84,7 @@ struct Handshake {
         if case .failure(let error) = self.server { error } else { nil }
     }
 
-    /// The reason at either end, as text.
+    /// Both sides' errors as text.
     var reasons: String {
         "\(String(describing: self.clientError)) / \(String(describing: self.serverError))"
     }

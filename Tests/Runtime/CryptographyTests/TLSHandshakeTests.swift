@@ -12,42 +12,42 @@ import Testing
         self.theirs = try TLSFixture(clusterByte: 0xbb)
     }
 
-    @Test func `two nodes of a cluster know each other after the handshake`() throws {
+    @Test func `two nodes of a cluster authenticate each other`() throws {
         let handshake = Handshake(
             try self.ours.peers(1), as: .client(of: NodeID(2)), with: try self.ours.peers(2))
         #expect(try handshake.client.get().peer == .node(NodeID(2), cluster: self.ours.cluster))
         #expect(try handshake.server.get().peer == .node(NodeID(1), cluster: self.ours.cluster))
     }
 
-    @Test func `another node than the one that was meant is refused, and both ends hear why`()
+    @Test func `an unexpected node is rejected, and both sides learn why`()
         throws
     {
         let handshake = Handshake(
             try self.ours.peers(1), as: .client(of: NodeID(3)), with: try self.ours.peers(2))
         #expect(
             handshake.clientError
-                == .insecure("the other end's certificate is refused: it is of node 2, not 3"))
+                == .insecure("peer certificate rejected: issued for node 2, not 3"))
         #expect(
             handshake.serverError
-                == .insecure("the other end refuses: sslv3 alert bad certificate"))
+                == .insecure("the peer aborted the connection: sslv3 alert bad certificate"))
         #expect(handshake.streams.client.isClosed && handshake.streams.server.isClosed)
     }
 
     @Test func `a node of another cluster is refused`() throws {
         let handshake = Handshake(
             try self.theirs.peers(1), as: .client(of: NodeID(2)), with: try self.ours.peers(2))
-        #expect(handshake.reasons.contains("certificate is refused"), "\(handshake.reasons)")
+        #expect(handshake.reasons.contains("certificate rejected"), "\(handshake.reasons)")
         #expect(handshake.reasons.contains("does not know the authority"), "\(handshake.reasons)")
     }
 
     @Test func `a client of another cluster is refused by the server`() throws {
-        // It trusts us, but its own certificate is of its own authority.
+        // The client trusts our CA, but its own certificate comes from another.
         let client = try TLSChannelSecurity.peers(
             identity: try self.theirs.node(1), authority: self.ours.authority.pem.certificatePEM,
             cluster: self.ours.cluster, isRevoked: { _ in false })
         let handshake = Handshake(
             client, as: .client(of: NodeID(2)), with: try self.ours.peers(2))
-        #expect("\(String(describing: handshake.serverError))".contains("certificate is refused"))
+        #expect("\(String(describing: handshake.serverError))".contains("certificate rejected"))
     }
 
     @Test
@@ -63,7 +63,7 @@ import Testing
             identity: try self.theirs.node(2), authority: both, cluster: self.theirs.cluster,
             isRevoked: { _ in false })
         let handshake = Handshake(client, as: .client(of: NodeID(2)), with: server)
-        #expect("\(String(describing: handshake.clientError))".contains("it is of cluster bbbb"))
+        #expect("\(String(describing: handshake.clientError))".contains("issued for cluster bbbb"))
     }
 
     @Test func `an expired certificate is refused`() throws {
@@ -75,7 +75,7 @@ import Testing
         #expect("\(String(describing: handshake.clientError))".contains("expired"))
     }
 
-    @Test func `a certificate is good an hour before it was made, and no more`() throws {
+    @Test func `a certificate is backdated by exactly an hour`() throws {
         let soon = try self.ours.node(2, at: TLSFixture.today + .seconds(3_500))
         let later = try self.ours.node(2, at: TLSFixture.today + .seconds(3_700))
         let early = Handshake(
@@ -94,8 +94,7 @@ import Testing
         #expect(
             accepting.serverError
                 == .insecure(
-                    "the other end's certificate is refused: "
-                        + "the certificate of node 1 is revoked"))
+                    "peer certificate rejected: node 1 is revoked"))
         let client = try self.ours.peers(1, revoked: [NodeID(2)])
         let connecting = Handshake(
             client, as: .client(of: NodeID(2)), with: try self.ours.peers(2))
@@ -103,21 +102,21 @@ import Testing
     }
 
     @Test func `a client without a certificate is refused where nodes are expected`() throws {
-        let client = try TLSChannelSecurity.doors(
+        let client = try TLSChannelSecurity.https(
             trust: .authorities(self.ours.authority.pem.certificatePEM))
         let handshake = Handshake(
             client, as: .clientOfHost("localhost"), with: try self.ours.peers(2))
-        #expect("\(String(describing: handshake.serverError))".contains("shows no certificate"))
+        #expect("\(String(describing: handshake.serverError))".contains("sent no certificate"))
     }
 
-    @Test func `a door's certificate is no node's`() throws {
-        let door = try self.ours.authority.issueServer(
+    @Test func `an HTTPS certificate is not accepted as a node's`() throws {
+        let https = try self.ours.authority.issueServer(
             names: ["127.0.0.1", "localhost"], now: TLSFixture.today)
         let handshake = Handshake(
             try self.ours.peers(1), as: .client(of: NodeID(2)),
-            with: try self.ours.peers(identity: door))
+            with: try self.ours.peers(identity: https))
         #expect(
-            "\(String(describing: handshake.clientError))".contains("not the certificate of a node")
+            "\(String(describing: handshake.clientError))".contains("not a node certificate")
         )
     }
 
@@ -125,24 +124,24 @@ import Testing
         ("localhost", true), ("127.0.0.1", true), ("edge.example", true), ("EDGE.example", true),
         ("::1", true), ("other.example", false), ("127.0.0.2", false), ("edge.example.org", false),
     ])
-    func `a door is known by its name or address`(host: String, isKnown: Bool) throws {
+    func `an HTTPS server is verified by host name or address`(host: String, isKnown: Bool) throws {
         let certificate = try self.ours.authority.issueServer(
             names: ["127.0.0.1", "::1", "localhost", "edge.example"], now: TLSFixture.today)
-        let server = try TLSChannelSecurity.doors(certificate: certificate)
-        let client = try TLSChannelSecurity.doors(
+        let server = try TLSChannelSecurity.https(certificate: certificate)
+        let client = try TLSChannelSecurity.https(
             trust: .authorities(self.ours.authority.pem.certificatePEM))
         let handshake = Handshake(client, as: .clientOfHost(host), with: server)
         #expect((handshake.clientError == nil) == isKnown, "\(handshake.reasons)")
         if isKnown { #expect(try handshake.server.get().peer == .anonymous) }
     }
 
-    @Test func `the system's authorities do not vouch for ours`() throws {
+    @Test func `the system's trust store does not trust the cluster CA`() throws {
         let certificate = try self.ours.authority.issueServer(
             names: ["localhost"], now: TLSFixture.today)
-        let server = try TLSChannelSecurity.doors(certificate: certificate)
+        let server = try TLSChannelSecurity.https(certificate: certificate)
         let handshake = Handshake(
-            try TLSChannelSecurity.doors(), as: .clientOfHost("localhost"), with: server)
-        #expect("\(String(describing: handshake.clientError))".contains("certificate is refused"))
+            try TLSChannelSecurity.https(), as: .clientOfHost("localhost"), with: server)
+        #expect("\(String(describing: handshake.clientError))".contains("certificate rejected"))
     }
 
     @Test(arguments: ["GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", "\u{0}\u{0}\u{0}\u{1}hello"])
@@ -165,7 +164,7 @@ import Testing
         #expect(streams.server.isClosed)
     }
 
-    @Test func `a client that says nothing runs into the deadline`() throws {
+    @Test func `a silent client times out`() throws {
         let loop = SteppingLoop()
         let streams = MemoryStream.pair(on: loop, capacity: 65_536)
         let security = try self.ours.peers(1)
@@ -179,7 +178,7 @@ import Testing
         }
     }
 
-    @Test func `an authority comes back from its text and issues what its nodes accept`() throws {
+    @Test func `a CA round-trips through PEM and issues valid certificates`() throws {
         let again = try CertificateAuthority(self.ours.authority.pem)
         #expect(again.cluster == self.ours.cluster)
         let identity = try again.issue(node: NodeID(7), names: [], now: TLSFixture.today)
@@ -189,7 +188,7 @@ import Testing
         #expect(handshake.clientError == nil)
     }
 
-    @Test func `texts that are no authority are refused`() throws {
+    @Test func `invalid CA files are rejected`() throws {
         let node = try self.ours.node(1)
         #expect(throws: CertificateError.notAnAuthority) { try CertificateAuthority(node) }
         let mixed = CertifiedKey(
@@ -201,7 +200,7 @@ import Testing
     }
 
     @Test(arguments: ["", "a,URI:holdfast://x", "a b", "1.2.3.4,IP:5.6.7.8", "a\nb", "é.example"])
-    func `a name that could smuggle another in is refused`(name: String) {
+    func `a name that could inject another name is rejected`(name: String) {
         #expect(throws: CertificateError.badName(name)) {
             try self.ours.authority.issueServer(names: [name], now: TLSFixture.today)
         }

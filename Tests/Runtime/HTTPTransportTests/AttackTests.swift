@@ -4,8 +4,8 @@ import IORuntime
 import Primitives
 import Testing
 
-/// What strangers do to a server, in virtual time: whatever they break off, hold back or never end, the
-/// server forgets them, takes a bounded amount from each, and serves others.
+/// Attacks on a server, in virtual time. Whether clients disconnect, stall or send endless input,
+/// the server reads a bounded amount, releases their state and keeps serving others.
 @Suite struct AttackTests {
     private static let put =
         "POST /echo HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n5;x=y\r\nhello\r\n"
@@ -24,7 +24,7 @@ import Testing
     }
 
     @Test(arguments: [true, false])
-    func `a client that breaks off anywhere is forgotten`(isReset: Bool) throws {
+    func `a client that disconnects at any point leaves no state behind`(isReset: Bool) throws {
         try serve { first, environment, server in
             first.stream.close()
             for count in 0...Self.put.utf8.count {
@@ -38,14 +38,14 @@ import Testing
                     client.stream.close()
                 }
             }
-            // Two seconds of politeness are all that any of them may have left.
+            // At most the two seconds of the lingering close remain.
             try await environment.memoryLoop.sleep(for: .seconds(3))
             #expect(server.connectionCount == 0)
             try await Self.stillServes(environment)
         }
     }
 
-    @Test func `a client that has said all it will say is answered`() throws {
+    @Test func `a client that half-closes still gets its response`() throws {
         try serve { client, _, _ in
             try await client.send(Self.put + "GET /size/3 HTTP/1.1\r\nHost: a\r\n\r\n")
             client.stream.finishWriting()
@@ -65,7 +65,7 @@ import Testing
         ("/echo", "0\r\n", "X: aaaaaaaaaa\r\n"),
         ("/ignore", "", "1;aaaaaaaaaaaaaaaaaaaaaaaaaaaaaa\r\na\r\n"),
     ])
-    func `of what never ends a bounded amount is taken`(
+    func `only a bounded part of endless input is read`(
         path: String, start: String, endless: String
     ) throws {
         let head = "POST \(path) HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n"
@@ -79,7 +79,8 @@ import Testing
                     sent += piece.utf8.count
                 }
             }
-            // A head or line, what is read for politeness, and what lies in the connection.
+            // A head or line, plus what the lingering close reads, plus what the connection
+            // buffers.
             #expect(sent < 65_536 + 262_144 + 1_048_576 + 4 * 65_536)
             client.stream.close()
             try await environment.memoryLoop.sleep(for: .seconds(3))
@@ -87,7 +88,7 @@ import Testing
         }
     }
 
-    @Test func `a flood of half heads is bounded, and over when their time is`() throws {
+    @Test func `a flood of incomplete heads is bounded and times out`() throws {
         var settings = HTTPServerSettings()
         settings.connectionLimit = 50
         try serve(settings: settings) { first, environment, server in
@@ -110,7 +111,7 @@ import Testing
         }
     }
 
-    @Test func `what follows a head that two readers could differ on is never answered`() throws {
+    @Test func `a request smuggled after an ambiguous head is never served`() throws {
         for headers in [
             "Content-Length: 5\r\nTransfer-Encoding: chunked",
             "Content-Length: 5\r\nContent-Length: 6", "Transfer-Encoding: xchunked",

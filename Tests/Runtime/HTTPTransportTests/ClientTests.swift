@@ -72,7 +72,7 @@ extension HTTPClient {
         }
     }
 
-    @Test func `an answer of success that comes early does not stop the body`() throws {
+    @Test func `an early success response does not stop the upload`() throws {
         try converse { client, endpoint, environment in
             let body = Array(repeating: UInt8(ascii: "e"), count: 50_000)
             let text = try await client.text(
@@ -83,22 +83,21 @@ extension HTTPClient {
         }
     }
 
-    @Test func `a kept connection that was closed is replaced without a word`() throws {
+    @Test func `a stale pooled connection is replaced transparently`() throws {
         try converse { client, endpoint, environment in
             let soon = environment.now + .seconds(1000)
             #expect(try await client.text(.get, "/size/1", endpoint, deadline: soon) == "200 x")
             environment.accepted[0].close()
             #expect(try await client.text(.get, "/size/1", endpoint, deadline: soon) == "200 x")
             #expect(environment.accepted.count == 2)
-            // Kept for longer than the client trusts it.
+            // Idle for longer than the client's idle timeout.
             try await environment.memoryLoop.sleep(for: .seconds(31))
             #expect(try await client.text(.get, "/size/1", endpoint, deadline: soon) == "200 x")
             #expect(environment.accepted.count == 3)
         }
     }
 
-    @Test func `a connection lost before any answer is tried again only where that is safe`() throws
-    {
+    @Test func `a request that gets no response is retried only if that is safe`() throws {
         let asked = Mutex<[String]>([])
         let responder = Responding { request, exchange in
             let number = asked.withLock { asked in
@@ -111,7 +110,7 @@ extension HTTPClient {
         try converse(responder) { client, endpoint, environment in
             let soon = environment.now + .seconds(10)
             let first = try await client.text(.get, "/", endpoint, deadline: soon)
-            // Lost on the kept connection, then answered on a fresh one.
+            // The request is lost on the pooled connection, then succeeds on a new one.
             let second = try await client.text(.put, "/", endpoint, deadline: soon)
             #expect([first, second] == ["200 ", "200 "])
             await #expect(throws: HTTPClientError.connection(.endedEarly)) {
@@ -122,7 +121,7 @@ extension HTTPClient {
         }
     }
 
-    @Test func `leave to send a body is waited for, but not forever`() throws {
+    @Test func `the wait for 100 Continue times out`() throws {
         try converse { client, endpoint, environment in
             let soon = environment.now + .seconds(10)
             let text = try await client.text(
@@ -130,7 +129,7 @@ extension HTTPClient {
             #expect(text == "200 A")
         }
         let late = Responding { _, exchange in
-            // Bytes are there when the body is read, so that no leave is given any more.
+            // The body has already arrived when it is read, so no 100 Continue is sent.
             let body = try await exchange.collectBody(limit: 10)
             try await exchange.respond(OutgoingResponse(.ok), body: body)
         }
@@ -145,7 +144,7 @@ extension HTTPClient {
         }
     }
 
-    @Test func `a refused body is never asked for`() throws {
+    @Test func `the source of a refused body is never read`() throws {
         let responder = Responding { _, exchange in
             try await exchange.respond(OutgoingResponse(.forbidden))
         }
@@ -161,7 +160,7 @@ extension HTTPClient {
         }
     }
 
-    @Test func `an answer that comes before the whole body is heard`() throws {
+    @Test func `a response is received before the upload has finished`() throws {
         let responder = Responding { _, exchange in
             try await exchange.respond(OutgoingResponse(.forbidden))
         }
@@ -178,7 +177,7 @@ extension HTTPClient {
         }
     }
 
-    @Test func `a body source that fails or miscounts is a fault`() throws {
+    @Test func `a body source that fails or has the wrong length is an error`() throws {
         struct Broken: Error {}
         try converse { client, endpoint, environment in
             let soon = environment.now + .seconds(10)
@@ -199,7 +198,7 @@ extension HTTPClient {
         }
     }
 
-    @Test func `a response cut short is not taken for the whole`() throws {
+    @Test func `a truncated response is an error`() throws {
         let responder = Responding { _, exchange in
             try exchange.start(OutgoingResponse(.ok), length: 10)
             try await exchange.write(Array("half".utf8))
@@ -212,7 +211,7 @@ extension HTTPClient {
         }
     }
 
-    @Test func `a silent server is not waited for beyond the deadline`() throws {
+    @Test func `a silent server times out`() throws {
         let responder = Responding { _, exchange in _ = try await exchange.readBody(upTo: 1) }
         try converse(responder) { client, endpoint, environment in
             let silent = try environment.listen(
@@ -227,7 +226,7 @@ extension HTTPClient {
         }
     }
 
-    @Test func `nobody listening is a refusal and TLS without means a fault`() throws {
+    @Test func `a closed port and missing TLS configuration are errors`() throws {
         try converse { client, endpoint, environment in
             let soon = environment.now + .seconds(10)
             let nobody = SocketAddress(host: "memory", port: 9)
@@ -278,7 +277,7 @@ extension HTTPClient {
         }
     }
 
-    @Test func `a response that talks on is not followed by another request`() throws {
+    @Test func `a connection with bytes after the response is not reused`() throws {
         let environment = MemoryEnvironment()
         try environment.memoryLoop.run {
             let listener = try environment.listen(on: anywhere, loop: environment.memoryLoop)

@@ -5,10 +5,10 @@ import Primitives
 import Synchronization
 import Testing
 
-/// Requests that wait for something to happen.
+/// Tests of long polling.
 @Suite struct HeldRequestTests {
     /// Holds the first request for a minute, and answers every other one.
-    private final class Door: Sendable {
+    private final class LongPollAPI: Sendable {
         private struct State {
             var held: HeldRequest?
             var releases = 0
@@ -25,7 +25,7 @@ import Testing
             Responding { request, exchange in
                 let isFirst = self.held == nil
                 if isFirst, let held = exchange.hold(until: exchange.loop.now + .seconds(60)) {
-                    held.whenOver { self.state.withLock { $0.releases += 1 } }
+                    held.onRelease { self.state.withLock { $0.releases += 1 } }
                     return self.state.withLock { $0.held = held }
                 }
                 self.state.withLock { $0.answers += 1 }
@@ -38,22 +38,22 @@ import Testing
     private static let request = "GET / HTTP/1.1\r\nHost: a\r\n\r\n"
 
     @Test
-    func `a request that waits is answered as soon as it is woken, and the connection goes on`()
+    func `a held request is answered when it is woken, and the connection is reused`()
         throws
     {
-        let door = Door()
-        try serve(door.responder) { client, _, _ in
+        let api = LongPollAPI()
+        try serve(api.responder) { client, _, _ in
             try await client.send(Self.request)
             let loop = client.stream.loop
             try await loop.sleep(for: .seconds(20))
-            #expect(door.answers == 0)
+            #expect(api.answers == 0)
             let began = loop.now
-            door.held?.wake()
+            api.held?.wake()
             #expect(try await client.read(until: "waited").hasSuffix("waited"))
             #expect(loop.now - began < .seconds(1))
-            #expect(door.releases == 1)
+            #expect(api.releases == 1)
             for _ in 0..<2 {
-                // Once the time of the first request is over, too.
+                // Check again after the first request's deadline.
                 try await loop.sleep(for: .seconds(30))
                 try await client.send(Self.request)
                 #expect(try await client.read(until: "fresh").hasSuffix("fresh"))
@@ -61,20 +61,20 @@ import Testing
         }
     }
 
-    @Test func `a request that nobody wakes is answered when its time is over`() throws {
-        let door = Door()
-        try serve(door.responder) { client, _, _ in
+    @Test func `a held request that is never woken is answered at its deadline`() throws {
+        let api = LongPollAPI()
+        try serve(api.responder) { client, _, _ in
             let began = client.stream.loop.now
             try await client.send(Self.request)
             #expect(try await client.read(until: "waited").hasSuffix("waited"))
             #expect(client.stream.loop.now - began >= .seconds(60))
-            #expect(door.releases == 1)
+            #expect(api.releases == 1)
         }
     }
 
-    @Test func `a client that goes away leaves nothing behind, and needs no answer`() throws {
-        let door = Door()
-        try serve(door.responder) { client, _, server in
+    @Test func `a client that disconnects releases its held request`() throws {
+        let api = LongPollAPI()
+        try serve(api.responder) { client, _, server in
             try await client.send(Self.request)
             let loop = client.stream.loop
             try await loop.sleep(for: .seconds(5))
@@ -82,14 +82,14 @@ import Testing
             client.stream.close()
             try await loop.sleep(for: .seconds(1))
             #expect(server.connectionCount == 0)
-            #expect(door.releases == 1)
-            #expect(door.answers == 0)
+            #expect(api.releases == 1)
+            #expect(api.answers == 0)
         }
     }
 
-    @Test func `a client that sends more gets the answer that it waits for first`() throws {
-        let door = Door()
-        try serve(door.responder) { client, _, _ in
+    @Test func `a pipelined request causes the held one to be answered first`() throws {
+        let api = LongPollAPI()
+        try serve(api.responder) { client, _, _ in
             try await client.send(Self.request)
             try await client.stream.loop.sleep(for: .seconds(5))
             try await client.send(Self.request)

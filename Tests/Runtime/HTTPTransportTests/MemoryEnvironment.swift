@@ -10,12 +10,12 @@ final class MemoryEnvironment: Environment, @unchecked Sendable {
     private var nextPort: UInt16 = 1000
     /// How many bytes a connection holds in each direction.
     var capacity = 65_536
-    /// The connections made, the server's ends.
+    /// The server sides of all connections.
     private(set) var accepted: [MemoryStream] = []
 
     var loops: [any EventLoop] { [self.memoryLoop] }
     var now: Instant { self.memoryLoop.now }
-    /// Sun, 06 Nov 1994 08:49:36 GMT, and what has passed since.
+    /// Sun, 06 Nov 1994 08:49:36 GMT, plus the elapsed virtual time.
     var wallClock: Timestamp {
         Timestamp(milliseconds: 784_111_776_000 + Int64(self.now.nanoseconds / 1_000_000))
     }

@@ -28,11 +28,11 @@ final class MemoryStream: ByteStream, @unchecked Sendable {
     private var isClosed = false
     private weak var peer: MemoryStream?
 
-    /// The most bytes that one read gives.
+    /// The maximum number of bytes per read.
     var readLimit = Int.max
-    /// Writes so far, by size.
+    /// The sizes of the writes so far.
     private(set) var writes: [Int] = []
-    /// Whether the other end has given the connection up.
+    /// Whether the peer has closed the connection.
     private var isReset = false
 
     let remoteAddress = SocketAddress(host: "memory", port: 1)
@@ -79,12 +79,12 @@ final class MemoryStream: ByteStream, @unchecked Sendable {
     func writeNow(_ buffers: [UnsafeRawBufferPointer]) throws(StreamError) -> Int {
         if self.isClosed { throw .closed }
         if self.isReset || self.peer?.isClosed ?? true { throw .reset }
-        var room = self.outgoing.capacity - self.outgoing.bytes.count
+        var freeBytes = self.outgoing.capacity - self.outgoing.bytes.count
         var taken = 0
         for buffer in buffers {
-            let count = min(room, buffer.count)
+            let count = min(freeBytes, buffer.count)
             self.outgoing.bytes.append(contentsOf: buffer.prefix(count))
-            room -= count
+            freeBytes -= count
             taken += count
         }
         if taken > 0 {
@@ -135,7 +135,8 @@ final class MemoryStream: ByteStream, @unchecked Sendable {
         self.outgoing.changed()
     }
 
-    /// As TCP does: closed over unread bytes the peer is reset, else it sees the end.
+    /// As in TCP, closing with unread bytes resets the peer. Otherwise it sees the end of the
+    /// stream.
     func close() {
         guard !self.isClosed else { return }
         self.isClosed = true
@@ -145,7 +146,7 @@ final class MemoryStream: ByteStream, @unchecked Sendable {
         self.outgoing.changed()
     }
 
-    /// Gives the connection up so that the peer's next call fails.
+    /// Resets the connection, so that the peer's next call fails.
     func reset() {
         self.peer?.isReset = true
         self.outgoing.bytes = []

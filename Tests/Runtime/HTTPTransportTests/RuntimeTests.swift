@@ -7,10 +7,10 @@ import SimulatedRuntime
 import Synchronization
 import Testing
 
-/// A megabyte and a half that no two places of which look alike.
+/// 1.5 MB without a repeating pattern.
 private let largeBody: [UInt8] = (0..<1_500_000).map { UInt8(truncatingIfNeeded: $0 &* $0 >> 7) }
 
-/// Sends a few requests of each kind and says what came back.
+/// Sends a few requests of each kind and returns notes on the responses.
 private func converse(
     _ client: HTTPClient, _ endpoint: HTTPEndpoint, now: Instant
 ) async throws -> [String] {
@@ -86,7 +86,7 @@ private final class Keeper: HTTPResponder {
         return settings
     }
 
-    /// Serves on real sockets and talks to the server, from loop to loop.
+    /// Runs a server on real sockets and sends it requests from another loop.
     private func converseOverSockets(
         server security: (any ChannelSecurity)?, client clientSecurity: (any ChannelSecurity)?,
         secureHost: String?
@@ -122,26 +122,26 @@ private final class Keeper: HTTPResponder {
         #expect(notes == expectedNotes)
     }
 
-    @Test func `requests go over TLS, and only to the host that was meant`() async throws {
+    @Test func `requests go over TLS, and only to the expected host`() async throws {
         let cluster = try #require(ClusterID(bytes: Array(repeating: 5, count: 16)))
         let environment = RealEnvironment(loopCount: 1)
         let now = environment.wallClock
         environment.stop()
-        let authority = try CertificateAuthority.make(cluster: cluster, now: now)
-        let door = try TLSChannelSecurity.doors(
+        let authority = try CertificateAuthority.create(cluster: cluster, now: now)
+        let server = try TLSChannelSecurity.https(
             certificate: try authority.issueServer(names: ["s3.example"], now: now))
-        let client = try TLSChannelSecurity.doors(
+        let client = try TLSChannelSecurity.https(
             trust: .authorities(authority.pem.certificatePEM))
         let notes = try await self.converseOverSockets(
-            server: door, client: client, secureHost: "s3.example")
+            server: server, client: client, secureHost: "s3.example")
         #expect(notes == expectedNotes)
         let elsewhere = try await self.converseOverSockets(
-            server: door, client: client, secureHost: "other.example")
-        #expect(elsewhere.first?.contains("insecure") == true)
+            server: server, client: client, secureHost: "other.example")
+        #expect(elsewhere.first?.contains("certificate rejected") == true)
     }
 
     @Test(arguments: [UInt64(1), 2, 3], [nil, "s3.example"])
-    func `requests go over the simulated network, one seed one trace`(
+    func `requests go over the simulated network deterministically`(
         seed: UInt64, secureHost: String?
     ) throws {
         func run() -> (SimulationOutcome, [String]) {

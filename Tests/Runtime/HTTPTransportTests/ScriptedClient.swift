@@ -3,7 +3,7 @@ import HTTPTransport
 import IORuntime
 import Primitives
 
-/// A client that sends just the bytes it is told, for tests of the server.
+/// A client that sends raw bytes, for tests of the server.
 struct ScriptedClient {
     let stream: any ByteStream
 
@@ -11,7 +11,7 @@ struct ScriptedClient {
         try await self.stream.write(Array(text.utf8), by: self.soon)
     }
 
-    /// Everything until the server ends the connection.
+    /// Reads until the server closes the connection.
     func readToEnd(within span: Duration = .seconds(300)) async throws -> String {
         var all: [UInt8] = []
         let deadline = self.stream.loop.now + span
@@ -25,7 +25,7 @@ struct ScriptedClient {
         }
     }
 
-    /// Reads until `end` has come, and no further than that wait needs.
+    /// Reads until `end` has been received.
     func read(until end: String) async throws -> String {
         var all: [UInt8] = []
         let deadline = self.soon
@@ -51,7 +51,7 @@ struct ScriptedClient {
     }
 }
 
-/// Answers with what a closure does.
+/// A responder implemented by a closure.
 struct Responding: HTTPResponder {
     let act: @Sendable (HTTPRequest, HTTPExchange) async throws -> Void
 
@@ -63,7 +63,7 @@ struct Responding: HTTPResponder {
         do { try await self.act(request, exchange) } catch {
             guard let status = (error as? HTTPExchangeError)?.status else { return }
             do { try await exchange.respond(OutgoingResponse(status)) } catch {
-                // The connection is gone; the test looks at its other end.
+                // The connection is closed. The test checks the client's side.
             }
         }
     }

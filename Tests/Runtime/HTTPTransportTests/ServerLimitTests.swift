@@ -5,7 +5,7 @@ import Primitives
 import Testing
 
 @Suite struct ServerLimitTests {
-    @Test func `a head that does not come to its end is given up`() throws {
+    @Test func `an incomplete head times out`() throws {
         try serve { client, environment, _ in
             let start = environment.now
             try await client.send("GET / HTTP/1.1\r\nHo")
@@ -14,7 +14,7 @@ import Testing
         }
     }
 
-    @Test func `a client that drips a head gets no more time for it`() throws {
+    @Test func `sending a head slowly does not extend its timeout`() throws {
         try serve { client, environment, _ in
             let start = environment.now
             for byte in "GET / HTTP/" {
@@ -26,7 +26,7 @@ import Testing
         }
     }
 
-    @Test func `a silent connection is closed sooner when it never spoke`() throws {
+    @Test func `a connection that never sent a request times out sooner`() throws {
         try serve { client, environment, _ in
             let start = environment.now
             let text = try await client.readToEnd()
@@ -44,7 +44,7 @@ import Testing
         }
     }
 
-    @Test func `a body slower than the least rate is given up`() throws {
+    @Test func `a body below the minimum rate is aborted`() throws {
         try serve { client, environment, _ in
             let start = environment.now
             try await client.send(
@@ -67,7 +67,7 @@ import Testing
         }
     }
 
-    @Test func `a body just above the least rate is taken`() throws {
+    @Test func `a body just above the minimum rate is accepted`() throws {
         try serve { client, environment, _ in
             try await client.send(
                 "POST /ignore HTTP/1.1\r\nHost: a\r\nContent-Length: 60000\r\n\r\n")
@@ -82,7 +82,7 @@ import Testing
         }
     }
 
-    @Test func `a download that pauses for two minutes goes on while there is room`() throws {
+    @Test func `a download may pause for two minutes while resources are plentiful`() throws {
         try serve(capacity: 1000) { client, environment, server in
             try await client.send(
                 "GET /size/100000 HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n")
@@ -93,7 +93,7 @@ import Testing
         }
     }
 
-    @Test func `a download that pauses for more than an hour is given up`() throws {
+    @Test func `a download that pauses for more than an hour is aborted`() throws {
         try serve(capacity: 1000) { client, environment, server in
             try await client.send("GET /size/100000 HTTP/1.1\r\nHost: a\r\n\r\n")
             try await environment.memoryLoop.sleep(for: .seconds(3_599))
@@ -103,8 +103,8 @@ import Testing
         }
     }
 
-    @Test func `a client that does not take its response is given up where room is short`() throws {
-        try serve(capacity: 1000, isPressed: { true }) { client, environment, server in
+    @Test func `a client that stops reading is disconnected when resources are short`() throws {
+        try serve(capacity: 1000, isLowOnMemory: { true }) { client, environment, server in
             try await client.send("GET /size/100000 HTTP/1.1\r\nHost: a\r\n\r\n")
             try await environment.memoryLoop.sleep(for: .seconds(29))
             #expect(server.connectionCount == 1)
@@ -114,7 +114,7 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `one connection too many is told so`(isOfOneAddress: Bool) throws {
+    func `a connection over the limit gets a 503`(isOfOneAddress: Bool) throws {
         var settings = HTTPServerSettings()
         if isOfOneAddress {
             settings.maxConnectionsPerClient = 1
@@ -138,8 +138,7 @@ import Testing
         }
     }
 
-    @Test func `a connection that has rested is served on, and ends when it rests too long`() throws
-    {
+    @Test func `an idle connection is served again, and closed at the idle timeout`() throws {
         try serve { client, environment, server in
             let request = "POST /echo HTTP/1.1\r\nHost: a\r\nContent-Length: 4\r\n\r\nabcd"
             for _ in 0..<3 {
@@ -184,7 +183,7 @@ import Testing
         }
     }
 
-    @Test func `a drain cuts off at its deadline what is still at work`() throws {
+    @Test func `a drain aborts requests that outlast its deadline`() throws {
         try serve { client, environment, server in
             try await client.send("POST /echo HTTP/1.1\r\nHost: a\r\nContent-Length: 4\r\n\r\nab")
             try await environment.memoryLoop.sleep(for: .milliseconds(1))

@@ -9,7 +9,7 @@ private let date = "Date: Sun, 06 Nov 1994 08:49:37 GMT\r\n"
 /// Runs `script` as a client of a server that answers with `responder`.
 func serve(
     _ responder: any HTTPResponder = echo, settings: HTTPServerSettings = HTTPServerSettings(),
-    capacity: Int = 65_536, isPressed: @escaping @Sendable () -> Bool = { false },
+    capacity: Int = 65_536, isLowOnMemory: @escaping @Sendable () -> Bool = { false },
     _ script:
         @escaping @Sendable (ScriptedClient, MemoryEnvironment, HTTPServer) async throws -> Void
 ) throws {
@@ -17,7 +17,7 @@ func serve(
     environment.capacity = capacity
     try environment.memoryLoop.run {
         let server = HTTPServer(
-            environment, settings: settings, responder: responder, isPressed: isPressed)
+            environment, settings: settings, responder: responder, isLowOnMemory: isLowOnMemory)
         let address = try await server.start(on: anywhere)
         let client = ScriptedClient(stream: try environment.connectNow(to: address))
         try await script(client, environment, server)
@@ -53,7 +53,7 @@ func serve(
     }
 
     @Test(arguments: [1, 3, 64])
-    func `a request means the same however its bytes are cut`(readLimit: Int) throws {
+    func `a request parses the same however its bytes are split`(readLimit: Int) throws {
         try serve { client, environment, _ in
             environment.accepted[0].readLimit = readLimit
             try await client.send(
@@ -63,7 +63,7 @@ func serve(
         }
     }
 
-    @Test func `leave to send a body is given when it is read and not before`() throws {
+    @Test func `100 Continue is sent when the body is first read`() throws {
         try serve { client, _, _ in
             let head = "HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\nExpect: 100-continue\r\n\r\n"
             try await client.send("POST /echo " + head)
@@ -77,7 +77,7 @@ func serve(
         }
     }
 
-    @Test func `a client that waits for leave to send nothing gets it`() throws {
+    @Test func `100 Continue is also sent for an empty body`() throws {
         try serve { client, _, _ in
             let head = "HTTP/1.1\r\nHost: a\r\nContent-Length: 0\r\nExpect: 100-continue\r\n\r\n"
             try await client.send("PUT /size/1 " + head)
@@ -93,7 +93,7 @@ func serve(
         }
     }
 
-    @Test func `a head that cannot be trusted is refused and ends the connection`() throws {
+    @Test func `a malformed head is rejected and closes the connection`() throws {
         try serve { client, _, _ in
             try await client.send(
                 "POST /echo HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\n"
@@ -105,7 +105,7 @@ func serve(
         }
     }
 
-    @Test func `a malformed chunk ends the connection behind its answer`() throws {
+    @Test func `a malformed chunk closes the connection after the response`() throws {
         try serve { client, _, _ in
             try await client.send(
                 "POST /echo HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\nx\r\n")
@@ -115,7 +115,7 @@ func serve(
         }
     }
 
-    @Test func `a small body that nobody wanted is read away and a large one ends the connection`()
+    @Test func `a small unread body is discarded, and a large one closes the connection`()
         throws
     {
         var settings = HTTPServerSettings()
@@ -130,7 +130,7 @@ func serve(
         }
     }
 
-    @Test func `an endless chunked body that nobody wanted ends the connection`() throws {
+    @Test func `an endless unread chunked body closes the connection`() throws {
         try serve { client, environment, _ in
             try await client.send(
                 "POST /ignore HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n")
@@ -143,13 +143,13 @@ func serve(
                     sent += 1
                 }
             }
-            // What is dropped to find the next request, what is dropped for politeness, and what
-            // lies in the connection.
+            // What is discarded to reach the next request, plus what the lingering close reads,
+            // plus what the connection buffers.
             #expect(sent * 0x8000 < 262_144 + 1_048_576 + 4 * 65_536)
         }
     }
 
-    @Test func `heads without a body say its length and send none`() throws {
+    @Test func `a response to HEAD has a length and no body`() throws {
         try serve { client, _, _ in
             try await client.send(
                 "HEAD /size/5 HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n")
@@ -172,7 +172,7 @@ func serve(
         }
     }
 
-    @Test func `an old client is kept only if it asks and gets no chunks`() throws {
+    @Test func `a legacy client gets keep-alive only on request, and no chunks`() throws {
         try serve { client, _, _ in
             try await client.send("GET /size/1 HTTP/1.0\r\nConnection: keep-alive\r\n\r\n")
             #expect(
@@ -203,7 +203,7 @@ func serve(
         }
     }
 
-    @Test func `a response that its maker gives up is cut and not padded`() throws {
+    @Test func `an abandoned response is truncated and not padded`() throws {
         let responder = Responding { _, exchange in
             try exchange.start(OutgoingResponse(.ok), length: 10)
             try await exchange.write(Array("half".utf8))
@@ -216,7 +216,7 @@ func serve(
         }
     }
 
-    @Test func `more or fewer bytes than stated are a fault`() throws {
+    @Test func `a body that does not match its length is an error`() throws {
         let responder = Responding { request, exchange in
             try exchange.start(OutgoingResponse(.ok), length: 3)
             if request.head.path.elementsEqual("/more".utf8) {
@@ -239,7 +239,7 @@ func serve(
         }
     }
 
-    @Test func `a responder that says nothing answers 500`() throws {
+    @Test func `a responder that returns without a response causes a 500`() throws {
         try serve(Responding { _, _ in }) { client, _, _ in
             try await client.send("GET / HTTP/1.1\r\nHost: a\r\n\r\n")
             #expect(

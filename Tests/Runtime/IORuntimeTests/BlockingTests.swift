@@ -20,7 +20,7 @@ import Testing
     }
 
     @Test(arguments: BlockingLane.allCases)
-    func `a lane has several threads: two pieces that wait for each other both end`(
+    func `two jobs of one lane can run concurrently`(
         lane: BlockingLane
     ) async throws {
         try await withEnvironment { environment in
@@ -53,9 +53,10 @@ import Testing
         }
     }
 
-    @Test func `pieces of a lane start in the order they were handed in`() async throws {
+    @Test func `jobs of a lane start in submission order`() async throws {
         try await withEnvironment { environment in
-            // One thread is left of the lane, the others wait: what it does is the queue's order.
+            // All but one of the lane's threads are blocked, so the remaining one runs jobs in
+            // queue order.
             let gates = (0..<3).map { _ in Rendezvous() }
             let started = (0..<3).map { _ in Rendezvous() }
             let order = Shared<[Int]>([])
@@ -84,16 +85,16 @@ import Testing
         }
     }
 
-    /// What one thread of a pool waits for and another opens.
+    /// A latch that one pool thread waits on and another opens.
     private final class Rendezvous: Sendable {
         private let isOpen = Atomic(false)
         func open() { self.isOpen.store(true, ordering: .releasing) }
-        /// Half a minute and more; false when nobody came.
+        /// Waits for at least 30 seconds. Returns false on timeout.
         @Sendable func wait() -> Bool {
             for _ in 0..<600_000 {
                 if self.isOpen.load(ordering: .acquiring) { return true }
-                // Not a bare loop: it would take a core from the thread that it waits for. A thread
-                // of the pool has no event loop to sleep on.
+                // Spinning would take a core from the awaited thread, and a pool thread has no
+                // event loop to sleep on.
                 usleep(50)
             }
             return false

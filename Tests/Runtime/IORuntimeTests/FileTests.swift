@@ -29,7 +29,7 @@ import Testing
         }
     }
 
-    @Test func `buffers are written one behind the other, however many`() async throws {
+    @Test func `any number of buffers is written consecutively`() async throws {
         try await Self.inDirectory { files, directory in
             let file = try files.open("\(directory)/a", .openOrCreate)
             let bytes = (0..<5000).map { UInt8(truncatingIfNeeded: $0) }
@@ -41,13 +41,13 @@ import Testing
         }
     }
 
-    @Test func `blocks written past the cache are what every read finds`() async throws {
+    @Test func `direct writes are visible to all reads`() async throws {
         try await Self.inDirectory { files, directory in
             let file = try files.open("\(directory)/a", .create)
             try file.preallocate(0..<1 << 20)
             let blocks = BlockBuffer(capacityBytes: 8193)
             #expect(blocks.bytes.count == 12_288)
-            // Read before, so that the cache holds something else.
+            // Read first, so that the page cache holds the old content.
             try file.write([UInt8](repeating: 1, count: 20_000), at: 0)
             #expect(try file.read(20_000, at: 0) == [UInt8](repeating: 1, count: 20_000))
             blocks.bytes.initializeMemory(as: UInt8.self, repeating: 2)
@@ -57,14 +57,14 @@ import Testing
                 [UInt8](repeating: 1, count: 4096) + [UInt8](repeating: 2, count: 12_288)
                 + [UInt8](repeating: 1, count: 3616)
             #expect(try file.read(30_000, at: 0) == expected)
-            // And back, from the device.
+            // Read it back with direct I/O.
             #expect(try file.readDirectly(30_000, at: 0) == expected)
             #expect(try file.readDirectly(5000, at: 4090) == Array(expected[4090..<9090]))
             #expect(try file.readDirectly(10, at: 20_000) == [])
         }
     }
 
-    @Test func `blocks go through the cache where nothing else can be done`() async throws {
+    @Test func `direct I/O falls back to the page cache where it is unsupported`() async throws {
         try await Self.inDirectory { files, _ in
             let blocks = BlockBuffer(capacityBytes: 4096)
             let bytes = UnsafeRawBufferPointer(blocks.bytes)
@@ -79,7 +79,7 @@ import Testing
         }
     }
 
-    @Test func `names: make, list, rename over, remove, remove a tree`() async throws {
+    @Test func `files and directories can be created, listed, renamed and removed`() async throws {
         try await Self.inDirectory { files, directory in
             let deep = "\(directory)/x/y/z"
             try files.makeDirectory(deep)
@@ -101,7 +101,8 @@ import Testing
         }
     }
 
-    @Test func `a file is replaced as a whole, also over what a crash left`() async throws {
+    @Test func `a file is replaced atomically, even if a crash left a temporary file`() async throws
+    {
         try await Self.inDirectory { files, directory in
             let path = "\(directory)/file"
             try files.open("\(path).new", .create).close()
@@ -120,7 +121,7 @@ import Testing
         }
     }
 
-    @Test func `faults name the path and the reason`() async throws {
+    @Test func `errors name the path and the reason`() async throws {
         try await Self.inDirectory { files, directory in
             let path = "\(directory)/none"
             #expect(throws: FileError.notFound(path: path)) { try files.open(path, .read) }
@@ -149,8 +150,8 @@ import Testing
             #expect(try first.tryLock())
             #expect(try !second.tryLock())
             first.close()
-            // A child process of another test holds the lock too, until it runs its program; nothing
-            // tells us of that, so the lock is tried again for ten seconds and more.
+            // A child process of another test shares the lock until it calls exec. That cannot be
+            // observed, so retry for at least ten seconds.
             var attempts = 0
             while try !second.tryLock(), attempts < 10_000 {
                 // There is no loop here to sleep on.

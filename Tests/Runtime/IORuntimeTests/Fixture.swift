@@ -2,8 +2,7 @@ import IORuntime
 import Primitives
 import Synchronization
 
-/// Runs `body` as a task of the first loop of an environment that ends with it. What `body` throws
-/// fails the test.
+/// Runs `body` on the first loop of a temporary environment. An error fails the test.
 func withEnvironment(
     loopCount: Int = 2,
     _ body: @escaping @Sendable (RealEnvironment) async throws -> Void
@@ -27,8 +26,7 @@ func on<Value: Sendable>(
 let loopback = SocketAddress(host: "127.0.0.1", port: 0)
 
 extension Environment {
-    /// The bound of a wait that must end by itself. A machine that stalls for seconds does not reach
-    /// it; only a test that hangs does.
+    /// A deadline that only a hanging test reaches, even on a machine that stalls for seconds.
     var soon: Instant { self.now + .seconds(300) }
 }
 
@@ -52,7 +50,7 @@ extension ByteStream {
     }
 }
 
-/// Two streams of the first loop that talk to each other.
+/// Returns two connected streams on the first loop.
 func connectedPair(
     _ environment: RealEnvironment
 ) async throws -> (client: any ByteStream, server: any ByteStream) {
@@ -82,7 +80,7 @@ func withTemporaryDirectory<Value>(
     }
 }
 
-/// The fault that `body` throws, for comparing.
+/// Returns the error that `body` throws.
 func failure<Failure: Error>(
     _ type: Failure.Type, _ body: () async throws -> Void
 ) async -> Failure? {

@@ -17,12 +17,12 @@ import Testing
                         order.change { $0.append(steps) }
                     }
                 }
-                // All sleep by now: they were queued before the end of this.
+                // All tasks are asleep by now, because they were queued before this one resumed.
                 try await loop.sleep(for: .milliseconds(1))
                 let areSettled = environment.now < start + step
                 for sleeper in sleepers { await sleeper.finished() }
-                // Times that were set a step apart, because the machine stood still between them,
-                // have an order of their own.
+                // If the machine stalled between two sleeps, their deadlines may be in a different
+                // order.
                 guard areSettled else { continue }
                 #expect(order.value == [1, 2, 3, 4])
                 return
@@ -30,7 +30,7 @@ import Testing
         }
     }
 
-    @Test func `a sleep lasts as long as was asked`() async throws {
+    @Test func `a sleep lasts at least its duration`() async throws {
         try await withEnvironment { environment in
             let start = environment.now
             try await environment.loops[0].sleep(for: .milliseconds(20))
@@ -51,7 +51,7 @@ import Testing
                     error.change { $0 = thrown }
                 }
             }
-            // So that the task sleeps by now: it was queued before the end of this.
+            // Ensures that the task is asleep: it was queued before this one resumes.
             try await loop.sleep(for: .zero)
             task.cancel()
             await task.finished()
@@ -141,13 +141,13 @@ import Testing
 
 @Suite struct TimerHeapTests {
     private final class Target: TimerTarget {
-        var timerPosition = TimerHeap.nowhere
+        var timerPosition = TimerHeap.unarmed
         let number: Int
         init(_ number: Int) { self.number = number }
         func timerExpired(at now: Instant) {}
     }
 
-    /// What a heap holds, as a list that is searched from end to end.
+    /// A naive model of the heap: a list that is searched linearly.
     private struct Oracle {
         var entries: [(deadline: Instant, sequence: Int, number: Int)] = []
         var nextSequence = 0

@@ -11,7 +11,7 @@ import Testing
             ("a.txt", "Text/Plain; charset=utf-16", "Text/Plain; charset=utf-16"),
             ("a.txt", nil, "text/plain"), ("a.log", "a/b", "a/b"), (".txt", nil, nil),
         ] as [(String, String?, String?)])
-    func `the name decides a type before the uploader does`(
+    func `the extension takes precedence over the uploaded type`(
         name: String, stated: String?, expected: String?
     ) {
         #expect(self.table.type(ofFileNamed: name, stated: stated) == expected)

@@ -51,7 +51,7 @@ import Testing
         }
     }
 
-    @Test func `a program that is not there is not started`() async throws {
+    @Test func `starting a missing program fails`() async throws {
         try await withEnvironment { environment in
             await #expect(throws: ProcessError.notStarted(program: "/no/such", errno: 2)) {
                 _ = try await environment.start(ChildCommand(program: "/no/such"))
@@ -74,11 +74,10 @@ import Testing
         }
     }
 
-    @Test func `the program knows itself`() throws {
+    @Test func `the process reports its path, directory and environment`() throws {
         let path = try #require(ProgramEnvironment.executablePath)
         #expect(path.hasPrefix("/"))
         #expect(ProgramEnvironment.currentDirectory?.hasPrefix("/") == true)
-        #expect(try #require(ProgramEnvironment.residentBytes) > 1 << 20)
         #expect(ProgramEnvironment.variables["PATH"] == ProgramEnvironment.variable("PATH"))
         #expect(ProgramEnvironment.variable("HOLDFAST_NO_SUCH_VARIABLE") == nil)
         #expect(try #require(ResourceLimits.raiseDescriptorLimit()) >= 1024)

@@ -4,7 +4,7 @@ import Synchronization
 import Testing
 
 @Suite struct StreamTests {
-    /// Sends back what it reads until the peer ends.
+    /// Echoes until the end of the stream.
     private static func echo(_ stream: any ByteStream, _ environment: RealEnvironment) async {
         defer { stream.close() }
         var buffer = [UInt8](repeating: 0, count: 4096)
@@ -21,7 +21,7 @@ import Testing
         } catch { Issue.record(error) }
     }
 
-    @Test func `two loops that listen on one port share its connections and answer all of them`()
+    @Test func `two loops on one port share its connections and serve all of them`()
         async throws
     {
         try await withEnvironment { environment in
@@ -58,13 +58,13 @@ import Testing
             for server in servers { await server.finished() }
             let counts = accepted.value
             #expect(counts[0] + counts[1] == 100)
-            // The chance that a fair spread leaves one of them without is 2 to the -99th.
+            // With a fair distribution, the chance that one loop gets none is 2^-99.
             #expect(counts[0] > 0 && counts[1] > 0)
         }
     }
 
     @Test(arguments: ["127.0.0.1", "::1"])
-    func `a stream knows its peer, and its end`(host: String) async throws {
+    func `a stream reports its remote address and end of stream`(host: String) async throws {
         try await withEnvironment { environment in
             let loop = environment.loops[0]
             let listener = try environment.listen(
@@ -77,7 +77,7 @@ import Testing
             #expect(server.remoteAddress.host == host)
             #expect(server.loop === loop)
 
-            // The end arrives with the bytes, and is seen behind them.
+            // The FIN arrives together with the bytes, and is seen after them.
             try await client.write([1, 2, 3], by: environment.soon)
             client.finishWriting()
             #expect(try await server.read(3, by: environment.soon) == [1, 2, 3])
@@ -145,8 +145,8 @@ import Testing
                 switch await answer {
                 case .success(let bytes): #expect(bytes == [UInt8(round)])
                 case .failure(let error):
-                    // The machine stood still for 40 ms. That is no fault of the stream's; to give
-                    // up before the deadline would be, as if an earlier one had not moved.
+                    // The machine stalled for 40 ms, which is not a bug in the stream. Timing out
+                    // before the deadline would be.
                     #expect(error == .deadlineExceeded)
                     #expect(environment.now >= deadline)
                     let late = try await client.read(1, by: environment.soon)
@@ -162,7 +162,7 @@ import Testing
         }
     }
 
-    @Test func `close wakes who waits, and every later call hears of it`() async throws {
+    @Test func `close wakes waiters, and every later call throws`() async throws {
         try await withEnvironment { environment in
             let loop = environment.loops[0]
             let (client, server) = try await connectedPair(environment)
@@ -170,27 +170,27 @@ import Testing
             async let reader = failure(StreamError.self) {
                 try await client.readable(by: environment.soon)
             }
-            async let acceptor = error(StreamError.self) { _ = try await listener.accept() }
+            async let acceptor = failure(StreamError.self) { _ = try await listener.accept() }
             try await loop.sleep(for: .milliseconds(1))
             client.close()
             client.close()
             listener.close()
-            let faults = await [reader, acceptor]
-            #expect(faults == [.closed, .closed])
+            let errors = await [reader, acceptor]
+            #expect(errors == [.closed, .closed])
             #expect(
                 await failure(StreamError.self) { _ = try client.writeNow([]) } == .closed)
             server.close()
         }
     }
 
-    @Test func `events of streams that close each other find nobody`() async throws {
+    @Test func `pending events of closed streams are dropped`() async throws {
         try await withEnvironment(loopCount: 1) { environment in
             for _ in 0..<50 {
                 var pairs: [(client: any ByteStream, server: any ByteStream)] = []
                 for _ in 0..<8 { pairs.append(try await connectedPair(environment)) }
                 let clients = pairs.map(\.client)
-                // All become readable in one turn; the first to run closes all, and new streams take
-                // the slots and the numbers that are free then.
+                // All streams become readable in one turn. The first task closes them all, and new
+                // streams reuse their slots and descriptor numbers.
                 let readers = clients.map { client in
                     environment.loops[0].spawn {
                         guard (try? await client.readable(by: environment.soon)) != nil else {
@@ -243,7 +243,7 @@ import Testing
         }
     }
 
-    @Test func `many buffers leave in order, in as many calls as it takes`() async throws {
+    @Test func `many buffers are sent in order, in as many calls as it takes`() async throws {
         try await withEnvironment { environment in
             let (client, server) = try await connectedPair(environment)
             let bytes = (0..<3000).map { UInt8(truncatingIfNeeded: $0) }
@@ -262,11 +262,11 @@ import Testing
         }
     }
 
-    @Test func `a stream that is always ready leaves the others their turn`() async throws {
+    @Test func `a stream that is always ready does not starve others`() async throws {
         try await withEnvironment(loopCount: 2) { environment in
             let (client, server) = try await connectedPair(environment)
             let isDone = Shared(false)
-            // Writes and reads of one pair on one loop could go on for ever without a wait.
+            // One pair of streams on one loop could write and read indefinitely without waiting.
             let busy = environment.loops[0].spawn {
                 var buffer = [UInt8](repeating: 0, count: 64 << 10)
                 do {
@@ -286,11 +286,11 @@ import Testing
         }
     }
 
-    @Test func `nobody listens there`() async throws {
+    @Test func `connecting to a closed port is refused`() async throws {
         try await withEnvironment { environment in
             let loop = environment.loops[0]
-            // The port is held at one address of the loopback network, so that no other test, and no
-            // child process that shares a descriptor until it runs its program, has it at another.
+            // Hold the port on one loopback address, so that no other test, nor a child process
+            // between fork and exec, can have it on another.
             let holder = try environment.listen(on: loopback, loop: loop)
             defer { holder.close() }
             let address = SocketAddress(host: "127.86.1.9", port: holder.address.port)
@@ -302,11 +302,11 @@ import Testing
         }
     }
 
-    @Test func `an address that somebody else listens on is in use`() async throws {
+    @Test func `an address with another listener is in use`() async throws {
         try await withEnvironment { environment in
             let loop = environment.loops[0]
-            // An address that is this test's alone: elsewhere another test may take the port as soon
-            // as it is free.
+            // Use an address unique to this test. On a shared one, another test could take the port
+            // as soon as it is free.
             let listener = try environment.listen(
                 on: SocketAddress(host: "127.86.1.10", port: 0), loop: loop)
             let joined = try environment.listen(on: listener.address, loop: environment.loops[1])
@@ -318,7 +318,7 @@ import Testing
                 } == .addressInUse(listener.address))
             listener.close()
             joined.close()
-            // A child process of another test holds copies of all sockets until it runs its program.
+            // A child process of another test holds copies of all sockets until it calls exec.
             let deadline = environment.soon
             while true {
                 do throws(StreamError) {
@@ -332,7 +332,7 @@ import Testing
         }
     }
 
-    @Test func `a peer that gives up with bytes unread resets the stream, for good`() async throws {
+    @Test func `a peer that closes with unread bytes resets the stream permanently`() async throws {
         try await withEnvironment { environment in
             let (client, server) = try await connectedPair(environment)
             try await client.write([1], by: environment.soon)
@@ -377,10 +377,10 @@ import Testing
         }
     }
 
-    @Test func `a connection that nobody completes ends at its deadline`() async throws {
+    @Test func `a connect that never completes times out`() async throws {
         try await withEnvironment { environment in
-            // TEST-NET-1 (RFC 5737) has no hosts. What a machine without a route to it, or with a
-            // filter before it, says at once is that machine's affair.
+            // TEST-NET-1 (RFC 5737) has no hosts. A machine without a route to it, or with a
+            // firewall, may fail immediately instead.
             let address = SocketAddress(host: "192.0.2.1", port: 9)
             let deadline = environment.now + .milliseconds(30)
             let thrown = await failure(StreamError.self) {

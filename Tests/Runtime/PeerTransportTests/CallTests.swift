@@ -7,7 +7,7 @@ import Testing
 
 @Suite struct CallTests {
     @Test(arguments: [UInt64(1), 2, 3])
-    func `many calls at once, of all sizes, get each its own answer`(seed: UInt64) throws {
+    func `concurrent calls of all sizes each get their own response`(seed: UInt64) throws {
         let world = try PeerWorld(seed: seed)
         world.simulator.network.shortTransferProbability = 0.3
         let asker = world.start(1)
@@ -34,7 +34,7 @@ import Testing
         }
     }
 
-    @Test func `one seed is one trace`() throws {
+    @Test func `the same seed gives the same trace`() throws {
         func trace() throws -> UInt64 {
             let world = try PeerWorld(seed: 99)
             let asker = world.start(1)
@@ -78,14 +78,14 @@ import Testing
         }
     }
 
-    @Test func `a call ends at its deadline, and the answerer is told`() throws {
+    @Test func `a call times out, and its responder is cancelled`() throws {
         let world = try PeerWorld()
         let cancelled = Mutex(0)
         let asker = world.start(1)
         let environment = world.machine(NodeID(2)).environment
         world.start(
             2,
-            Answerer { _, _ in
+            ClosureResponder { _, _ in
                 do { try await environment.loops[0].sleep(for: .seconds(50)) } catch {
                     cancelled.withLock { $0 += 1 }
                 }
@@ -108,7 +108,7 @@ import Testing
         let environment = world.machine(NodeID(2)).environment
         world.start(
             2,
-            Answerer { _, _ in
+            ClosureResponder { _, _ in
                 do { try await environment.loops[0].sleep(for: .seconds(50)) } catch {}
                 return .response(PeerResponse())
             })
@@ -138,13 +138,13 @@ import Testing
         let asker = world.start(1)
         world.start(
             2,
-            Answerer { _, _ in
+            ClosureResponder { _, _ in
                 runs.withLock { $0 += 1 }
                 return .response(PeerResponse())
             })
         world.run { loop in
-            // Half a second's worth of bytes in two parts, unasked and so without a round trip. The
-            // cancel stands behind them.
+            // Half a second's worth of bytes in two parts, sent eagerly without a round trip. The
+            // cancel frame is queued after them.
             let result = await asker.result(
                 2, PeerRequest(kind: 1, head: [], body: [patterned(250_000)]),
                 within: .milliseconds(120), on: loop)
@@ -157,14 +157,14 @@ import Testing
         #expect(runs.withLock { $0 } == 0)
     }
 
-    @Test func `a caller that is cancelled stops waiting, and so does the answerer`() throws {
+    @Test func `cancelling a caller also cancels the responder`() throws {
         let world = try PeerWorld()
         let cancelled = Mutex(0)
         let asker = world.start(1)
         let environment = world.machine(NodeID(2)).environment
         world.start(
             2,
-            Answerer { _, _ in
+            ClosureResponder { _, _ in
                 do { try await environment.loops[0].sleep(for: .seconds(50)) } catch {
                     cancelled.withLock { $0 += 1 }
                 }
@@ -198,10 +198,11 @@ import Testing
         static let cancelled = Result<PeerResponse, CallError>.failure(.cancelled(mayHaveRun: true))
     }
 
-    @Test func `a refusal arrives with its code and its words`() throws {
+    @Test func `a refusal arrives with its code and message`() throws {
         let world = try PeerWorld()
         let asker = world.start(1)
-        world.start(2, Answerer { _, _ in .refused(code: 409, message: "not the leader: äöü") })
+        world.start(
+            2, ClosureResponder { _, _ in .refused(code: 409, message: "not the leader: äöü") })
         world.run { loop in
             let result = await asker.result(
                 2, PeerRequest(kind: 1, head: []), within: .seconds(1), on: loop)
@@ -216,7 +217,7 @@ import Testing
         let environment = world.machine(NodeID(2)).environment
         world.start(
             2,
-            Answerer { _, _ in
+            ClosureResponder { _, _ in
                 do { try await environment.loops[0].sleep(for: .milliseconds(50)) } catch {}
                 return .response(PeerResponse())
             })
@@ -225,14 +226,14 @@ import Testing
         }
     }
 
-    @Test func `a node that answers as many calls as it may refuses the next`() throws {
+    @Test func `a server at its limit of calls refuses the next`() throws {
         let world = try PeerWorld()
         let asker = world.start(1)
         world.limits.callsInFlight = 3
         let environment = world.machine(NodeID(2)).environment
         world.start(
             2,
-            Answerer { _, _ in
+            ClosureResponder { _, _ in
                 do { try await environment.loops[0].sleep(for: .milliseconds(50)) } catch {}
                 return .response(PeerResponse())
             })
@@ -258,7 +259,7 @@ import Testing
         }
     }
 
-    @Test func `large bodies wait for room at the answerer and all arrive`() throws {
+    @Test func `large requests wait for the server's budget and all arrive`() throws {
         let world = try PeerWorld(nodes: 3)
         world.limits.requestBudgetBytes = 2 << 20
         let held = Mutex((now: 0, most: 0))
@@ -267,7 +268,7 @@ import Testing
         let loops = world.machines.map { $0.environment.loops[0] }
         world.start(
             3,
-            Answerer { request, _ in
+            ClosureResponder { request, _ in
                 let size = request.body.whole.count
                 held.withLock {
                     $0.now += size
@@ -294,13 +295,13 @@ import Testing
         #expect(held.withLock { $0.most } == 1_400_000)
     }
 
-    @Test func `large responses wait for room at the asker and all arrive`() throws {
+    @Test func `large responses wait for the client's budget and all arrive`() throws {
         let world = try PeerWorld()
         world.limits.responseBudgetBytes = 1 << 20
         let asker = world.start(1)
         world.start(
             2,
-            Answerer { _, _ in
+            ClosureResponder { _, _ in
                 .response(PeerResponse(head: [9], body: [patterned(400_000), patterned(400_000)]))
             })
         world.run { loop in
@@ -319,7 +320,7 @@ import Testing
         }
     }
 
-    @Test func `what is too large is refused before anything is sent`() throws {
+    @Test func `an oversized request is refused before anything is sent`() throws {
         let world = try PeerWorld()
         let asker = world.start(1)
         world.start(2)
@@ -350,8 +351,8 @@ import Testing
     @Test func `a call to oneself is like any other`() throws {
         let world = try PeerWorld()
         let environments = world.machines.map(\.environment)
-        func answerer(_ index: Int) -> Answerer {
-            Answerer { request, _ in
+        func responder(_ index: Int) -> ClosureResponder {
+            ClosureResponder { request, _ in
                 switch request.kind {
                 case 1: return .response(PeerResponse(head: request.head, body: request.body))
                 case 2: return .refused(code: 7, message: "no")
@@ -361,8 +362,8 @@ import Testing
                 }
             }
         }
-        let asker = world.start(1, answerer(0))
-        world.start(2, answerer(1))
+        let asker = world.start(1, responder(0))
+        world.start(2, responder(1))
         world.run { loop in
             for kind: UInt16 in [1, 2, 3] {
                 let request = PeerRequest(kind: kind, head: [1, 2], body: [patterned(100)])
@@ -380,7 +381,7 @@ import Testing
         }
     }
 
-    @Test func `a node that is not in the book is unreachable`() throws {
+    @Test func `a node without a known address is unreachable`() throws {
         let world = try PeerWorld()
         let asker = world.start(1)
         world.run { loop in

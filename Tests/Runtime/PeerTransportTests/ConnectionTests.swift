@@ -18,7 +18,7 @@ import Wire
         let victim = world.machine(NodeID(2))
         world.start(
             2,
-            Answerer { _, _ in
+            ClosureResponder { _, _ in
                 do { try await victim.environment.loops[0].sleep(for: .seconds(50)) } catch {}
                 return .response(PeerResponse())
             })
@@ -32,7 +32,7 @@ import Wire
             #expect(journal.lines == ["up(2)", "lost(2)", "gone(2)"])
             let noticed = try #require(journal.time(of: "gone(2)"))
             #expect(noticed - death < .milliseconds(5))
-            // From here on callers need not wait to find out.
+            // From now on, calls fail immediately.
             let before = loop.now
             let next = await asker.result(2, Self.small, within: .seconds(50), on: loop)
             #expect(next == .failure(.unreachable(NodeID(2))))
@@ -40,7 +40,7 @@ import Wire
         }
     }
 
-    @Test func `a peer that comes back is called again within the longest pause`() throws {
+    @Test func `a peer that comes back is redialed within the maximum backoff`() throws {
         let world = try PeerWorld()
         let journal = Journal()
         let asker = world.start(1, journal: journal)
@@ -79,12 +79,12 @@ import Wire
         #expect(messages == ["cannot reach peer", "peer is reachable"])
     }
 
-    @Test func `a peer that calls us is dialed without waiting for the pause to end`() throws {
+    @Test func `an inbound connection from a peer skips the backoff`() throws {
         let world = try PeerWorld()
         let asker = world.start(1)
         world.machine(NodeID(2)).crash()
         world.run { loop in
-            // Enough failed dials that pauses are at their longest.
+            // Enough failed dials to reach the maximum backoff.
             for _ in 0..<20 {
                 _ = await asker.result(2, Self.small, within: .seconds(1), on: loop)
                 try await loop.sleep(for: .seconds(1))
@@ -100,7 +100,7 @@ import Wire
         }
     }
 
-    @Test func `a broken connection to a living peer is made anew at once`() throws {
+    @Test func `a lost connection to a live peer is redialed at once`() throws {
         let world = try PeerWorld()
         let journal = Journal()
         let asker = world.start(1, journal: journal)
@@ -117,7 +117,7 @@ import Wire
         #expect(journal.lines == ["up(2)", "lost(2)", "up(2)"])
     }
 
-    @Test func `an idle connection is kept, a silent one is given up`() throws {
+    @Test func `an idle connection is kept, and an unresponsive one is closed`() throws {
         let world = try PeerWorld()
         let journal = Journal()
         let asker = world.start(1, journal: journal)
@@ -157,7 +157,9 @@ import Wire
     }
 
     @Test(arguments: Stranger.allCases)
-    func `who does not prove to be the node that calls is refused`(stranger: Stranger) throws {
+    func `a client whose certificate does not match its hello is rejected`(stranger: Stranger)
+        throws
+    {
         let world = try PeerWorld()
         let other = try #require(ClusterID(bytes: [UInt8](repeating: 8, count: 16)))
         let journal = Journal()
@@ -167,12 +169,12 @@ import Wire
             case .ofAnotherCluster: .node(NodeID(1), cluster: other)
             case .anotherNode: .node(NodeID(3), cluster: world.cluster)
             }
-        // The security lets everybody in, so that the transport's own check is what is seen.
+        // The channel security accepts everyone, so that the transport's own check is tested.
         let runs = Mutex(0)
         let asker = world.start(1, identity: identity, requiresNode: false)
         world.start(
             2,
-            Answerer { _, _ in
+            ClosureResponder { _, _ in
                 runs.withLock { $0 += 1 }
                 return .response(PeerResponse())
             }, requiresNode: false, journal: journal)
@@ -181,13 +183,13 @@ import Wire
             #expect(result == .failure(.unreachable(NodeID(2))))
         }
         #expect(runs.withLock { $0 } == 0)
-        // Node 2's security itself refuses to be called by a client that expects another cluster.
+        // Node 2's channel security already rejects a client that expects another cluster.
         if stranger != .ofAnotherCluster {
             #expect(journal.value(of: "holdfast_peer_identities_refused_total") >= 1)
         }
     }
 
-    @Test func `a node that is not whom we dialed is refused`() throws {
+    @Test func `a server that is not the dialed node is rejected`() throws {
         let world = try PeerWorld()
         let asker = world.start(1)
         world.start(2, identity: .node(NodeID(3), cluster: world.cluster))
@@ -203,15 +205,15 @@ import Wire
     func `messages arrive in order, long and short, remote and local`(seed: UInt64) throws {
         let world = try PeerWorld(seed: seed)
         let received = [1, 2].map { _ in Journal() }
-        func answerer(_ journal: Journal) -> Answerer {
-            Answerer(
+        func responder(_ journal: Journal) -> ClosureResponder {
+            ClosureResponder(
                 onMessage: { bytes, kind, peer in
                     journal.add("\(peer) \(kind) \(bytes == patterned(bytes.count, Int(kind)))")
                 },
                 onRequest: { _, _ in .response(PeerResponse()) })
         }
-        let asker = world.start(1, answerer(received[0]))
-        world.start(2, answerer(received[1]))
+        let asker = world.start(1, responder(received[0]))
+        world.start(2, responder(received[1]))
         world.run { loop in
             for node: UInt32 in [1, 2] {
                 for kind: UInt16 in 0..<60 {
@@ -226,18 +228,18 @@ import Wire
         }
     }
 
-    @Test func `what is urgent overtakes long messages and bodies that wait`() throws {
+    @Test func `urgent messages overtake queued messages and bodies`() throws {
         let world = try PeerWorld(seed: 3)
         let received = Journal()
-        let answerer = Answerer(
+        let responder = ClosureResponder(
             onMessage: { bytes, kind, _ in
                 received.add("\(kind) \(bytes == patterned(bytes.count, Int(kind)))")
             },
             onRequest: { _, _ in .response(PeerResponse()) })
         let asker = world.start(1)
-        world.start(2, answerer)
+        world.start(2, responder)
         world.run { loop in
-            // Once the connection stands, a queue of several megabytes.
+            // Queue several megabytes once the connection is established.
             asker.send(NodeID(2), kind: 9, [], lane: .control)
             try await loop.sleep(for: .seconds(1))
             for kind: UInt16 in 0..<4 {
@@ -254,12 +256,12 @@ import Wire
         let kinds = order.compactMap { $0.first.flatMap { Int($0) } }
         #expect(kinds.filter { $0 >= 10 } == [10, 11, 12])
         #expect(kinds.filter { $0 < 4 } == [0, 1, 2, 3])
-        // At most the message that was under way came before them.
+        // Only the message that was already in transit may arrive before them.
         #expect((kinds.firstIndex(of: 10) ?? .max) <= 2)
         #expect((kinds.firstIndex(of: 12) ?? .max) < (kinds.firstIndex(of: 1) ?? 0))
     }
 
-    @Test func `messages beyond the queue's bound are dropped from its end`() throws {
+    @Test func `a full queue drops the newest messages`() throws {
         let world = try PeerWorld()
         world.limits.messageQueueBytes = 1_000
         let received = Journal()
@@ -267,11 +269,11 @@ import Wire
         let asker = world.start(1, journal: counted)
         world.start(
             2,
-            Answerer(
+            ClosureResponder(
                 onMessage: { bytes, kind, _ in received.add("\(kind)") },
                 onRequest: { _, _ in .response(PeerResponse()) }))
         world.run { loop in
-            // All before the connection stands.
+            // Send all of them before the connection is established.
             for kind: UInt16 in 0..<10 { asker.send(NodeID(2), kind: kind, patterned(300)) }
             try await loop.sleep(for: .seconds(1))
         }
@@ -282,13 +284,13 @@ import Wire
 
     // MARK: Ending
 
-    @Test func `a shut down lets calls end and takes no new ones`() throws {
+    @Test func `shutdown lets calls finish and refuses new ones`() throws {
         let world = try PeerWorld()
         let asker = world.start(1)
         let environment = world.machine(NodeID(2)).environment
         let answering = world.start(
             2,
-            Answerer { _, _ in
+            ClosureResponder { _, _ in
                 do { try await environment.loops[0].sleep(for: .milliseconds(200)) } catch {}
                 return .response(PeerResponse(head: [5]))
             })
@@ -313,13 +315,13 @@ import Wire
         }
     }
 
-    @Test func `what does not end by the deadline of a shut down is cut off`() throws {
+    @Test func `shutdown aborts calls that outlast its deadline`() throws {
         let world = try PeerWorld()
         let asker = world.start(1)
         let environment = world.machine(NodeID(2)).environment
         world.start(
             2,
-            Answerer { _, _ in
+            ClosureResponder { _, _ in
                 do { try await environment.loops[0].sleep(for: .seconds(50)) } catch {}
                 return .response(PeerResponse())
             })

@@ -7,7 +7,7 @@ import Synchronization
 import Testing
 import Wire
 
-/// A peer with a valid certificate that speaks the protocol by hand, and wrong.
+/// A peer with a valid certificate that sends handwritten, invalid frames.
 @Suite struct HostilePeerTests {
     /// The hello of node 1 to node 2 on the control lane, written from the format's description.
     static func hello(cluster: ClusterID, version: UInt16 = 3) -> [UInt8] {
@@ -38,8 +38,8 @@ import Wire
         return Frame(kind: .requestHead, isLast: isLast, tag: 1, call: call, payload: writer.bytes)
     }
 
-    /// Sends `bytes` to node 2 from node 1's machine and collects the frames that come back until
-    /// the connection ends or nothing comes for 100 ms.
+    /// Sends `bytes` from node 1 to node 2, and collects the frames received until the connection
+    /// closes or is silent for 100 ms.
     static func speak(_ bytes: [UInt8], in world: PeerWorld) -> (frames: [Frame], isClosed: Bool) {
         let result = Mutex((frames: [Frame](), isClosed: false))
         let environment = world.machines[0].environment
@@ -56,8 +56,8 @@ import Wire
             do {
                 try await channel.write(bytes, by: deadline)
                 while true {
-                    let count = try decoder.fill { room throws(StreamError) -> Int? in
-                        try channel.readNow(into: room)
+                    let count = try decoder.fill { destination throws(StreamError) -> Int? in
+                        try channel.readNow(into: destination)
                     }
                     if count == 0 { throw StreamError.endedEarly }
                     while let frame = try decoder.next() {
@@ -76,7 +76,7 @@ import Wire
         return result.withLock { $0 }
     }
 
-    @Test func `the hello and a call by hand are answered`() throws {
+    @Test func `a handwritten hello and call get responses`() throws {
         let world = try PeerWorld()
         world.start(2)
         let answer = Self.speak(
@@ -147,14 +147,14 @@ import Wire
     ]
 
     @Test(arguments: 0..<10)
-    func `whoever breaks the protocol is cut off`(index: Int) throws {
+    func `a peer that violates the protocol is disconnected`(index: Int) throws {
         let (name, bytes) = Self.violations[index]
         let world = try PeerWorld()
         world.start(2)
         #expect(Self.speak(bytes(world.cluster), in: world).isClosed, "\(name)")
     }
 
-    @Test func `a body sent before its credit cuts the connection`() throws {
+    @Test func `a body sent without credit closes the connection`() throws {
         let world = try PeerWorld()
         world.limits.requestBudgetBytes = 1
         world.start(2)

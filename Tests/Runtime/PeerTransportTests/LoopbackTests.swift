@@ -6,7 +6,7 @@ import SimulatedRuntime
 import Synchronization
 import Testing
 
-/// The same transport over real sockets of this machine.
+/// Tests of the transport over real loopback sockets.
 @Suite struct LoopbackTests {
     enum Security: CaseIterable {
         case clear, mutualTLS
@@ -26,17 +26,18 @@ import Testing
             self.switchboards = zip(environments, securities).enumerated().map { index, parts in
                 PeerConnections(
                     environment: parts.0, loop: parts.0.loops[0],
-                    identity: PeerIdentityCard(
+                    identity: PeerCredentials(
                         node: NodeID(UInt32(index + 1)), cluster: cluster, security: parts.1),
-                    answerer: Self.echo, limits: Self.patientLimits, events: events)
+                    responder: Self.echo, limits: Self.patientLimits, events: events)
             }
             let address = try self.switchboards[1].listen(
                 on: SocketAddress(host: "127.0.0.1", port: 0))
             self.switchboards[0].setAddresses([NodeID(2): address])
         }
 
-        /// Answers as sealed what was: the head says so, because only a sender knows.
-        private static let echo = Answerer { request, _ in
+        /// Seals the response if the request was sealed. The head says so, because only the sender
+        /// sees the flag.
+        private static let echo = ClosureResponder { request, _ in
             .response(
                 PeerResponse(
                     head: request.head, body: request.body,
@@ -46,8 +47,8 @@ import Testing
         /// A machine that stalls for seconds must not look like a silent peer here.
         private static var patientLimits: PeerLimits {
             var limits = PeerLimits()
-            limits.handshakeLimit = .seconds(300)
-            limits.silenceLimit = .seconds(300)
+            limits.handshakeTimeout = .seconds(300)
+            limits.idleTimeout = .seconds(300)
             return limits
         }
 
@@ -61,7 +62,7 @@ import Testing
                         identity: .node(NodeID($0), cluster: cluster), requiresNode: true)
                 }
             case .mutualTLS:
-                let authority = try CertificateAuthority.make(cluster: cluster, now: today)
+                let authority = try CertificateAuthority.create(cluster: cluster, now: today)
                 return try (1...2).map {
                     try TLSChannelSecurity.peers(
                         identity: authority.issue(
@@ -106,7 +107,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(5)), arguments: Security.allCases)
-    func `a caller on another loop is served too, and hears of the end`(
+    func `a caller on another loop is served, and sees the connection close`(
         security: Security
     ) async throws {
         let journal = Journal()

@@ -7,7 +7,7 @@ import Synchronization
 import Telemetry
 import Testing
 
-/// Simulated machines with one switchboard each: node 1 at 10.0.0.1, node 2 at 10.0.0.2, …
+/// Simulated machines that each run `PeerConnections`: node 1 at 10.0.0.1, node 2 at 10.0.0.2, …
 final class PeerWorld {
     static let port: UInt16 = 7000
     let simulator: Simulator
@@ -33,10 +33,10 @@ final class PeerWorld {
 
     func machine(_ node: NodeID) -> SimulatedNode { self.machines[Int(node.rawValue) - 1] }
 
-    /// Starts a node's switchboard on its running process.
+    /// Starts a node's transport in its running process.
     @discardableResult
     func start(
-        _ number: UInt32, _ answerer: any PeerAnswerer = Answerer.echo,
+        _ number: UInt32, _ responder: any PeerResponder = ClosureResponder.echo,
         identity: PeerIdentity? = nil,
         requiresNode: Bool = true, journal: Journal = Journal(), log: Logger = .silent
     ) -> PeerConnections {
@@ -45,24 +45,24 @@ final class PeerWorld {
         let loop = environment.loops[0]
         let security = ClearChannelSecurity(
             identity: identity ?? .node(node, cluster: self.cluster), requiresNode: requiresNode)
-        let switchboard = PeerConnections(
+        let connections = PeerConnections(
             environment: environment, loop: loop,
-            identity: PeerIdentityCard(node: node, cluster: self.cluster, security: security),
-            answerer: answerer, limits: self.limits, metrics: PeerMetrics(journal.metrics),
+            identity: PeerCredentials(node: node, cluster: self.cluster, security: security),
+            responder: responder, limits: self.limits, metrics: PeerMetrics(journal.metrics),
             log: log
         ) { event in
             journal.add("\(event)", at: environment.now)
         }
-        switchboard.setAddresses(self.addresses)
+        connections.setAddresses(self.addresses)
         loop.spawn {
             do throws(StreamError) {
-                try switchboard.listen(on: SocketAddress(host: "10.0.0.\(number)", port: Self.port))
+                try connections.listen(on: SocketAddress(host: "10.0.0.\(number)", port: Self.port))
             } catch { journal.add("\(error)", at: environment.now) }
         }
-        return switchboard
+        return connections
     }
 
-    /// Runs a story on node 1's loop, once everybody listens, to its end.
+    /// Runs a scenario to completion on node 1's loop, once all nodes are listening.
     @discardableResult
     func run(
         for span: Duration = .seconds(600),
@@ -81,7 +81,7 @@ final class PeerWorld {
     }
 }
 
-/// What happened, in order, for the test to look at.
+/// An ordered record of events for the test to inspect.
 final class Journal: Sendable {
     let metrics = MetricsRegistry()
     private let entries = Mutex<[(text: String, time: Instant)]>([])
@@ -105,12 +105,12 @@ final class Journal: Sendable {
     }
 }
 
-/// An answerer made of closures.
-struct Answerer: PeerAnswerer {
+/// A responder implemented by closures.
+struct ClosureResponder: PeerResponder {
     var onMessage: @Sendable ([UInt8], UInt16, NodeID) -> Void = { _, _, _ in }
-    var onRequest: @Sendable (PeerRequest, NodeID) async -> PeerAnswer
+    var onRequest: @Sendable (PeerRequest, NodeID) async -> PeerReply
 
-    func answer(_ request: PeerRequest, from peer: NodeID) async -> PeerAnswer {
+    func respond(to request: PeerRequest, from peer: NodeID) async -> PeerReply {
         await self.onRequest(request, peer)
     }
 
@@ -118,8 +118,8 @@ struct Answerer: PeerAnswerer {
         self.onMessage(message, kind, peer)
     }
 
-    /// Gives back what it gets.
-    static let echo = Answerer { request, _ in
+    /// Echoes the request.
+    static let echo = ClosureResponder { request, _ in
         .response(PeerResponse(head: request.head, body: request.body))
     }
 }
@@ -136,7 +136,7 @@ extension PeerConnections {
     }
 }
 
-/// Bytes of which no two parts near each other are equal.
+/// Returns bytes with no short repeating pattern.
 func patterned(_ count: Int, _ start: Int = 0) -> [UInt8] {
     let period = (0..<4_093).map { UInt8(truncatingIfNeeded: ($0 &+ start) &* 31 >> 3) }
     var bytes: [UInt8] = []
@@ -146,7 +146,7 @@ func patterned(_ count: Int, _ start: Int = 0) -> [UInt8] {
 }
 
 extension [[UInt8]] {
-    /// The pieces one behind the other.
+    /// The concatenated pieces.
     var whole: [UInt8] {
         var bytes: [UInt8] = []
         for piece in self { bytes += piece }

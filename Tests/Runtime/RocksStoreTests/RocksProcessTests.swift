@@ -3,7 +3,7 @@ import OrderedStorage
 import RocksStore
 import Testing
 
-/// What happens to the process, and what is left when it is gone.
+/// Tests in which the process traps or is killed.
 @Suite struct RocksProcessTests {
     private static let families = ["rows", "index", "applied"].enumerated().map {
         Family(index: $0.offset, name: $0.element)
@@ -28,7 +28,7 @@ import Testing
         return try self.families.map { try store.get($0, [1]) }
     }
 
-    @Test func `a process killed right behind a flush has kept all families`() async throws {
+    @Test func `all families survive a kill right after a flush`() async throws {
         let directory = try TestDirectory()
         let path = directory.fresh()
         await #expect(processExitsWith: .signal(SIGKILL)) { [path = path as String] in
@@ -41,7 +41,7 @@ import Testing
         #expect(try Self.values(in: path, isLogged: false) == [[1], [1], [1]])
     }
 
-    @Test func `a process killed right behind a synced batch has kept it`() async throws {
+    @Test func `a synced batch survives a kill right after it`() async throws {
         let directory = try TestDirectory()
         let path = directory.fresh()
         await #expect(processExitsWith: .signal(SIGKILL)) { [path = path as String] in
@@ -53,7 +53,7 @@ import Testing
         #expect(try Self.values(in: path, isLogged: true) == [[2], [2], [2]])
     }
 
-    @Test func `a store closed under a cursor stops the process`() async throws {
+    @Test func `closing a store with an open cursor traps`() async throws {
         let directory = try TestDirectory()
         let path = directory.fresh()
         await #expect(processExitsWith: .failure) { [path = path as String] in

@@ -37,7 +37,7 @@ import Testing
         return count
     }
 
-    /// What a crash leaves of a log with synced batches 1 to `count`.
+    /// Returns the files that a crash leaves after synced batches 1 to `count`.
     private func crashedLog(_ count: Int) throws -> String {
         let path = self.directory.fresh()
         let store = try self.open(path, isLogged: true)
@@ -72,18 +72,18 @@ import Testing
         try bytes.dropLast(tornBytes).write(to: log)
         let store = try self.open(path, isLogged: true)
         defer { store.close() }
-        // A record is over 100 bytes long, and the tear reaches into the last one at least.
+        // A record has over 100 bytes, and the torn tail includes at least part of the last one.
         let lost = 200 - (try Self.keyCount(store, Self.rows))
         #expect(lost >= 1 && lost <= 1 + tornBytes / 100)
         #expect(try store.get(Self.rows, Self.key(200 - lost)) != nil)
         #expect(try store.get(Self.rows, Self.key(200 - lost + 1)) == nil)
     }
 
-    @Test func `what memory pressure flushes is a prefix of the batches too`() throws {
+    @Test func `an automatic flush also persists a prefix of the batches`() throws {
         let path = self.directory.fresh()
         let store = try self.open(path, isLogged: false)
         defer { store.close() }
-        // One family fills its buffer and must take the others along, again and again.
+        // One family repeatedly fills its memtable, which must flush the others too.
         let filler = [UInt8](repeating: 1, count: 64 << 10)
         var durable = 0
         for number in 1...800 {
@@ -122,7 +122,7 @@ import Testing
         for family in Self.families { #expect(try again.get(family, [1]) == [1]) }
     }
 
-    @Test func `a damaged table is corrupt to whoever reads it, and unknown to the cache`() throws {
+    @Test func `a corrupt table fails reads, and cached lookups return unknown`() throws {
         let path = self.directory.fresh()
         let store = try self.open(path, isLogged: false)
         var batch = WriteBatch()
@@ -139,7 +139,7 @@ import Testing
             bytes[100] ^= 1
             try bytes.write(to: table)
         }
-        // With a cache of its own: what was flushed still stands in the other, as it was written.
+        // Use a separate cache, because the first still holds the intact blocks.
         let damaged = try RocksStoreFactory().open(
             path, StoreOptions(families: Self.families, isLogged: false))
         defer { damaged.close() }
@@ -152,7 +152,7 @@ import Testing
         #expect(damaged.getIfCached(Self.rows, Self.key(1)) == .unknown)
     }
 
-    @Test func `what was just flushed is found without asking the disk`() throws {
+    @Test func `freshly flushed data is served from the cache`() throws {
         let store = try self.open(self.directory.fresh(), isLogged: false)
         defer { store.close() }
         var batch = WriteBatch()

@@ -19,7 +19,7 @@ import Testing
         try self.factory.open(path, StoreOptions(families: families, isLogged: isLogged))
     }
 
-    @Test func `a lookup in memory asks no disk, and knows what was read before`() throws {
+    @Test func `a cached lookup avoids the disk and finds data that was read before`() throws {
         let path = self.directory.fresh()
         let store = try self.open(path)
         var batch = WriteBatch()
@@ -38,7 +38,7 @@ import Testing
         #expect(cold.getIfCached(Self.rows, [200]) != .found([200]))
     }
 
-    @Test func `what was deleted gives its disk space back when it is reclaimed`() throws {
+    @Test func `reclaiming frees the disk space of deleted data`() throws {
         let path = self.directory.fresh()
         let store = try self.open(path, isLogged: true)
         defer { store.close() }
@@ -60,7 +60,7 @@ import Testing
         #expect(try store.get(Self.rows, [199])?.count == 20_000)
     }
 
-    /// Sizes of names, not blocks: a log that is being written has more space than it fills.
+    /// Sums file sizes rather than blocks, because an open log is preallocated.
     private static func logAndTableBytes(in directory: String) throws -> Int {
         let files = FileManager.default
         return try files.contentsOfDirectory(atPath: directory)
@@ -71,7 +71,7 @@ import Testing
             }
     }
 
-    @Test func `a directory is open once`() throws {
+    @Test func `a directory cannot be opened twice`() throws {
         let path = self.directory.fresh()
         let store = try self.open(path)
         #expect(throws: StoreError.self) { try self.open(path) }
@@ -90,7 +90,7 @@ import Testing
         }
     }
 
-    @Test func `a family that is new comes with the next open`() throws {
+    @Test func `a new family is created at the next open`() throws {
         let path = self.directory.fresh()
         try self.open(path).close()
         let late = Family(index: 2, name: "late")
@@ -99,7 +99,7 @@ import Testing
         #expect(try store.get(late, [1]) == nil)
     }
 
-    @Test func `a directory that cannot be made is a fault of the device`() throws {
+    @Test func `a directory that cannot be created is a device error`() throws {
         #expect {
             try self.open(self.directory.fresh() + "/missing/store")
         } throws: { error in
@@ -118,7 +118,7 @@ import Testing
         ("IO error: While fdatasync: /d/7.log: Input/output error", "device"),
         ("Result incomplete: ", "device"),
     ])
-    func `RocksDB's words tell the kind of a fault`(_ words: String, _ kind: String) {
+    func `errors are classified by RocksDB's status text`(_ words: String, _ kind: String) {
         let seen =
             switch StoreError(rocksStatus: words) {
             case .device(let said): ("device", said)

@@ -2,7 +2,7 @@ import Foundation
 import OrderedStorage
 import Synchronization
 
-/// A directory of its own for a test, removed with all that is in it when the test ends.
+/// A temporary directory that is removed with its contents when the test ends.
 final class TestDirectory: Sendable {
     private let root: String
     private let count = Mutex(0)
@@ -21,7 +21,7 @@ final class TestDirectory: Sendable {
         }
     }
 
-    /// A path inside where nothing is, a new one at each call.
+    /// Returns a new unused path inside the directory.
     func fresh() -> String {
         let number = self.count.withLock { count in
             count += 1
@@ -30,12 +30,12 @@ final class TestDirectory: Sendable {
         return "\(self.root)/store-\(number)"
     }
 
-    /// What a crash now would leave of the store in `directory`, as a directory of its own.
+    /// Copies the files of the store in `directory` as a crash would leave them now.
     ///
-    /// A killed process leaves just the files, as far as they are written; so a copy of them, made
-    /// past the store, equals a crash. What the store holds in memory (unlogged, unflushed) is not
-    /// in them. A background flush or compaction may go on meanwhile: each ends with a record in the
-    /// manifest, and files go only after that, so a copy counts when the manifest stood still.
+    /// A killed process leaves only what it has written to files, so copying them simulates a
+    /// crash: unlogged, unflushed writes are lost. A background flush or compaction may run
+    /// meanwhile. Each ends with a manifest record and deletes files only after that, so the copy
+    /// is valid if the manifest did not change.
     func crashed(_ directory: String) throws -> String {
         let files = FileManager.default
         for _ in 0..<Self.copyAttempts {
@@ -46,7 +46,7 @@ final class TestDirectory: Sendable {
                 do {
                     try files.copyItem(atPath: "\(directory)/\(name)", toPath: "\(copy)/\(name)")
                 } catch CocoaError.fileReadNoSuchFile, CocoaError.fileNoSuchFile {
-                    // A file that the manifest no longer names. The error depends on when it went.
+                    // The file is obsolete and was deleted. The error depends on the timing.
                 }
             }
             if try Self.manifest(of: directory) == before { return copy }
@@ -56,7 +56,7 @@ final class TestDirectory: Sendable {
 
     private static let copyAttempts = 50
 
-    /// The names and contents of the files that say which others belong to the store.
+    /// The names and contents of the files that list the store's other files.
     private static func manifest(of directory: String) throws -> [String: Data] {
         var contents: [String: Data] = [:]
         for name in try FileManager.default.contentsOfDirectory(atPath: directory)
@@ -64,13 +64,13 @@ final class TestDirectory: Sendable {
             do {
                 contents[name] = try Data(contentsOf: URL(fileURLWithPath: "\(directory)/\(name)"))
             } catch CocoaError.fileReadNoSuchFile {
-                // A manifest that another has replaced.
+                // The manifest was replaced by a newer one.
             }
         }
         return contents
     }
 
-    /// The write-ahead log of a store, when it has just one that holds anything.
+    /// The store's write-ahead log, if it has exactly one that is not empty.
     func log(in directory: String) throws -> URL {
         let logs = try FileManager.default.contentsOfDirectory(atPath: directory)
             .filter { $0.hasSuffix(".log") }

@@ -1,9 +1,13 @@
+// CatalogNames provides test shorthands for the catalog's commands, results, queries and answers,
+// such as `.putObject(…)` and `.noSuchBucket`. It also has `DriveModel`, the reference model
+// against which random drive tests are checked.
+
 package import Catalog
 package import Placement
 package import Primitives
 
-/// Short names for commands of any type, so that tests can list them and send them to a group. A command needs
-/// none: `AnyCommand(SetLayout(…))` is the same.
+/// A type-erased command with shorthands for tests. They are optional: `AnyCommand(SetLayout(…))`
+/// works for any command.
 package typealias CatalogOperation = AnyCommand
 
 extension AnyCommand {
@@ -47,14 +51,14 @@ extension AnyCommand {
     package static func sweepManifest(_ unreferenced: UnreferencedManifest) -> Self {
         Self(SweepManifest(unreferenced))
     }
-    package static func condemnChunks(_ condemn: CondemnChunks) -> Self { Self(condemn) }
+    package static func markChunksForDeletion(_ mark: MarkChunksForDeletion) -> Self { Self(mark) }
     package static func authoriseDeletions(_ authorise: AuthoriseDeletions) -> Self {
         Self(authorise)
     }
     package static func confirmDeletions(_ confirm: ConfirmDeletions) -> Self { Self(confirm) }
     package static func forgetChunks(_ chunks: [ChunkKey]) -> Self { Self(ForgetChunks(chunks)) }
     package static func correctReferences(_ correct: CorrectReferences) -> Self { Self(correct) }
-    package static func fileBadCopy(_ filed: FileBadCopy) -> Self { Self(filed) }
+    package static func reportBadCopy(_ filed: ReportBadCopy) -> Self { Self(filed) }
     package static func followLayout(_ follow: FollowLayout) -> Self { Self(follow) }
     package static func placeChunks(_ place: PlaceChunks) -> Self { Self(place) }
     package static func confirmCopies(_ confirm: ConfirmCopies) -> Self { Self(confirm) }
@@ -72,7 +76,7 @@ extension AnyCommand {
     package static func setCrossOrigin(_ set: SetCrossOrigin) -> Self { Self(set) }
 }
 
-/// Short names for results of any command.
+/// Shorthands for command results.
 extension CommandResult {
     package static let malformed = refused(.malformed)
     package static let wrongGroup = refused(.wrongGroup)
@@ -84,8 +88,8 @@ extension CommandResult {
     package static let accessKeyTaken = Self(CreateAccessKey.Outcome.accessKeyTaken)
     package static let bootstrapFinished = Self(FinishBootstrap.Outcome.bootstrapFinished)
     package static let bootstrapped = Self(Bootstrap.Outcome.bootstrapped)
-    package static func bootstrappedBefore(_ a: ClusterID) -> Self {
-        Self(Bootstrap.Outcome.bootstrappedBefore(a))
+    package static func alreadyBootstrapped(_ a: ClusterID) -> Self {
+        Self(Bootstrap.Outcome.alreadyBootstrapped(a))
     }
     package static let bucketAlreadyOwned = Self(CreateBucket.Outcome.bucketAlreadyOwned)
     package static let bucketCreated = Self(CreateBucket.Outcome.bucketCreated)
@@ -93,8 +97,8 @@ extension CommandResult {
     package static let bucketNotEmpty = Self(DeleteBucket.Outcome.bucketNotEmpty)
     package static let bucketReplaced = Self(PutObject.Outcome.bucketReplaced)
     package static let bucketTaken = Self(CreateBucket.Outcome.bucketTaken)
-    package static func chunkCondemned(_ a: ChunkName) -> Self {
-        Self(PutObject.Outcome.chunkCondemned(a))
+    package static func chunkMarkedForDeletion(_ a: ChunkName) -> Self {
+        Self(PutObject.Outcome.chunkMarkedForDeletion(a))
     }
     package static func chunks(_ a: [ChunkVerdict]) -> Self {
         Self(ChunkOutcome.chunks(a))
@@ -150,8 +154,8 @@ extension CommandResult {
     package static func rowsErased(isDone a: Bool) -> Self {
         Self(ClearImport.Outcome.rowsErased(isDone: a))
     }
-    package static func rowsImported(pieces a: UInt64) -> Self {
-        Self(ImportRows.Outcome.rowsImported(pieces: a))
+    package static func rowsImported(batches a: UInt64) -> Self {
+        Self(ImportRows.Outcome.rowsImported(batches: a))
     }
     package static func secretsRewrapped(count a: UInt32) -> Self {
         Self(RewrapSecrets.Outcome.secretsRewrapped(count: a))
@@ -165,8 +169,8 @@ extension CommandResult {
     package static func slotsAdopted(_ a: Epoch) -> Self {
         Self(AdoptSlots.Outcome.slotsAdopted(a))
     }
-    package static func slotsInMotion(_ a: Epoch) -> Self {
-        Self(AdvanceSlotMove.Outcome.slotsInMotion(a))
+    package static func moveInProgress(_ a: Epoch) -> Self {
+        Self(AdvanceSlotMove.Outcome.moveInProgress(a))
     }
     package static let slotsNotImported = Self(AdoptSlots.Outcome.slotsNotImported)
     package static func slotsReleased(_ a: Epoch, versionFloor b: UInt64) -> Self {
@@ -187,8 +191,8 @@ extension CommandResult {
     package static func uploadChanged(revision a: UInt64) -> Self {
         Self(CompleteUpload.Outcome.uploadChanged(revision: a))
     }
-    package static func uploadCompletedBefore(_ a: VersionID, at b: Timestamp) -> Self {
-        Self(CompleteUpload.Outcome.uploadCompletedBefore(a, at: b))
+    package static func uploadAlreadyCompleted(_ a: VersionID, at b: Timestamp) -> Self {
+        Self(CompleteUpload.Outcome.uploadAlreadyCompleted(a, at: b))
     }
     package static func uploadOpened(_ a: UploadID) -> Self {
         Self(OpenUpload.Outcome.uploadOpened(a))

@@ -1,12 +1,13 @@
 package import Catalog
 package import Primitives
 
-/// What a drive should do, on a plain dictionary: everything is searched for and summed up anew.
+/// A naive reference model of a drive. It keeps items in a dictionary and recomputes every lookup
+/// and total.
 package struct DriveModel: Sendable {
     package struct Node: Sendable {
         package fileprivate(set) var folder: ItemNumber?
         package fileprivate(set) var name: ItemName?
-        /// Nil for a folder.
+        /// The file's size, or `nil` for a folder.
         package fileprivate(set) var size: UInt64?
         var isDeleted = false
         /// The sizes of older versions.
@@ -18,10 +19,10 @@ package struct DriveModel: Sendable {
 
     package init() {}
 
-    /// What random commands are made of.
+    /// An operation in a random test.
     package enum Operation: Sendable {
-        case put(ItemPath, size: UInt64, makesFolders: Bool)
-        case makeFolder(ItemPath, makesFolders: Bool)
+        case put(ItemPath, size: UInt64, createsParents: Bool)
+        case makeFolder(ItemPath, createsParents: Bool)
         case move(ItemNumber, ItemPath, replaces: Bool)
         case copy(ItemNumber, ItemPath)
         case delete(ItemNumber)
@@ -30,7 +31,7 @@ package struct DriveModel: Sendable {
 
     private static let names = ["a", "b", "B", "c", "ä"].compactMap { ItemName($0) }
 
-    /// Draws an operation that mostly means something, and now and then doesn't.
+    /// Returns a random operation that is usually valid.
     package func operation(_ random: inout SeededGenerator) -> Operation {
         let numbers = self.numbers + [ItemNumber(rawValue: 999_999)]
         func number() -> ItemNumber { numbers.randomElement(using: &random) ?? .root }
@@ -41,8 +42,8 @@ package struct DriveModel: Sendable {
         case 0..<6:
             return .put(
                 path, size: UInt64.random(in: 0...100, using: &random),
-                makesFolders: Bool.random(using: &random))
-        case 6..<10: return .makeFolder(path, makesFolders: Bool.random(using: &random))
+                createsParents: Bool.random(using: &random))
+        case 6..<10: return .makeFolder(path, createsParents: Bool.random(using: &random))
         case 10..<14: return .move(number(), path, replaces: Bool.random(using: &random))
         case 14..<16: return .copy(number(), path)
         case 16..<19: return .delete(number())
@@ -50,7 +51,7 @@ package struct DriveModel: Sendable {
         }
     }
 
-    /// The sizes of all files by their paths.
+    /// The size of each file, by path.
     package var fileSizes: [String: UInt64] { self.fileSizes(in: .root, "") }
 
     private func fileSizes(in folder: ItemNumber, _ path: String) -> [String: UInt64] {
@@ -66,7 +67,7 @@ package struct DriveModel: Sendable {
         return sizes
     }
 
-    /// In order, so that a seed always draws the same.
+    /// All item numbers, sorted so that a seed is reproducible.
     package var numbers: [ItemNumber] { self.nodes.keys.sorted() }
 
     package func children(of folder: ItemNumber) -> [ItemNumber] {
@@ -101,7 +102,7 @@ package struct DriveModel: Sendable {
 
     package var versionBytes: UInt64 { self.nodes.values.flatMap(\.versions).reduce(0, +) }
 
-    /// Of all files, and of empty folders with a slash at the end.
+    /// The paths of all files, and of empty folders with a trailing slash.
     package var paths: [String] { self.paths(in: .root, "") }
 
     private func paths(in folder: ItemNumber, _ path: String) -> [String] {
@@ -120,7 +121,7 @@ package struct DriveModel: Sendable {
 
     private struct Place {
         var item: ItemNumber?
-        /// The last that is there.
+        /// The deepest existing item on the path.
         var last: ItemNumber?
         var missing: [ItemName] = []
     }
@@ -136,11 +137,11 @@ package struct DriveModel: Sendable {
         return Place(item: last, last: last)
     }
 
-    /// Why nothing can be made where nothing is.
-    private func refusal(to make: Place, makesFolders: Bool) -> DriveRefusal? {
+    /// Returns why an item can't be created at a vacant path, if it can't.
+    private func refusal(to make: Place, createsParents: Bool) -> DriveRefusal? {
         guard let last = make.last else { return .noSuchItem }
         guard self.nodes[last]?.size == nil else { return .wrongKind }
-        guard self.isPresent(last), make.missing.count == 1 || makesFolders else {
+        guard self.isPresent(last), make.missing.count == 1 || createsParents else {
             return .noSuchItem
         }
         return nil
@@ -164,25 +165,27 @@ package struct DriveModel: Sendable {
         self.nodes[item]?.size = size
     }
 
-    /// Nil: the drive must do it.
-    package mutating func carryOut(_ operation: Operation) -> DriveRefusal? {
+    /// Applies an operation. Returns the expected refusal, or `nil` if it must succeed.
+    package mutating func apply(_ operation: Operation) -> DriveRefusal? {
         switch operation {
-        case .put(let path, let size, let makesFolders):
+        case .put(let path, let size, let createsParents):
             let place = self.find(path)
             if let item = place.item {
                 guard self.isPresent(item) else { return .noSuchItem }
                 guard self.nodes[item]?.size != nil else { return .wrongKind }
-            } else if let refusal = self.refusal(to: place, makesFolders: makesFolders) {
+            } else if let refusal = self.refusal(to: place, createsParents: createsParents) {
                 return refusal
             }
             self.write(size, at: place)
-        case .makeFolder(let path, let makesFolders):
+        case .makeFolder(let path, let createsParents):
             let place = self.find(path)
             if let item = place.item {
                 guard self.isPresent(item) else { return .noSuchItem }
-                return makesFolders && self.nodes[item]?.size == nil ? nil : .nameTaken
+                return createsParents && self.nodes[item]?.size == nil ? nil : .nameTaken
             }
-            if let refusal = self.refusal(to: place, makesFolders: makesFolders) { return refusal }
+            if let refusal = self.refusal(to: place, createsParents: createsParents) {
+                return refusal
+            }
             self.make(place, size: nil)
         case .copy(let source, let path):
             guard let node = self.nodes[source], self.isPresent(source) else { return .noSuchItem }
@@ -191,7 +194,7 @@ package struct DriveModel: Sendable {
             if let item = place.item {
                 guard self.isPresent(item) else { return .noSuchItem }
                 guard self.nodes[item]?.size != nil else { return .nameTaken }
-            } else if let refusal = self.refusal(to: place, makesFolders: false) {
+            } else if let refusal = self.refusal(to: place, createsParents: false) {
                 return refusal
             }
             self.write(size, at: place)
@@ -235,7 +238,7 @@ package struct DriveModel: Sendable {
                 if source.versions.allSatisfy({ $0 == 0 }) { self.nodes[item] = nil }
                 return nil
             }
-        } else if let refusal = self.refusal(to: place, makesFolders: false) {
+        } else if let refusal = self.refusal(to: place, createsParents: false) {
             return refusal
         }
         self.nodes[item]?.folder = folder

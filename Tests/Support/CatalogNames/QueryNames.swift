@@ -1,7 +1,8 @@
 package import Catalog
 package import Primitives
 
-/// Short names for queries of any type. A query needs none: `AnyQuery(NodesQuery())` is the same.
+/// A type-erased query with shorthands for tests. They are optional: `AnyQuery(NodesQuery())` works
+/// for any query.
 package typealias CatalogQuery = AnyQuery
 
 extension AnyQuery {
@@ -36,7 +37,9 @@ extension AnyQuery {
     package static func slot(_ slot: Slot) -> Self { Self(SlotQuery(of: slot)) }
     package static func deletions(_ list: ListDeletions) -> Self { Self(DeletionsQuery(list)) }
     package static func chunkStates(_ chunks: [ChunkKey]) -> Self { Self(ChunkStatesQuery(chunks)) }
-    package static func owedCopies(_ list: ListOwedCopies) -> Self { Self(OwedCopiesQuery(list)) }
+    package static func pendingCopies(_ list: ListPendingCopies) -> Self {
+        Self(PendingCopiesQuery(list))
+    }
     package static func holdings(_ list: ListHoldings) -> Self { Self(HoldingsQuery(list)) }
     package static var repairLedger: Self { Self(RepairLedgerQuery()) }
     package static func upload(_ name: UploadName) -> Self { Self(UploadQuery(name)) }
@@ -58,7 +61,7 @@ extension AnyQuery {
     package static var incarnation: Self { Self(IncarnationQuery()) }
 }
 
-/// Short names for answers to queries of any type.
+/// Shorthands for query answers.
 extension CatalogAnswer {
     package static func objects(_ answer: ObjectPage) -> Self {
         .found(AnyAnswer(answer, to: ObjectsQuery.self))
@@ -99,8 +102,8 @@ extension CatalogAnswer {
     package static func chunkStates(_ answer: [ChunkState]) -> Self {
         .found(AnyAnswer(answer, to: ChunkStatesQuery.self))
     }
-    package static func owedCopies(_ answer: OwedCopyPage) -> Self {
-        .found(AnyAnswer(answer, to: OwedCopiesQuery.self))
+    package static func pendingCopies(_ answer: PendingCopyPage) -> Self {
+        .found(AnyAnswer(answer, to: PendingCopiesQuery.self))
     }
     package static func holdings(_ answer: HoldingsPage) -> Self {
         .found(AnyAnswer(answer, to: HoldingsQuery.self))
@@ -153,8 +156,12 @@ extension CatalogAnswer {
     package static func accessKeys(_ keys: [AccessKey], of slots: SlotTally) -> Self {
         .found(AnyAnswer(AccessKeyPage(keys, of: slots), to: AccessKeysQuery.self))
     }
-    package static func repairLedger(_ ledger: RepairLedger, lackingSince time: Timestamp?) -> Self
-    { .found(AnyAnswer(RepairReport(ledger, lackingSince: time), to: RepairLedgerQuery.self)) }
+    package static func repairLedger(_ ledger: RepairLedger, underReplicatedSince time: Timestamp?)
+        -> Self
+    {
+        .found(
+            AnyAnswer(RepairReport(ledger, underReplicatedSince: time), to: RepairLedgerQuery.self))
+    }
     package static func upload(_ upload: Upload, _ progress: UploadProgress) -> Self {
         .found(AnyAnswer(.open(upload, progress), to: UploadQuery.self))
     }

@@ -1,8 +1,8 @@
 import Catalog
 import CatalogNames
 import Cryptography
-import Formats
 import DriveAccess
+import Formats
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
@@ -11,7 +11,7 @@ import SimulatedRuntime
 import Simulation
 import Testing
 
-/// The answer of an edge to one request.
+/// An edge's response to one request.
 package struct APIResponse: Sendable {
     package let status: Status
     package let headers: Headers
@@ -22,48 +22,58 @@ package struct APIResponse: Sendable {
 }
 
 extension Stage {
-    /// Creates a user who is an administrator if the name is `ada`, and a session of theirs. Returns its token.
+    /// Creates a user with `APIClient.password`, signs them in, and returns the session's token.
+    /// The user `ada` is an administrator.
     package func signIn(_ user: UserName) async throws -> String {
-        let password = PasswordRecord(
-            salt: [1], costBits: PasswordRecord.newCostBits, sha256: SHA256.hash([1]))
+        let cost = Scrypt.Cost(costBits: 1, blockSize: 8, parallelism: 1)
+        let key = Scrypt.derive(password: Array(APIClient.password.utf8), salt: [1], cost: cost)
+        let password = PasswordRecord(salt: [1], costBits: 1, sha256: SHA256.hash(key ?? []))
         let group = try await self.add(
             user, isAdministrator: user.text == "ada", password: password)
-        let secret = PersonalSecret(.session, in: user.slot, random: Array(user.text.utf8))
+        let secret = BearerToken(.session, in: user.slot, random: Array(user.text.utf8))
         let session = CreateUserSession(
-            user: user, token: SessionToken(of: secret.text), label: "test",
+            user: user, token: TokenHash(of: secret.text), label: "test",
             lifetimeSeconds: 86_400, password: password.sha256)
         let signedIn = try await self.decide(AnyCommand(session), in: group)
         #expect(signedIn == CommandResult(CreateUserSession.Outcome.signedIn))
         return secret.text
     }
 
-    /// Sends one request of a session to an edge, from the laptop. Nil if no answer came.
+    /// Sends one request to an edge, and returns `nil` if no complete response arrives.
+    ///
+    /// - Parameters:
+    ///   - token: The session's token, or an empty string for an anonymous request.
+    ///   - source: The client's machine. The default is the laptop.
     package func ask(
         _ method: HTTPSyntax.Method, _ target: String, _ body: [UInt8],
         headers extra: [(name: String, value: String)] = [], token: String,
-        at machine: SimulatedNode
+        at machine: SimulatedNode, from source: SimulatedNode? = nil
     ) async -> APIResponse? {
-        let environment = self.cluster.laptop.environment
-        let answer: APIResponse?? = await self.cluster.ask(self.cluster.laptop) {
+        let source = source ?? self.cluster.laptop
+        let environment = source.environment
+        let response: APIResponse?? = await self.cluster.ask(source) {
             let loop = environment.simulatedLoops[0]
             let client = HTTPClient(environment, loop: loop)
             defer { client.closeUnused() }
             do {
                 var headers = HeaderBlock()
-                if !extra.contains(where: { $0.name == "Authorization" }) {
+                if !token.isEmpty, !extra.contains(where: { $0.name == "Authorization" }) {
                     try headers.add("Authorization", "Bearer \(token)")
                 }
-                for (name, value) in extra where !value.isEmpty { try headers.add(name, value) }
+                var host = machine.host
+                for (name, value) in extra where !value.isEmpty {
+                    if name == "Host" { host = value } else { try headers.add(name, value) }
+                }
                 let request = try OutgoingRequest(
-                    method, target: target, host: machine.host, headers: headers)
+                    method, target: target, host: host, headers: headers)
                 let response = try await client.send(
                     request, to: HTTPEndpoint(SimulatedClient.edge(of: machine)),
                     body: body.isEmpty ? .none : .bytes(body), deadline: loop.now + .seconds(35))
                 return APIResponse(
                     status: response.head.status, headers: response.head.headers,
-                    body: try await response.collect(limit: 1 << 20))
+                    body: try await response.collect(limit: 64 << 20))
             } catch { return nil }
         }
-        return answer ?? nil
+        return response ?? nil
     }
 }

@@ -94,9 +94,9 @@ package struct Stage: Sendable {
         let (key, group) = try await self.succeed {
             await $0.ask(self[0]) { access, _, deadline throws(AccessError) in
                 let cluster = access.metadata.cluster
-                return try await access.metadata.asking { () throws(ClusterError) in
+                return try await access.metadata.mappingErrors { () throws(ClusterError) in
                     (
-                        try await cluster.makeBucketKey(for: user.drive, deadline: deadline),
+                        try await cluster.generateBucketKey(for: user.drive, deadline: deadline),
                         try await cluster.owner(of: user.slot, deadline: deadline)
                     )
                 }

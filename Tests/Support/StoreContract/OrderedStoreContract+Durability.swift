@@ -59,7 +59,7 @@ extension OrderedStoreContract {
             try open.write { batch in
                 for family in OpenStore.families { batch.put(family, [round], [round]) }
             }
-            // The last flush finds one family unchanged, and must not be misled by that.
+            // The last flush finds one family unchanged, which must not confuse it.
             if round == 3 { try open.write { $0.put(open.applied, [0], [3]) } }
             try open.store.flush()
         }
@@ -73,7 +73,7 @@ extension OrderedStoreContract {
             "applied behind flush and crash")
     }
 
-    /// Every batch carries a number into all families, as an applied index goes with its effects.
+    /// Every batch writes a number to all families, like an applied index with its effects.
     func checkSurvivorsArePrefix() throws {
         for flushed in [0, 1, 37, 80] as [UInt8] {
             let open = try self.open(self.freshDirectory(), isLogged: false)
@@ -136,7 +136,7 @@ extension OrderedStoreContract {
         }
     }
 
-    /// What was never flushed is in a checkpoint, over all families; what comes later is not.
+    /// A checkpoint contains unflushed writes of all families, and no later writes.
     func checkCheckpoints() throws {
         try self.onEachKind { open in
             try self.fill(open)
@@ -206,7 +206,7 @@ extension OrderedStoreContract {
                 try self.expect(
                     open.store.getIfCached(family, [1]), is: .unknown, "a cached lookup in it")
             }
-            let tooLong = [UInt8](repeating: 1, count: WriteBatch.maximumKeyBytes + 1)
+            let tooLong = [UInt8](repeating: 1, count: WriteBatch.maxKeyBytes + 1)
             try self.expectMisuse("a key that is too long") {
                 try open.write { $0.put(open.rows, tooLong, []) }
             }

@@ -2,7 +2,7 @@ import OrderedStorage
 import Primitives
 
 extension OrderedStoreContract {
-    /// Steps of one random run; a run for each kind of store.
+    /// The number of steps in a random run. There is one run for each kind of store.
     private static let modelSteps = 2_000
 
     func checkModel() throws {
@@ -14,7 +14,7 @@ extension OrderedStoreContract {
     }
 }
 
-/// The naive oracle of a store: a dictionary a family, sorted when its order is asked for.
+/// A naive model of a store: one dictionary per family, sorted on demand.
 private struct Model {
     var families = [[[UInt8]: [UInt8]]](repeating: [:], count: OpenStore.families.count)
 
@@ -38,7 +38,7 @@ private struct Model {
     }
 }
 
-/// Random changes to a store and to its model, and random looks at both.
+/// Applies random writes to a store and its model, and compares random reads.
 private struct ModelRun {
     private let contract: OrderedStoreContract
     private let seed: UInt64
@@ -121,7 +121,7 @@ private struct ModelRun {
             "\(self.place) seek \(target) in \(range) of \(family)")
     }
 
-    /// Closes and opens, or crashes and opens; everything is durable before that.
+    /// Reopens the store after a close or a crash. Everything is made durable first.
     private mutating func reopen() throws {
         self.frozen = nil
         try self.open.store.flush()
@@ -138,7 +138,7 @@ private struct ModelRun {
         OpenStore.families[Int.random(in: 0..<OpenStore.families.count, using: &self.random)]
     }
 
-    /// Few enough keys that changes meet, with many that are prefixes of others.
+    /// Few enough keys that writes collide, many of them prefixes of others.
     private mutating func key() -> [UInt8] {
         let alphabet: [UInt8] = [0, 1, 0x7f, 0x80, 0xff]
         return (0..<Int.random(in: 0...3, using: &self.random)).map { _ in

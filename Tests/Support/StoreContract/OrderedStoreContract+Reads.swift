@@ -81,7 +81,7 @@ extension OrderedStoreContract {
     }
 
     func checkExtremeSizes() throws {
-        let long = [UInt8](repeating: 0xff, count: WriteBatch.maximumKeyBytes)
+        let long = [UInt8](repeating: 0xff, count: WriteBatch.maxKeyBytes)
         let large = (0..<1 << 20).map { UInt8(truncatingIfNeeded: $0 &* 31 >> 3) }
         try self.onEachKind { open in
             try open.write { batch in

@@ -1,34 +1,34 @@
 import OrderedStorage
 
-/// What every `OrderedStore` promises, as checks that any conformer can be put through. A
-/// conformer's test is one line over `Promise.allCases`.
+/// The guarantees of `OrderedStore`, as checks that run against any implementation. To test one,
+/// iterate over `Promise.allCases`.
 package struct OrderedStoreContract: Sendable {
-    /// Ends the use of `store`, which is open in `directory`, as a power cut would, and returns the
-    /// directory where the factory finds what that left.
+    /// Simulates a power failure for `store`, which is open in `directory`. Returns the directory
+    /// from which the factory can open what survived.
     package typealias Crash =
         @Sendable (_ store: any OrderedStore, _ directory: String) throws -> String
 
     package enum Promise: String, CaseIterable, Sendable, CustomStringConvertible {
         case emptyAtFirst = "a new store is empty"
         case orderInsideBatch = "the last change of a batch wins"
-        case rangeDeletes = "a range delete takes what lies in the range, no more"
-        case familiesApart = "families are apart"
+        case rangeDeletes = "a range delete removes exactly the keys in its range"
+        case familiesApart = "families are independent"
         case extremeSizes = "empty and large keys and values are kept"
         case scansOrderedAndBounded = "a scan is ordered and stays in its range"
         case seeks = "a seek lands at or above its key, inside the range"
-        case cursorsFrozen = "a cursor shows the pairs of its beginning"
+        case cursorsFrozen = "a cursor is not affected by later writes"
         case snapshotsFrozen = "a snapshot never changes"
         case cachedLookupsRight = "a cached lookup is unknown or right"
         case durableReads = "a durable read shows what a crash leaves"
         case syncedSurvives = "a synced batch survives a crash, with all before it"
         case flushCoversFamilies = "a flush covers all families"
         case survivorsArePrefix = "a crash leaves a prefix of the batches, whole"
-        case reopening = "a closed store opens again as it was"
+        case reopening = "a closed store reopens unchanged"
         case closingUnused = "a store that closes when it is unused breaks no reader"
         case checkpoints = "a checkpoint is the state as it was at the call, and a store of its own"
-        case checkpointsSurvive = "a checkpoint survives a crash right behind it"
+        case checkpointsSurvive = "a checkpoint survives a crash right after it"
         case misuse = "misuse is refused"
-        case model = "thousands of random changes leave what a sorted dictionary holds"
+        case model = "thousands of random writes agree with a sorted dictionary"
 
         package var description: String { self.rawValue }
     }
@@ -37,8 +37,8 @@ package struct OrderedStoreContract: Sendable {
     let freshDirectory: @Sendable () -> String
     let crash: Crash?
 
-    /// `freshDirectory` names a place where nothing is, a new one at each call. Without `crash`, the
-    /// promises about crashes are not put to the test.
+    /// `freshDirectory` returns a new unused path on each call. Without `crash`, the guarantees
+    /// about crashes are not tested.
     package init(
         factory: any StoreFactory, freshDirectory: @escaping @Sendable () -> String,
         crash: Crash? = nil
@@ -48,7 +48,9 @@ package struct OrderedStoreContract: Sendable {
         self.crash = crash
     }
 
-    /// Throws a `BrokenPromise` that says what was seen, or the fault of the store.
+    /// Runs one check.
+    ///
+    /// - Throws: A `BrokenPromise` that describes the violation, or the store's own error.
     package func check(_ promise: Promise) throws {
         switch promise {
         case .emptyAtFirst: try self.checkEmptyAtFirst()
@@ -75,12 +77,12 @@ package struct OrderedStoreContract: Sendable {
     }
 }
 
-/// A promise that a store did not keep.
+/// A guarantee that a store violated.
 package struct BrokenPromise: Error, CustomStringConvertible {
     package let description: String
 }
 
-/// A store with three families, and what a test does with one.
+/// A store with three families, and test helpers for it.
 struct OpenStore {
     static let families = ["rows", "index", "applied"].enumerated().map {
         Family(index: $0.offset, name: $0.element)
@@ -94,7 +96,7 @@ struct OpenStore {
     var index: Family { Self.families[1] }
     var applied: Family { Self.families[2] }
 
-    /// The durability with which a test writes when it does not care.
+    /// The durability for writes where it doesn't matter to the test.
     var durability: WriteDurability { self.isLogged ? .synced : .unlogged }
 
     func write(
@@ -135,7 +137,7 @@ extension OrderedStoreContract {
         }
     }
 
-    /// What is there after a crash now; nil when the conformer cannot simulate one.
+    /// The store as it would be after a crash now, or `nil` if crashes cannot be simulated.
     func afterCrash(_ open: OpenStore) throws -> OpenStore? {
         guard let crash = self.crash else { return nil }
         let left = try crash(open.store, open.directory)

@@ -11,9 +11,8 @@ private func node(_ number: UInt32, _ cluster: ClusterID?) -> PeerIdentity {
     cluster.map { .node(NodeID(number), cluster: $0) } ?? .anonymous
 }
 
-/// Lets a (client) and b (server) shake hands, and says what each came to, and whether three bytes
-/// then went through.
-private func shakeHands(
+/// Runs a handshake, sends three bytes to the client, and returns what both sides observed.
+private func handshake(
     client: ClearChannelSecurity, as role: ChannelRole, server: ClearChannelSecurity
 ) -> [String] {
     let world = World()
@@ -46,44 +45,44 @@ private func shakeHands(
 }
 
 struct ClearChannelTests {
-    @Test func `two nodes of one cluster know each other`() throws {
+    @Test func `two nodes of one cluster learn each other's identity`() throws {
         let a = node(1, ours)
         let b = node(2, ours)
         #expect(
-            shakeHands(
+            handshake(
                 client: ClearChannelSecurity(identity: a), as: .client(of: NodeID(2)),
                 server: ClearChannelSecurity(identity: b, requiresNode: true))
                 == ["client: \(b)", "client: [1, 2, 3]", "server: \(a)"].sorted())
     }
 
     @Test(arguments: [node(3, ours), node(2, theirs), .anonymous])
-    func `a client refuses whom it did not call`(server: PeerIdentity) {
-        let notes = shakeHands(
+    func `a client rejects a server with another identity`(server: PeerIdentity) {
+        let notes = handshake(
             client: ClearChannelSecurity(identity: node(1, ours)), as: .client(of: NodeID(2)),
             server: ClearChannelSecurity(identity: server))
-        #expect(notes.contains { $0.hasPrefix("client: insecure") })
+        #expect(notes.contains { $0.hasPrefix("client: \(StreamError.insecure(""))") })
     }
 
     @Test(arguments: [node(1, theirs), .anonymous])
-    func `a server of nodes refuses a stranger`(client: PeerIdentity) {
-        let notes = shakeHands(
+    func `a peer listener rejects clients outside its cluster`(client: PeerIdentity) {
+        let notes = handshake(
             client: ClearChannelSecurity(identity: client), as: .client(of: NodeID(2)),
             server: ClearChannelSecurity(identity: node(2, ours), requiresNode: true))
-        #expect(notes.contains { $0.hasPrefix("server: insecure") })
+        #expect(notes.contains { $0.hasPrefix("server: \(StreamError.insecure(""))") })
         #expect(notes.contains { $0.hasPrefix("client: ") && !$0.hasPrefix("client: node") })
     }
 
-    @Test func `a client of a door goes by the host name`() {
-        let door = ClearChannelSecurity(identity: node(2, ours), hostNames: ["drive.example"])
+    @Test func `an anonymous client verifies the host name`() {
+        let edge = ClearChannelSecurity(identity: node(2, ours), hostNames: ["drive.example"])
         for (name, isRight) in [("drive.example", true), ("other.example", false)] {
-            let notes = shakeHands(
+            let notes = handshake(
                 client: ClearChannelSecurity(identity: .anonymous), as: .clientOfHost(name),
-                server: door)
+                server: edge)
             #expect(notes.contains("client: [1, 2, 3]") == isRight)
         }
     }
 
-    @Test func `bytes that are no hello are refused and never trap`() {
+    @Test func `a malformed hello is rejected without trapping`() {
         for seed in 1...300 as ClosedRange<UInt64> {
             let world = World(seed: seed)
             let notes = Notes()
@@ -95,7 +94,7 @@ struct ClearChannelTests {
                     let stream = try await listener.accept()
                     _ = try await ClearChannelSecurity(identity: .anonymous)
                         .secure(stream, as: .server, deadline: listening.after(.seconds(5)))
-                    notes.add("let in")
+                    notes.add("accepted")
                 } catch { notes.add("refused") }
             }
             world.run { environment in

@@ -6,8 +6,8 @@ import Testing
 struct ReplayTests {
     @Test(arguments: 1...10 as ClosedRange<UInt64>)
     func `a whole run under faults replays line by line`(seed: UInt64) {
-        let first = Rally(seed: seed)
-        let again = Rally(seed: seed)
+        let first = PingPong(seed: seed)
+        let again = PingPong(seed: seed)
         let outcome = first.play()
         #expect(outcome.ending == .finished)
         #expect(outcome == again.play())
@@ -15,8 +15,8 @@ struct ReplayTests {
         #expect(first.simulator.trace.lines.contains { $0.contains("hit ") })
     }
 
-    /// Each process has its own seed for the order of sets and dictionaries.
-    @Test func `two processes with different hash seeds print one trace`() async throws {
+    /// Each process has its own hash seed, which determines the order of sets and dictionaries.
+    @Test func `processes with different hash seeds produce the same trace`() async throws {
         let results = [try await Self.traceOfChild(), try await Self.traceOfChild()]
         #expect(results[0].traces.count == 5)
         #expect(results[0].traces == results[1].traces)
@@ -28,7 +28,7 @@ struct ReplayTests {
             processExitsWith: .success, observing: [\.standardOutputContent]
         ) {
             for seed in 1...5 as ClosedRange<UInt64> {
-                print("trace", Rally(seed: seed).play().traceHash)
+                print("trace", PingPong(seed: seed).play().traceHash)
             }
             print("hash", "the same text".hashValue)
         }
@@ -39,7 +39,7 @@ struct ReplayTests {
         )
     }
 
-    @Test func `a call from another thread ends the process`() async {
+    @Test func `a call from another thread traps`() async {
         await #expect(processExitsWith: .failure) {
             World().run { environment in
                 let isDone = DispatchSemaphore(value: 0)

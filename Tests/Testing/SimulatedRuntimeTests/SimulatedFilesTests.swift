@@ -3,8 +3,7 @@ import Primitives
 import SimulatedRuntime
 import Testing
 
-/// One machine, and its files as the process that runs there sees them. The calls are made outside
-/// of the run, where nothing else happens between them.
+/// One machine and its file system. Calls are made outside a run, so nothing interleaves with them.
 private struct Machine {
     let node: SimulatedNode
     let simulator: Simulator
@@ -15,14 +14,14 @@ private struct Machine {
         self.node = self.simulator.makeNode("a", host: "10.0.0.1", capacityBytes: capacityBytes)
     }
 
-    func make(_ path: String, _ bytes: [UInt8], isSynced: Bool) throws(FileError) {
+    func create(_ path: String, _ bytes: [UInt8], isSynced: Bool) throws(FileError) {
         let file = try self.files.open(path, .openOrCreate)
         try file.write(bytes, at: 0)
         if isSynced { try file.sync() }
         file.close()
     }
 
-    /// The bytes of a file, or nil where it is not.
+    /// Returns a file's contents, or `nil` if it doesn't exist.
     func bytes(_ path: String) throws(FileError) -> [UInt8]? {
         try self.files.status(path) == nil ? nil : try self.files.contents(of: path)
     }
@@ -39,17 +38,17 @@ private struct Machine {
 }
 
 private func expect<Failure: Error & Equatable>(
-    _ fault: Failure, sourceLocation: SourceLocation = #_sourceLocation, _ call: () throws -> Void
+    _ error: Failure, sourceLocation: SourceLocation = #_sourceLocation, _ call: () throws -> Void
 ) {
-    #expect(throws: fault, sourceLocation: sourceLocation, performing: call)
+    #expect(throws: error, sourceLocation: sourceLocation, performing: call)
 }
 
 struct SimulatedFilesTests {
     @Test(arguments: 1...20 as ClosedRange<UInt64>)
-    func `what was synced survives a power cut, name and bytes`(seed: UInt64) throws {
+    func `synced names and bytes survive a power cut`(seed: UInt64) throws {
         let machine = Machine(seed: seed)
         try machine.files.makeDirectory("/data/log")
-        try machine.make("/data/log/1", [1, 2, 3], isSynced: true)
+        try machine.create("/data/log/1", [1, 2, 3], isSynced: true)
         for directory in ["/", "/data", "/data/log"] {
             try machine.files.syncDirectory(directory)
         }
@@ -58,13 +57,13 @@ struct SimulatedFilesTests {
         #expect(try machine.bytes("/data/log/1") == [1, 2, 3])
     }
 
-    @Test func `a power cut leaves of unsynced bytes nothing, all, a beginning or a mixture`()
+    @Test func `a power cut keeps none, all, a prefix or a mix of unsynced writes`()
         throws
     {
         var outcomes: Set<String> = []
         for seed in 1...200 as ClosedRange<UInt64> {
             let machine = Machine(seed: seed)
-            try machine.make("/f", [UInt8](repeating: 1, count: 2048), isSynced: true)
+            try machine.create("/f", [UInt8](repeating: 1, count: 2048), isSynced: true)
             try machine.files.syncDirectory("/")
             let file = try machine.files.open("/f", .update)
             for part in 0..<4 as Range<UInt64> {
@@ -73,7 +72,9 @@ struct SimulatedFilesTests {
             machine.cutPower()
             let bytes = try machine.bytes("/f") ?? []
             let sectors = (0..<4).map { Array(bytes[$0 * 512..<$0 * 512 + 512]) }
-            for sector in sectors { #expect(Set(sector).count == 1, "a sector is written whole") }
+            for sector in sectors {
+                #expect(Set(sector).count == 1, "a sector is written atomically")
+            }
             outcomes.insert(sectors.map { "\($0[0])" }.joined())
         }
         #expect(outcomes.contains("1111"))
@@ -88,9 +89,9 @@ struct SimulatedFilesTests {
         var sizes: Set<Int> = []
         for seed in 1...100 as ClosedRange<UInt64> {
             let machine = Machine(seed: seed)
-            try machine.make("/f", [1], isSynced: true)
+            try machine.create("/f", [1], isSynced: true)
             try machine.files.syncDirectory("/")
-            try machine.make("/f", [1, 1, 1], isSynced: false)
+            try machine.create("/f", [1, 1, 1], isSynced: false)
             machine.cutPower()
             let bytes = try machine.bytes("/f") ?? []
             #expect(bytes.allSatisfy { $0 == 1 })
@@ -101,22 +102,22 @@ struct SimulatedFilesTests {
 
     @Test func `a kill loses no byte that was written`() throws {
         let machine = Machine()
-        try machine.make("/f", [1, 2, 3], isSynced: false)
+        try machine.create("/f", [1, 2, 3], isSynced: false)
         machine.kill()
         #expect(try machine.bytes("/f") == [1, 2, 3])
     }
 
-    @Test func `a name without a sync of its directory may be lost with its bytes`() throws {
+    @Test func `a file may be lost if its directory was not synced`() throws {
         var wasLost = false
         var wasKept = false
         for seed in 1...50 as ClosedRange<UInt64> {
             let machine = Machine(seed: seed)
-            try machine.make("/f", [1], isSynced: true)
+            try machine.create("/f", [1], isSynced: true)
             machine.cutPower()
             switch try machine.bytes("/f") {
             case nil: wasLost = true
             case [1]?: wasKept = true
-            case let other?: Issue.record("neither there nor away: \(other)")
+            case let other?: Issue.record("unexpected content: \(other)")
             }
         }
         #expect(wasLost && wasKept)
@@ -128,7 +129,7 @@ struct SimulatedFilesTests {
         let old = [UInt8](repeating: 1, count: 5000)
         let new = [UInt8](repeating: 2, count: 6000)
         try machine.files.replace("/f", with: old)
-        // The power goes at every point of the second replacement.
+        // Across the seeds, the power is cut at every point of the second replacement.
         machine.node.die(.powerCut, afterDiskOperations: Int(seed % 12))
         do throws(FileError) { try machine.files.replace("/f", with: new) } catch {
             #expect(!machine.node.isRunning)
@@ -140,11 +141,11 @@ struct SimulatedFilesTests {
     }
 
     @Test(arguments: 1...50 as ClosedRange<UInt64>)
-    func `a file moved between directories is never in neither`(seed: UInt64) throws {
+    func `a rename between directories is atomic under a power cut`(seed: UInt64) throws {
         let machine = Machine(seed: seed)
         try machine.files.makeDirectory("/from")
         try machine.files.makeDirectory("/to")
-        try machine.make("/from/f", [1], isSynced: true)
+        try machine.create("/from/f", [1], isSynced: true)
         for directory in ["/", "/from"] { try machine.files.syncDirectory(directory) }
         try machine.files.rename("/from/f", to: "/to/f")
         machine.cutPower()
@@ -154,7 +155,7 @@ struct SimulatedFilesTests {
 
     @Test func `a process that died cannot write any more`() throws {
         let machine = Machine()
-        try machine.make("/f", [1], isSynced: true)
+        try machine.create("/f", [1], isSynced: true)
         let file = try machine.files.open("/f", .update)
         let files = machine.files
         machine.kill()
@@ -165,7 +166,7 @@ struct SimulatedFilesTests {
         #expect(try machine.bytes("/f") == [1])
     }
 
-    @Test func `a crash point strikes inside the work it was set for`() throws {
+    @Test func `a crash point fires in the middle of blocking work`() throws {
         let world = World(nodes: 1)
         let node = world[0]
         node.die(.killed, afterDiskOperations: 2)
@@ -181,7 +182,7 @@ struct SimulatedFilesTests {
         #expect(try node.environment.files.list("/") == ["1", "2"])
     }
 
-    @Test func `a lock ends with its file and with its process`() throws {
+    @Test func `a lock is released when its file closes or its process dies`() throws {
         let machine = Machine()
         let first = try machine.files.open("/lock", .openOrCreate)
         let second = try machine.files.open("/lock", .openOrCreate)
@@ -193,7 +194,7 @@ struct SimulatedFilesTests {
         #expect(try machine.files.open("/lock", .openOrCreate).tryLock())
     }
 
-    @Test func `a full disk takes what fits and says so, and removing makes room`() throws {
+    @Test func `a full disk writes what fits and fails, and removal frees space`() throws {
         let machine = Machine(capacityBytes: 16 * 4096)
         let file = try machine.files.open("/f", .create)
         expect(FileError.full(path: "/f")) {
@@ -202,12 +203,12 @@ struct SimulatedFilesTests {
         #expect(try machine.files.space("/").freeBytes == 0)
         expect(FileError.full(path: "/g")) { _ = try machine.files.open("/g", .create) }
         try machine.files.remove("/f")
-        #expect(try machine.files.space("/").freeBytes == 0, "an open file keeps its room")
+        #expect(try machine.files.space("/").freeBytes == 0, "an open file keeps its space")
         file.close()
         #expect(try machine.files.space("/").freeBytes == 16 * 4096)
     }
 
-    @Test func `preallocated room is taken at once and holes give theirs back`() throws {
+    @Test func `preallocation uses space and punching holes frees it`() throws {
         let machine = Machine(capacityBytes: 64 * 4096)
         let file = try machine.files.open("/f", .create)
         try file.preallocate(0..<32 * 4096)
@@ -226,11 +227,11 @@ struct SimulatedFilesTests {
         #expect(try file.read(100, at: 0) == [7, 7, 7, 7, 7, 0, 0, 0, 0, 0])
     }
 
-    @Test func `a sync that failed is not made up for by one that succeeds`() throws {
+    @Test func `a successful sync does not recover the writes of a failed one`() throws {
         var losses = 0
         for seed in 1...40 as ClosedRange<UInt64> {
             let machine = Machine(seed: seed)
-            try machine.make("/f", [1], isSynced: true)
+            try machine.create("/f", [1], isSynced: true)
             try machine.files.syncDirectory("/")
             let file = try machine.files.open("/f", .update)
             try file.write([2], at: 0)
@@ -240,7 +241,7 @@ struct SimulatedFilesTests {
             #expect(try file.read(1, at: 0) == [2])
             let onDevice = try file.readDirectly(1, at: 0)
             machine.cutPower()
-            #expect(try machine.bytes("/f") == onDevice, "the device was asked")
+            #expect(try machine.bytes("/f") == onDevice, "a direct read shows the device's content")
             if try machine.bytes("/f") == [1] { losses += 1 }
         }
         #expect((1..<40).contains(losses))
@@ -248,7 +249,7 @@ struct SimulatedFilesTests {
 
     @Test func `a flipped bit at rest survives syncs and power cuts`() throws {
         let machine = Machine()
-        try machine.make("/f", [1, 2, 3], isSynced: true)
+        try machine.create("/f", [1, 2, 3], isSynced: true)
         try machine.files.syncDirectory("/")
         #expect(machine.node.disk.flipBits(0x80, in: "/f", at: 1))
         machine.cutPower()
@@ -259,7 +260,7 @@ struct SimulatedFilesTests {
     @Test func `removed trees are gone and lost disks are empty`() throws {
         let machine = Machine()
         try machine.files.makeDirectory("/a/b/c")
-        try machine.make("/a/b/f", [1], isSynced: true)
+        try machine.create("/a/b/f", [1], isSynced: true)
         try machine.files.removeTree("/a/b")
         try machine.files.removeTree("/a/b")
         #expect(try machine.files.list("/a") == [])

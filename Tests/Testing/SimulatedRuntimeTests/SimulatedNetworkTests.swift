@@ -5,7 +5,7 @@ import Testing
 
 private let serverAddress = SocketAddress(host: "10.0.0.2", port: 80)
 
-/// Lets machine b send back whatever it hears, on every connection.
+/// Runs an echo server on machine b.
 private func serveEcho(_ world: World) {
     let environment = world[1].environment
     let loop = environment.simulatedLoops[0]
@@ -36,7 +36,7 @@ private func echo(_ stream: any ByteStream, _ environment: SimulatedEnvironment)
     }
 }
 
-/// Connects from machine a to the echo, having waited until it listens.
+/// Waits for the echo server to listen, and connects to it.
 private func connect(
     _ environment: SimulatedEnvironment, within span: Duration = .seconds(10)
 ) async throws(StreamError) -> any ByteStream {
@@ -45,8 +45,8 @@ private func connect(
         to: serverAddress, on: environment.firstLoop, deadline: environment.after(span))
 }
 
-/// Runs `work` on machine a against the echo; a fault becomes a note.
-private func story(
+/// Runs `work` on machine a against the echo server, and records any error as a note.
+private func runWithEchoServer(
     _ world: World, _ notes: Notes,
     _ work: @escaping @Sendable (SimulatedEnvironment) async throws -> Void
 ) -> SimulationOutcome {
@@ -58,13 +58,13 @@ private func story(
 
 struct SimulatedNetworkTests {
     @Test(arguments: [UInt64(1), 2, 3])
-    func `bytes arrive whole and in order through loss and short transfers`(seed: UInt64) {
+    func `bytes arrive complete and in order despite loss and short transfers`(seed: UInt64) {
         let world = World(seed: seed)
         world.simulator.network.conditions.lossProbability = 0.2
         world.simulator.network.shortTransferProbability = 0.5
         let notes = Notes()
         let sent = (0..<300_000).map { UInt8(truncatingIfNeeded: $0 &* 31 >> 3) }
-        let outcome = story(world, notes) { environment in
+        let outcome = runWithEchoServer(world, notes) { environment in
             let stream = try await connect(environment)
             environment.firstLoop.spawn {
                 try? await stream.write(sent, by: environment.after(.seconds(500)))
@@ -77,7 +77,7 @@ struct SimulatedNetworkTests {
         #expect(notes.lines == ["true"])
     }
 
-    @Test func `a writer whose peer does not read is held at the bound`() {
+    @Test func `a writer blocks when the peer's buffer is full`() {
         let world = World()
         world.simulator.network.streamBufferBytes = 10_000
         world.simulator.network.shortTransferProbability = 0
@@ -108,7 +108,7 @@ struct SimulatedNetworkTests {
         #expect(notes.lines == ["[8000, 2000]", "true"])
     }
 
-    @Test func `nobody listens where a connection is refused`() {
+    @Test func `a connection to a port without a listener is refused`() {
         let world = World()
         let notes = Notes()
         world.run { environment in
@@ -133,11 +133,11 @@ struct SimulatedNetworkTests {
         #expect(notes.lines == ["true"])
     }
 
-    @Test func `a killed peer is an end and then a reset and then refused`() {
+    @Test func `a killed peer causes end of stream, then a reset, then a refusal`() {
         let world = World()
         let notes = Notes()
         let peer = world[1]
-        _ = story(world, notes) { environment in
+        _ = runWithEchoServer(world, notes) { environment in
             let stream = try await connect(environment)
             peer.crash()
             let rest = try await stream.readAll(by: environment.after(.seconds(5)))
@@ -149,14 +149,17 @@ struct SimulatedNetworkTests {
             } catch { notes.add("\(error)") }
             _ = try await connect(environment)
         }
-        #expect(notes.lines == ["end after 0", "reset", "\(StreamError.refused(serverAddress))"])
+        #expect(
+            notes.lines == [
+                "end after 0", "connection reset by peer", "\(StreamError.refused(serverAddress))",
+            ])
     }
 
-    @Test func `a machine without power is silent and its next start resets`() {
+    @Test func `a machine without power is silent, and resets connections after it restarts`() {
         let world = World()
         let notes = Notes()
         let peer = world[1]
-        _ = story(world, notes) { environment in
+        _ = runWithEchoServer(world, notes) { environment in
             let stream = try await connect(environment)
             peer.powerCut()
             try await stream.write([1], by: environment.after(.seconds(5)))
@@ -166,14 +169,14 @@ struct SimulatedNetworkTests {
             peer.restart()
             _ = try await stream.readSome(by: environment.after(.seconds(5)))
         }
-        #expect(notes.lines == ["deadlineExceeded", "reset"])
+        #expect(notes.lines == ["timed out", "connection reset by peer"])
     }
 
-    @Test func `a cut holds bytes back and mending lets them through`() {
+    @Test func `a partition delays bytes until it heals`() {
         let world = World()
         let notes = Notes()
         let network = world.simulator.network
-        _ = story(world, notes) { environment in
+        _ = runWithEchoServer(world, notes) { environment in
             let stream = try await connect(environment)
             network.partition([world[0]], from: [world[1]])
             try await stream.write([5, 6], by: environment.after(.seconds(1)))
@@ -190,14 +193,14 @@ struct SimulatedNetworkTests {
             }
             notes.add("\(bytes)")
         }
-        #expect(notes.lines == ["deadlineExceeded", "connect: deadlineExceeded", "[5, 6]"])
+        #expect(notes.lines == ["timed out", "connect: timed out", "[5, 6]"])
     }
 
-    @Test func `a one-way cut loses only one direction`() {
+    @Test func `a one-way partition blocks only one direction`() {
         let world = World()
         let notes = Notes()
         let network = world.simulator.network
-        _ = story(world, notes) { environment in
+        _ = runWithEchoServer(world, notes) { environment in
             let stream = try await connect(environment)
             try await stream.write([1], by: environment.after(.seconds(1)))
             network.partition([world[0]], from: [world[1]], .oneWay)
@@ -205,14 +208,14 @@ struct SimulatedNetworkTests {
             try await stream.write([2], by: environment.after(.seconds(1)))
             try await stream.readable(by: environment.after(.seconds(10)))
         }
-        // The first byte was under way when the path was cut, and may wait on it by seed.
-        #expect(notes.lines.last == "deadlineExceeded")
+        // The first byte was in flight when the partition began, so it may or may not have arrived.
+        #expect(notes.lines.last == "timed out")
     }
 
     @Test func `a clogged path delivers late`() {
         let world = World()
         let notes = Notes()
-        _ = story(world, notes) { environment in
+        _ = runWithEchoServer(world, notes) { environment in
             let stream = try await connect(environment)
             world.simulator.network.clog(from: world[1], to: world[0], for: .seconds(7))
             let start = environment.now
@@ -226,18 +229,18 @@ struct SimulatedNetworkTests {
     @Test func `a reset breaks the connections between two machines`() {
         let world = World()
         let notes = Notes()
-        _ = story(world, notes) { environment in
+        _ = runWithEchoServer(world, notes) { environment in
             let stream = try await connect(environment)
             world.simulator.network.resetConnections(between: world[0], and: world[1])
             _ = try await stream.readSome(by: environment.after(.seconds(1)))
         }
-        #expect(notes.lines == ["reset"])
+        #expect(notes.lines == ["connection reset by peer"])
     }
 
-    @Test func `a closed stream says so to who waits on it`() {
+    @Test func `closing a stream wakes its waiting reader`() {
         let world = World()
         let notes = Notes()
-        _ = story(world, notes) { environment in
+        _ = runWithEchoServer(world, notes) { environment in
             let stream = try await connect(environment)
             environment.firstLoop.spawn {
                 try? await environment.firstLoop.sleep(for: .seconds(1))
@@ -246,15 +249,15 @@ struct SimulatedNetworkTests {
             }
             try await stream.readable(by: environment.after(.seconds(30)))
         }
-        #expect(notes.lines == ["closed"])
+        #expect(notes.lines == ["connection closed"])
     }
 
-    @Test func `connections that ended are forgotten, and streams that nobody holds end`() {
+    @Test func `released streams close, and closed connections are pruned`() {
         let world = World()
         let notes = Notes()
-        let outcome = story(world, notes) { environment in
+        let outcome = runWithEchoServer(world, notes) { environment in
             for _ in 0..<20 {
-                // The echo ends its half and drops its stream; this side drops its own.
+                // The server closes its half and releases its stream; the client releases its own.
                 let stream = try await connect(environment)
                 stream.finishWriting()
                 _ = try await stream.readAll(by: environment.after(.seconds(5)))
@@ -266,10 +269,10 @@ struct SimulatedNetworkTests {
         #expect(world.simulator.network.connectionCount == 0)
     }
 
-    @Test func `what is left of a world that was discarded holds nothing`() {
+    @Test func `a discarded simulator has no machines or connections`() {
         let world = World()
         let notes = Notes()
-        _ = story(world, notes) { environment in _ = try await connect(environment) }
+        _ = runWithEchoServer(world, notes) { environment in _ = try await connect(environment) }
         world.simulator.discard()
         #expect(world.simulator.nodes.isEmpty)
         #expect(world.simulator.network.connectionCount == 0)

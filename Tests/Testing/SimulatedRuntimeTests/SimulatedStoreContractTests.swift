@@ -7,7 +7,7 @@ import Testing
 
 struct SimulatedStoreContractTests {
     @Test(arguments: OrderedStoreContract.Promise.allCases, [UInt64(1), 2, 3])
-    func `the simulated store keeps the contract`(
+    func `the simulated store satisfies the contract`(
         _ promise: OrderedStoreContract.Promise, seed: UInt64
     ) throws {
         let world = World(seed: seed, nodes: 1)
@@ -23,7 +23,7 @@ struct SimulatedStoreContractTests {
                 return "/stores-\(number)"
             },
             crash: { _, directory in
-                // The store's own directory is durable; who made the one above it syncs that.
+                // The store syncs its own directory, but syncing the parent is up to the caller.
                 try node.environment.files.syncDirectory("/")
                 node.powerCut()
                 node.restart()

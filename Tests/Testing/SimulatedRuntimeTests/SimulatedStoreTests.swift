@@ -12,7 +12,7 @@ private func open(_ node: SimulatedNode, _ path: String, isLogged: Bool) throws 
         path, StoreOptions(families: families, isLogged: isLogged))
 }
 
-/// Writes batches 1...count, each with the same number in both families.
+/// Writes one batch per number, which puts that number into both families.
 private func count(
     _ store: any OrderedStore, _ numbers: ClosedRange<UInt8>, _ durability: WriteDurability
 ) throws {
@@ -24,7 +24,7 @@ private func count(
     }
 }
 
-/// The last batch that is there, having checked that all before it are, whole.
+/// Returns the number of the last batch, and checks that all earlier ones are complete.
 private func lastBatch(_ store: any OrderedStore) throws -> Int {
     let applied = try store.get(families[1], [])?.first ?? 0
     let cursor = store.scan(families[0], .all)
@@ -35,7 +35,7 @@ private func lastBatch(_ store: any OrderedStore) throws -> Int {
 }
 
 struct SimulatedStoreTests {
-    @Test func `buffered batches survive a kill and a power cut leaves a first part`() throws {
+    @Test func `buffered batches survive a kill, and a prefix survives a power cut`() throws {
         var left: Set<Int> = []
         for seed in 1...60 as ClosedRange<UInt64> {
             let node = World(seed: seed, nodes: 1)[0]
@@ -53,7 +53,7 @@ struct SimulatedStoreTests {
         #expect(left == [5, 6, 7, 8, 9])
     }
 
-    @Test func `unlogged batches go with the process, but for a first part and what was flushed`()
+    @Test func `a kill keeps flushed batches and a prefix of the unlogged ones`()
         throws
     {
         var left: Set<Int> = []
@@ -71,7 +71,7 @@ struct SimulatedStoreTests {
         #expect(left == [3, 4, 5, 6])
     }
 
-    @Test func `a checkpoint can be carried to another machine file by file`() throws {
+    @Test func `a checkpoint can be copied to another machine file by file`() throws {
         let world = World()
         let store = try open(world[0], "/state", isLogged: false)
         try count(store, 1...200, .unlogged)
@@ -85,7 +85,7 @@ struct SimulatedStoreTests {
         #expect(try lastBatch(copy) == 200)
     }
 
-    @Test func `a carried checkpoint that was not synced may be found torn`() throws {
+    @Test func `a copied checkpoint that was not synced may be torn`() throws {
         var found: Set<String> = []
         for seed in 1...60 as ClosedRange<UInt64> {
             let world = World(seed: seed, nodes: 1)
@@ -124,7 +124,7 @@ struct SimulatedStoreTests {
         } catch StoreError.corrupt {}
     }
 
-    @Test func `a checkpoint has these bytes`() throws {
+    @Test func `the checkpoint format is stable`() throws {
         let node = World(nodes: 1)[0]
         let store = try open(node, "/s", isLogged: false)
         try count(store, 1...1, .unlogged)
@@ -152,7 +152,7 @@ struct SimulatedStoreTests {
             for _ in 0...generator.below(4) where !bytes.isEmpty {
                 bytes[generator.below(bytes.count)] = UInt8(generator.below(256))
             }
-            // Half of them with a checksum that is right, so that the fields are looked at.
+            // Half get a valid checksum, so that the parser reaches the fields.
             if generator.chance(0.5), bytes.count > 4 {
                 bytes.removeLast(4)
                 var writer = ByteWriter()
@@ -174,7 +174,7 @@ struct SimulatedStoreTests {
         }
     }
 
-    @Test func `a store is open once, and fails for good with its first failed sync`() throws {
+    @Test func `a store opens only once, and fails permanently after a failed sync`() throws {
         let node = World(nodes: 1)[0]
         let store = try open(node, "/raft", isLogged: true)
         #expect(throws: StoreError.self) { _ = try open(node, "/raft", isLogged: true) }
@@ -187,7 +187,7 @@ struct SimulatedStoreTests {
         }
     }
 
-    @Test func `a full disk refuses puts and takes deletes`() throws {
+    @Test func `a full disk rejects puts and accepts deletes`() throws {
         let simulator = Simulator(seed: 1)
         let node = simulator.makeNode("a", host: "10.0.0.1", capacityBytes: 16_384)
         let store = try open(node, "/raft", isLogged: true)
@@ -203,7 +203,7 @@ struct SimulatedStoreTests {
         try store.write(batch, .synced)
     }
 
-    @Test func `a cached lookup now and then does not know`() throws {
+    @Test func `a cached lookup sometimes misses`() throws {
         let node = World(nodes: 1)[0]
         node.disk.conditions.uncachedLookupProbability = 0.5
         let store = try open(node, "/s", isLogged: true)

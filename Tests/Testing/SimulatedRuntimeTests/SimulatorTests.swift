@@ -3,7 +3,7 @@ import Primitives
 import SimulatedRuntime
 import Testing
 
-/// An actor on one of the simulated loops, as shells are.
+/// An actor that runs on a simulated loop, as production actors do.
 private actor Counting {
     private let loop: any EventLoop
     private(set) var order: [Int] = []
@@ -19,8 +19,8 @@ private actor Counting {
     }
 }
 
-/// Plays with actors, task groups and `async let` on two machines, and writes down what came out.
-func playWithTasks(_ world: World) -> SimulationOutcome {
+/// Exercises actors, task groups and `async let` on two machines, and logs the resulting order.
+func runConcurrentTasks(_ world: World) -> SimulationOutcome {
     let counting = Counting(on: world[1].environment.loops[1])
     return world.run { environment in
         await withTaskGroup(of: Void.self) { group in
@@ -40,12 +40,12 @@ func playWithTasks(_ world: World) -> SimulationOutcome {
 }
 
 struct SimulatorTests {
-    @Test func `one seed replays to one trace and another seed takes another way`() {
+    @Test func `the same seed gives the same trace, and another seed a different one`() {
         let first = World(seed: 7)
         let again = World(seed: 7)
         let other = World(seed: 8)
 
-        let outcomes = [first, again, other].map(playWithTasks)
+        let outcomes = [first, again, other].map(runConcurrentTasks)
 
         #expect(outcomes[0].ending == .finished)
         #expect(outcomes[0] == outcomes[1])
@@ -54,7 +54,7 @@ struct SimulatorTests {
         #expect(outcomes[0].traceHash != outcomes[2].traceHash)
     }
 
-    @Test func `time stands still while anything is runnable and jumps when nothing is`() {
+    @Test func `virtual time advances only when no job is runnable`() {
         let world = World()
         let notes = Notes()
         let outcome = world.run { environment in
@@ -85,7 +85,7 @@ struct SimulatorTests {
         #expect(outcome.time < Instant(nanoseconds: 0) + .seconds(2))
     }
 
-    @Test func `a killed process runs no further job and nobody waits for it`() {
+    @Test func `a killed process runs no further job, and the run does not wait for it`() {
         let world = World()
         let notes = Notes()
         let victim = world[1]
@@ -107,7 +107,7 @@ struct SimulatorTests {
         #expect(outcome.unfinished.isEmpty)
     }
 
-    @Test func `a paused machine goes on where it stood`() {
+    @Test func `a paused machine resumes where it stopped`() {
         let world = World()
         let notes = Notes()
         let node = world[1]
@@ -126,20 +126,20 @@ struct SimulatorTests {
         #expect(notes.lines == ["woke at 30 s"])
     }
 
-    @Test func `a deadlock is told by the names of the tasks in it`() {
+    @Test func `a deadlock is reported with the names of its tasks`() {
         let world = World()
-        world.simulator.spawn("waits for ever") {
+        world.simulator.spawn("waits forever") {
             await withUnsafeContinuation { (_: UnsafeContinuation<Void, Never>) in }
         }
         let outcome = world.simulator.run()
         #expect(outcome.ending == .idle)
-        #expect(outcome.unfinished == ["waits for ever"])
+        #expect(outcome.unfinished == ["waits forever"])
     }
 
-    @Test func `a task that leaves for the global pool fails the run`() {
+    @Test func `a task that escapes to the global pool fails the run`() {
         let world = World()
         let outcome = world.run { _ in
-            // What the rule against `Task.detached` is about.
+            // This is why production code must not use `Task.detached`.
             await Task.detached {}.value
         }
         guard case .escaped = outcome.ending else {
@@ -148,7 +148,7 @@ struct SimulatorTests {
         }
     }
 
-    @Test func `a process that ends itself fails the run unless that was expected`() {
+    @Test func `a process that exits fails the run unless that is allowed`() {
         for isAllowed in [false, true] {
             let world = World()
             world.simulator.allowsTermination = isAllowed
@@ -181,7 +181,7 @@ struct SimulatorTests {
         #expect(walls == [.seconds(1001), .seconds(999 - 3600)])
     }
 
-    @Test func `a sleep lasts by the sleeper's own clock`() {
+    @Test func `a sleep is measured by the machine's own clock`() {
         let world = World()
         world[0].setClockDrift(partsPerMillion: 250_000)
         let outcome = world.run { environment in
@@ -192,7 +192,7 @@ struct SimulatorTests {
         #expect(outcome.time == Instant(nanoseconds: 0) + .seconds(80))
     }
 
-    @Test func `blocking work runs later and its caller goes on after what it cost`() {
+    @Test func `blocking work takes as long as its disk operations`() {
         let world = World()
         world[0].disk.conditions.syncTime = .milliseconds(50)...(.milliseconds(50))
         let outcome = world.run { environment in

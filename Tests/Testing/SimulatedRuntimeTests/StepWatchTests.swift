@@ -4,7 +4,7 @@ import SimulatedRuntime
 import Testing
 
 struct StepWatchTests {
-    /// Makes a file, fills it, syncs it, and gives a part back: four steps and a write.
+    /// Creates, writes and syncs a file, punches a hole, and syncs the directory: four steps.
     private static func work(_ files: any FileSystem) throws(FileError) {
         let file = try files.open("/file", .create)
         defer { file.close() }
@@ -16,13 +16,14 @@ struct StepWatchTests {
 
     private static let wanted: [MachineStep] = [.name, .sync, .extent, .sync]
 
-    @Test func `what a disk could still show is a step, a plain write is none`() throws {
+    @Test func `syncs, name changes and extent changes are steps, but plain writes are not`() throws
+    {
         let simulator = Simulator(seed: 1)
         let node = simulator.makeNode("a", host: "10.0.0.1")
         let watch = simulator.watchSteps(of: [node])
         try Self.work(node.environment.files)
         for kind in MachineStep.allCases {
-            #expect(watch.countsOfKinds[kind.rawValue] == Self.wanted.count { $0 == kind })
+            #expect(watch.countsByKind[kind.rawValue] == Self.wanted.count { $0 == kind })
         }
         #expect(watch.count == Self.wanted.count)
         #expect(watch.interrupted == nil)
@@ -33,16 +34,16 @@ struct StepWatchTests {
         let simulator = Simulator(seed: 1)
         let node = simulator.makeNode("a", host: "10.0.0.1")
         let watch = simulator.watchSteps(
-            of: [node], until: StepWatch.Death(beforeStep: step, .killed))
+            of: [node], until: StepWatch.Crash(beforeStep: step, .killed))
         #expect(throws: FileError.self) { try Self.work(node.environment.files) }
         #expect(!node.isRunning)
         #expect(watch.interrupted?.step == Self.wanted[step - 1])
         #expect(watch.count == step)
     }
 
-    @Test func `a death before a message keeps it from the other machine`() {
+    @Test func `a crash before a send keeps the message from the peer`() {
         let world = World()
-        let heard = Notes()
+        let received = Notes()
         let address = SocketAddress(host: "10.0.0.2", port: 1)
         world.simulator.spawn("listener", on: world[1].environment.simulatedLoops[0]) {
             let environment = world[1].environment
@@ -50,11 +51,11 @@ struct StepWatchTests {
                 let listener = try environment.listen(on: address, loop: environment.firstLoop)
                 let stream = try await listener.accept()
                 let bytes = try await stream.readAll(by: environment.after(.seconds(5)))
-                heard.add("\(bytes)")
-            } catch { heard.add("\(error)") }
+                received.add("\(bytes)")
+            } catch { received.add("\(error)") }
         }
         let watch = world.simulator.watchSteps(
-            of: [world[0]], until: StepWatch.Death(beforeStep: 2, .killed))
+            of: [world[0]], until: StepWatch.Crash(beforeStep: 2, .killed))
         world.run { environment in
             do {
                 let stream = try await environment.connect(
@@ -62,10 +63,10 @@ struct StepWatchTests {
                 )
                 try await stream.write([1], by: environment.after(.seconds(5)))
                 try await stream.write([2], by: environment.after(.seconds(5)))
-            } catch { heard.add("\(error)") }
+            } catch { received.add("\(error)") }
         }
         #expect(watch.interrupted?.step == .messageSent)
-        #expect(heard.lines.contains("[1]"))
+        #expect(received.lines.contains("[1]"))
         #expect(!world[0].isRunning)
     }
 }

@@ -3,7 +3,7 @@ import Primitives
 import SimulatedRuntime
 import Testing
 
-/// A world of machines named a, b, c, … at 10.0.0.1, 10.0.0.2, …
+/// A simulator with machines named a, b, c, … at 10.0.0.1, 10.0.0.2, …
 struct World {
     let simulator: Simulator
     let nodes: [SimulatedNode]
@@ -18,7 +18,7 @@ struct World {
 
     subscript(_ index: Int) -> SimulatedNode { self.nodes[index] }
 
-    /// Runs `work` on a machine's first loop to its end, as a root task.
+    /// Runs `work` to completion as a root task on a machine's first loop.
     @discardableResult
     func run(
         on node: Int = 0, for span: Duration = .seconds(600),
@@ -31,21 +31,20 @@ struct World {
 }
 
 extension SimulatedEnvironment {
-    /// Some time from now.
+    /// Returns the time `span` from now.
     func after(_ span: Duration) -> Instant { self.now + span }
 
     var firstLoop: any EventLoop { self.loops[0] }
 }
 
-/// What a task of the simulation found out, for the test to look at. Touched on the simulator's
-/// thread only.
+/// Observations of simulated tasks, for the test to check. Confined to the simulator's thread.
 final class Notes: @unchecked Sendable {
     private(set) var lines: [String] = []
     func add(_ line: String) { self.lines.append(line) }
 }
 
 extension ByteStream {
-    /// Reads once, waiting as long as needed; empty at the end of the stream.
+    /// Waits for some bytes and returns them, or an empty array at the end of the stream.
     func readSome(by deadline: Instant) async throws(StreamError) -> [UInt8] {
         while true {
             var buffer = [UInt8](repeating: 0, count: 65_536)

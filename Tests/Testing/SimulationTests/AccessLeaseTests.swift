@@ -6,7 +6,7 @@ import Synchronization
 import Testing
 
 @Suite struct AccessLeaseTests {
-    /// A credential whose check counts its calls. `isValid == nil`: metadata doesn't answer.
+    /// A credential that counts its checks. If `isValid` is `nil`, the metadata is unavailable.
     private final class Credential: Sendable {
         let state = Mutex<(isValid: Bool?, checks: Int)>((true, 0))
     }
@@ -55,7 +55,7 @@ import Testing
         }
     }
 
-    @Test func `on an edge that is cut off a transfer moves bytes for five seconds at most`() {
+    @Test func `a transfer on a partitioned edge stops within five seconds`() {
         self.run { lease, credential, loop in
             credential.state.withLock { $0.isValid = nil }
             let began = loop.now

@@ -1,19 +1,19 @@
-import SimulatedAPI
 import Catalog
 import CatalogNames
 import ClusterClient
 import MetaNode
 import Node
 import Primitives
+import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Telemetry
 import Testing
 
-/// What makes many small writes cheap: all that the groups of a node have to write while one synced
-/// write is on its way shares the next one. (`MetaNodeTests` hold that commands share entries.)
+/// Tests group commit: everything that a node's groups write during one sync shares the next.
+/// `MetaNodeTests` check that commands share log entries.
 struct BatchingTests {
-    /// What one node has applied and synced.
+    /// One node's counts of applied entries and log syncs.
     private struct Counts {
         let entries: UInt64
         let syncs: UInt64
@@ -41,9 +41,9 @@ struct BatchingTests {
                 for number in 0..<600 {
                     group.addTask {
                         guard let name = ObjectKey("object \(number)") else { return true }
-                        let answer = await clients[number % 2].put(
+                        let result = await clients[number % 2].put(
                             name, bytes(100), through: stage[number % 5])
-                        if case .success = answer { return false }
+                        if case .success = result { return false }
                         return true
                     }
                 }

@@ -1,4 +1,3 @@
-import SimulatedAPI
 import Catalog
 import CatalogNames
 import ClusterClient
@@ -7,19 +6,20 @@ import MetaNode
 import Node
 import ObjectAccess
 import Primitives
+import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Telemetry
 import Testing
 
-/// P8: a full disk is a clear error, nothing is lost, and deletes still work.
+/// Tests full disks (P8): writes fail with a clear error, nothing is lost, and deletes still work.
 struct DiskFullTests {
-    private static func isFull<Value>(_ answer: SimulatedClient.Answer<Value>) -> Bool {
-        guard case .failure(.diskFull) = answer else { return false }
+    private static func isFull<Value>(_ result: SimulatedClient.Answer<Value>) -> Bool {
+        guard case .failure(.diskFull) = result else { return false }
         return true
     }
 
-    @Test func `disks fill, writes are refused, deletes make room, writes go on`() throws {
+    @Test func `full disks reject writes until deletes free space`() throws {
         var settings = SimulatedClusterSettings()
         settings.diskBytes = 5 << 20
         try Stage(seed: 11, settings).tell { stage in
@@ -28,19 +28,19 @@ struct DiskFullTests {
             let released = try (0..<5).count {
                 try #require(stage.node($0).meta).counters.ballastsReleased.value > 0
             }
-            #expect(released >= 3, "a majority without room is enough to refuse")
+            #expect(released >= 3, "a majority of full disks must have released their ballast")
 
-            // Reads, listings and the door's answer while nothing can be written.
+            // Reads and listings still work, and the S3 API reports the full disk.
             for key in [stored[0], stored[stored.count - 1]] {
                 let found = try await stage.succeed { await $0.get(key, through: stage[2]) }
                 #expect(found.body == bodies[key])
             }
             _ = try await stage.succeed { await $0.list(through: stage[3]) }
-            let refused = await stage.client.putAtDoor(
-                try key("late"), bytes(3000), of: stage[4])
+            let refused = await stage.client.s3Put(
+                try key("late"), bytes(3000), through: stage[4])
             #expect(Self.isFull(refused), "\(refused as Any)")
 
-            // Deletes go on, and what they free is found without anybody's help.
+            // Deletes succeed, and their space is reclaimed automatically.
             let deleted = stored.prefix(stored.count * 3 / 4)
             for (number, key) in deleted.enumerated() {
                 try await stage.succeed {
@@ -64,7 +64,7 @@ struct DiskFullTests {
         }
     }
 
-    /// Puts small objects, which rest in metadata, until nothing more is taken for a second.
+    /// Puts inline objects until writes have been refused for a second.
     private static func fill(
         _ stage: Stage
     ) async throws -> (stored: [ObjectKey], bodies: [ObjectKey: [UInt8]]) {
@@ -82,17 +82,18 @@ struct DiskFullTests {
             case .failure(.diskFull):
                 refusedInARow += 1
                 try await stage.simulator.loop.sleep(for: .milliseconds(50))
-            case let other: Issue.record("a put gave \(other as Any)")
+            case let other: Issue.record("unexpected result of a put: \(other as Any)")
             }
         }
         #expect(refusedInARow == 20, "the disks never filled")
         return (stored, bodies)
     }
 
-    @Test func `one full disk is passed by, and its node leads nothing`() throws {
+    @Test func `writes continue with one full disk, whose node gives up leadership`() throws {
         try Stage(seed: 12).tell { stage in
             let leader = try await stage.leader()
-            // Below the mark of 512 KiB; with what the ballast gives, above the floor of 128 KiB.
+            // Below the low-space mark of 512 KiB, but with the ballast released, above the floor
+            // of 128 KiB.
             leader.disk.capacityBytes = leader.disk.usedBytes + 300 << 10
             for number in 0..<100 {
                 let key = try key("object-\(number)")
@@ -104,7 +105,7 @@ struct DiskFullTests {
             let after = try await stage.leader()
             #expect(after !== leader)
             #expect(leader.terminations == [])
-            // It takes entries again, and answers as everybody, once there is room.
+            // With free space, the node catches up and serves reads again.
             leader.disk.capacityBytes = 64 << 30
             let last = try key("object-99")
             try await stage.wait("the node catches up") { _ in
@@ -115,11 +116,11 @@ struct DiskFullTests {
         }
     }
 
-    @Test func `chunks that too few stores have room for are refused as such`() throws {
+    @Test func `a put fails as disk full if too few stores have free space`() throws {
         try Stage(seed: 13).tell { stage in
             let first = try key("first")
             try await stage.succeed { await $0.put(first, bytes(600_000), through: stage[0]) }
-            // Room for metadata, and none for another segment of chunks.
+            // Leave space for metadata, but not for another segment.
             for machine in stage.cluster.machines.prefix(3) {
                 machine.disk.capacityBytes = machine.disk.usedBytes + 900 << 10
             }

@@ -6,13 +6,13 @@ import Testing
 struct LinearizabilityCheckerTests {
     private typealias Operation = ObjectOperation
 
-    private static func judge(_ operations: [ObjectOperation]) -> LinearizabilityChecker.Verdict {
-        LinearizabilityChecker.judge(operations)
+    private static func check(_ operations: [ObjectOperation]) -> LinearizabilityChecker.Verdict {
+        LinearizabilityChecker.check(operations)
     }
 
-    @Test func `one thing after the other is linearizable`() {
+    @Test func `a sequential history is linearizable`() {
         #expect(
-            Self.judge([
+            Self.check([
                 Operation(.get, .read(nil), call: 1, end: 2),
                 Operation(.put(1, .absent), .done, call: 3, end: 4),
                 Operation(.put(2, .absent), .refused, call: 5, end: 6),
@@ -23,31 +23,31 @@ struct LinearizabilityCheckerTests {
             ]) == .linearizable)
     }
 
-    @Test func `a read of what was replaced before it began is stale`() {
-        let verdict = Self.judge([
+    @Test func `a stale read is not linearizable`() {
+        let verdict = Self.check([
             Operation(.put(1, .none), .done, call: 1, end: 2),
             Operation(.put(2, .none), .done, call: 3, end: 4),
             Operation(.get, .read(1), call: 5, end: 6),
         ])
-        guard case .impossible(let explained) = verdict else {
+        guard case .notLinearizable(let longestPrefix) = verdict else {
             Issue.record("\(verdict)")
             return
         }
-        #expect(explained.count == 2)
+        #expect(longestPrefix.count == 2)
     }
 
-    @Test func `an acknowledged put that nobody can read is lost`() {
-        let verdict = Self.judge([
+    @Test func `a lost acknowledged put is not linearizable`() {
+        let verdict = Self.check([
             Operation(.put(1, .none), .done, call: 1, end: 2),
             Operation(.get, .read(nil), call: 3, end: 4),
         ])
         #expect(verdict != .linearizable)
     }
 
-    @Test func `operations at one time may have happened in either order`() {
+    @Test func `concurrent operations may take effect in either order`() {
         for seen: UInt64 in [1, 2] {
             #expect(
-                Self.judge([
+                Self.check([
                     Operation(.put(1, .none), .done, call: 1, end: 10),
                     Operation(.put(2, .none), .done, call: 2, end: 9),
                     Operation(.get, .read(seen), call: 11, end: 12),
@@ -55,43 +55,42 @@ struct LinearizabilityCheckerTests {
         }
     }
 
-    @Test func `a put that nobody can speak for may show late or never, but once`() {
+    @Test func `a put of unknown outcome may take effect late or never, but at most once`() {
         let put = Operation(.put(1, .none), .unknown, call: 1, end: 2)
         let other = Operation(.put(2, .none), .done, call: 3, end: 4)
         #expect(
-            Self.judge([put, other, Operation(.get, .read(2), call: 5, end: 6)]) == .linearizable)
+            Self.check([put, other, Operation(.get, .read(2), call: 5, end: 6)]) == .linearizable)
         #expect(
-            Self.judge([put, other, Operation(.get, .read(1), call: 5, end: 6)]) == .linearizable)
+            Self.check([put, other, Operation(.get, .read(1), call: 5, end: 6)]) == .linearizable)
         #expect(
-            Self.judge([
+            Self.check([
                 put, other, Operation(.get, .read(1), call: 5, end: 6),
                 Operation(.get, .read(2), call: 7, end: 8),
             ]) != .linearizable)
     }
 
-    @Test func `a condition that did not hold cannot have let a put through`() {
+    @Test func `the outcome of a conditional put must match its condition`() {
         #expect(
-            Self.judge([
+            Self.check([
                 Operation(.put(1, .none), .done, call: 1, end: 2),
                 Operation(.put(2, .absent), .done, call: 3, end: 4),
             ]) != .linearizable)
         #expect(
-            Self.judge([
+            Self.check([
                 Operation(.put(1, .none), .done, call: 1, end: 2),
                 Operation(.put(2, .matches(1)), .refused, call: 3, end: 4),
             ]) != .linearizable)
     }
 
-    /// Histories that one register really produced are accepted; with one read changed to what the
-    /// register never held at the time they are refused.
+    /// A history of a real register passes, and fails once a read of an unwritten value is added.
     @Test(arguments: 1...20 as ClosedRange<UInt64>)
-    func `drawn histories are judged as they were made`(seed: UInt64) {
+    func `random histories pass until a wrong read is added`(seed: UInt64) {
         var generator = SeededGenerator(seed: seed)
         var operations: [ObjectOperation] = []
         var value: UInt64?
         var time = 0
         for number in 0..<300 as Range<UInt64> {
-            // Each takes effect at an instant of its own, between a call and an end around it.
+            // Each operation takes effect at a distinct instant between its call and its return.
             time += 10
             let call = time - generator.below(25)
             let end = time + 1 + generator.below(25)
@@ -106,8 +105,8 @@ struct LinearizabilityCheckerTests {
                 operations.append(Operation(.delete, .done, call: call, end: end))
             }
         }
-        #expect(Self.judge(operations) == .linearizable)
+        #expect(Self.check(operations) == .linearizable)
         operations.append(Operation(.get, .read(10_000), call: time + 100, end: time + 101))
-        #expect(Self.judge(operations) != .linearizable)
+        #expect(Self.check(operations) != .linearizable)
     }
 }

@@ -1,4 +1,3 @@
-import SimulatedAPI
 import Catalog
 import CatalogNames
 import ClusterClient
@@ -7,6 +6,7 @@ import MetaNode
 import Node
 import ObjectAccess
 import Primitives
+import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Telemetry
@@ -17,16 +17,16 @@ import Wire
 
 extension RareEvent {
     static let streamReset = RareEvent(
-        "an edge that was told of a newer state drops the names that it remembers",
+        "an edge clears its cache when its invalidation stream is reset",
         "holdfast_stream_resets_total", on: { try Stage.withShortLogs(seed: 19) }
     ) { stage in
         let early = try key("early")
         try await stage.succeed { await $0.put(early, bytes(100), through: stage[0]) }
         let away = try await stage.leaveBehind { machine in
-            // What it remembers, and where its stream stands, outlives that it hears of nobody.
+            // The edge's cache and stream position survive the partition.
             try await stage.succeed { await $0.get(early, through: machine) }
             stage.simulator.network.isolate(machine)
-            // Until its connections are given up, what is sent to it only waits.
+            // Messages to it are only delayed until its connections time out.
             try await stage.simulator.loop.sleep(for: .seconds(5))
         }
         try await stage.succeed { await $0.put(early, bytes(100, 2), through: stage[0]) }
@@ -36,14 +36,14 @@ extension RareEvent {
         }
         let found = try await stage.succeed { await $0.get(early, through: away) }
         #expect(found.body == bytes(100, 2))
-        try await stage.wait("the edge starts over") {
+        try await stage.wait("the edge resets its stream") {
             $0.sum(of: "holdfast_stream_resets_total") > 0
         }
     }
 }
 
 extension Stage {
-    /// A stage on which a log soon no longer reaches back to what a slow voter lacks.
+    /// Returns a cluster whose logs retain very little for a slow voter.
     fileprivate static func withShortLogs(seed: UInt64) throws -> Stage {
         var settings = SimulatedClusterSettings()
         settings.log.entriesKeptForSlow = 8
@@ -51,8 +51,7 @@ extension Stage {
         return try Stage(seed: seed, settings)
     }
 
-    /// Takes a node away that leads nothing here, and has so much written that it can catch up by no
-    /// log.
+    /// Takes a follower away, writes until it can no longer catch up from the log, and returns it.
     fileprivate func leaveBehind(
         _ takeAway: (SimulatedNode) async throws -> Void
     ) async throws -> SimulatedNode {
@@ -74,29 +73,29 @@ extension Stage {
 
 extension RareEvent {
     static let clockHandover = RareEvent(
-        "a leader whose clock is wrong hands over to one whose clock is right",
-        "holdfast_clock_handovers_total", on: { try Stage(seed: 22) }
+        "a leader with a wrong clock transfers leadership",
+        "holdfast_clock_leadership_transfers_total", on: { try Stage(seed: 22) }
     ) { stage in
-        try await stage.wait("everybody knows the time") { stage in
+        try await stage.wait("all clocks are synchronized") { stage in
             stage.cluster.machines.allSatisfy {
                 stage.cluster.node(on: $0)?.cluster.clock.knownClocks == 5
             }
         }
         try await stage.leader().jumpWallClock(by: .seconds(3_600))
-        try await stage.wait("it hands over") {
-            $0.sum(of: "holdfast_clock_handovers_total") > 0
+        try await stage.wait("leadership is transferred") {
+            $0.sum(of: "holdfast_clock_leadership_transfers_total") > 0
         }
     }
 }
 
-// MARK: Edges that are wrong about a name, or about a group
+// MARK: Stale caches and routing
 
 extension RareEvent {
     static let fillRefused = RareEvent(
-        "what was read of an object that changed on the way is not remembered",
+        "a read that races with an invalidation is not cached",
         "holdfast_fills_refused_total", on: { try Stage(seed: 26) }
     ) { stage in
-        // An answer must travel for longer than the news of the next change.
+        // A reply must be able to take longer than the invalidation of the next change.
         stage.simulator.network.conditions.delay = .microseconds(50)...(.milliseconds(5))
         let contended = try key("contended")
         try await stage.succeed { await $0.put(contended, bytes(100), through: stage[0]) }
@@ -111,7 +110,7 @@ extension RareEvent {
                             contended, bytes(100, UInt64(number)), through: stage[number % 2])
                     }
                 }
-                // Three edges, each in every fifth of a millisecond.
+                // Each of three edges gets a read every 0.2 ms.
                 for number in 0..<9_000 {
                     group.addTask {
                         do { try await loop.sleep(for: .microseconds(67 * number)) } catch {
@@ -122,7 +121,7 @@ extension RareEvent {
                 }
             }
         }
-        // The last word is everybody's.
+        // Every edge sees the last write.
         try await stage.succeed { await $0.put(contended, bytes(100, 999), through: stage[0]) }
         try await stage.expect([contended: bytes(100, 999)])
     }
@@ -130,7 +129,7 @@ extension RareEvent {
 
 extension RareEvent {
     static let staleSlot = RareEvent(
-        "a group that a table wrongly names for a slot refuses what is asked of it",
+        "a group refuses requests for a slot that it does not own",
         "holdfast_cluster_stale_slots_total", on: { try Stage(seed: 21) }
     ) { stage in
         let made = SimulatedClient(stage.cluster, bucket: try #require(BucketName("simulated")))
@@ -159,9 +158,9 @@ extension RareEvent {
                         version: right.version + 2, groups: right.groups, slots: right.slots))
             } catch { Issue.record(error) }
         }
-        // One request: it is neither lost nor misapplied, and ends with the right group.
+        // A single request is redirected to the right group, and is neither lost nor misapplied.
         guard case .success = await made.createBucket(through: edge) else {
-            Issue.record("the bucket was not made")
+            Issue.record("the bucket was not created")
             return
         }
         let name = try key("there")
@@ -186,7 +185,7 @@ extension Stage {
         return table
     }
 
-    /// Has group 0 take a table, as its leader proposes it.
+    /// Proposes a group table on the leader of group 0.
     fileprivate func setGroupTable(_ table: GroupTable) async throws {
         let leader = try #require(await self.cluster.leader(of: .system))
         let meta = try #require(self.cluster.node(on: leader)?.meta)

@@ -1,54 +1,55 @@
-import SimulatedAPI
 import IORuntime
 import Node
 import Primitives
+import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Telemetry
 import Testing
 
-/// Something that must be seen to work: it happens too seldom to be noticed when it no longer does,
-/// so it has a counter and a story that makes it happen.
+/// An event too rare for a regression to be noticed. Each has a counter, and a scenario that
+/// provokes it.
 struct RareEvent: Sendable, CustomTestStringConvertible {
-    /// One sentence; the test's name.
-    let sentence: String
-    /// The counter, by its name in `/metrics`.
+    /// The test's name.
+    let name: String
+    /// The counter's name in `/metrics`.
     let metric: String
     let makeStage: @Sendable () throws -> Stage
-    let story: @Sendable (Stage) async throws -> Void
+    let scenario: @Sendable (Stage) async throws -> Void
 
     init(
-        _ sentence: String, _ metric: String, on makeStage: @escaping @Sendable () throws -> Stage,
-        story: @escaping @Sendable (Stage) async throws -> Void
+        _ name: String, _ metric: String, on makeStage: @escaping @Sendable () throws -> Stage,
+        scenario: @escaping @Sendable (Stage) async throws -> Void
     ) {
-        self.sentence = sentence
+        self.name = name
         self.metric = metric
         self.makeStage = makeStage
-        self.story = story
+        self.scenario = scenario
     }
 
-    var testDescription: String { self.sentence }
+    var testDescription: String { self.name }
 
-    /// All of them; `ops/reference/metrics.md` has the same, for who watches a cluster.
+    /// All rare events. `ops/reference/metrics.md` lists the same counters for operators.
     static let all: [RareEvent] = [
-        .handoffWrite, .hedgedRead, .condemnedCommit, .sessionHit, .indexRebuilt,
+        .handoffWrite, .hedgedRead, .lateCommit, .sessionHit, .indexRebuilt,
         .certificateRefused, .frameRefused, .snapshotInstalled, .streamReset, .fillRefused,
-        .staleSlot, .clockHandover, .withdrawnLink, .lostChunks,
+        .staleSlot, .clockHandover, .revokedLink, .lostChunks,
     ]
 }
 
 struct RareEventTests {
     @Test(arguments: RareEvent.all)
-    func `what is rare is counted where it happens`(_ event: RareEvent) throws {
+    func `each rare event increments its counter`(_ event: RareEvent) throws {
         try event.makeStage().tell { stage in
-            #expect(stage.sum(of: event.metric) == 0, "it happens to everybody")
-            try await event.story(stage)
+            #expect(
+                stage.sum(of: event.metric) == 0, "the event must not occur in a healthy cluster")
+            try await event.scenario(stage)
             #expect(stage.sum(of: event.metric) > 0)
         }
     }
 
-    @Test func `the document of the counters names them, and every node shows them all`() throws {
-        let documented = try CounterDocument().metrics
+    @Test func `the counters of rare events are documented, and every node exports them`() throws {
+        let documented = try DocumentedMetrics().metrics
         #expect(documented == RareEvent.all.map(\.metric).sorted())
         try Stage(seed: 10).tell { stage in
             for machine in stage.cluster.machines {
@@ -62,14 +63,14 @@ struct RareEventTests {
 }
 
 extension Stage {
-    /// The sum of a counter over the nodes that run, as `/metrics` has it.
+    /// Returns the sum of a metric over the running nodes.
     func sum(of metric: String) -> UInt64 {
         self.cluster.machines.compactMap { self.cluster.node(on: $0) }.reduce(0) { sum, node in
             sum + Self.value(of: metric, in: node.registry.exposition)
         }
     }
 
-    /// The value of a counter without labels; 0 where there is none of the name.
+    /// Returns the value of a counter without labels, or 0 if it is absent.
     private static func value(of metric: String, in exposition: String) -> UInt64 {
         for line in exposition.split(separator: "\n") where line.hasPrefix(metric + " ") {
             return UInt64(line.dropFirst(metric.count + 1)) ?? 0
@@ -77,11 +78,11 @@ extension Stage {
         return 0
     }
 
-    /// What a node's admin port answers at `/metrics`.
+    /// Fetches `/metrics` from a node's admin port.
     fileprivate func metrics(of machine: SimulatedNode) async throws -> String {
         let node = try #require(self.cluster.node(on: machine))
         let admin = node.identity.configuration.admin
-        let answer = try #require(await self.cluster.fetch("/metrics", from: admin))
-        return String(decoding: answer.body, as: UTF8.self)
+        let response = try #require(await self.cluster.fetch("/metrics", from: admin))
+        return String(decoding: response.body, as: UTF8.self)
     }
 }

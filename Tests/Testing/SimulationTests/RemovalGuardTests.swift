@@ -1,20 +1,20 @@
-import SimulatedAPI
 import Catalog
 import IORuntime
 import MetaNode
 import Node
 import Primitives
+import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Testing
 
 @Suite struct RemovalGuardTests {
     @Test
-    func `a node that runs is not lost, and the last copy goes only with the operator's consent`()
+    func `a running node cannot be removed as lost, and losing a last copy needs consent`()
         throws
     {
         var settings = SimulatedClusterSettings()
-        // Repair is too slow to help.
+        // Make repair too slow to help.
         settings.placement.chunksPerCommand = 1
         settings.placement.period = .seconds(600)
         settings.placement.repairPause = .seconds(600)

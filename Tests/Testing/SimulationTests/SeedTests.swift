@@ -1,5 +1,6 @@
 import Primitives
 import Simulation
+import TestSupport
 import Testing
 
 struct SeedTests {
@@ -9,17 +10,13 @@ struct SeedTests {
         return settings
     }
 
-    /// A minute's work is a second's in a release build, and ten times as much in a debug build.
-    /// `holdfast-simulate --seeds` runs as many as one has time for.
-    #if DEBUG
-    private static let seeds: ClosedRange<UInt64> = 1...3
-    #else
-    private static let seeds: ClosedRange<UInt64> = 1...30
-    #endif
+    /// A virtual minute takes about a second in a release build, and ten in a debug build. Use
+    /// `holdfast-simulate --seeds` to run more.
+    private static let seeds: ClosedRange<UInt64> = Tier.pick(1...6, long: 1...30)
 
     @Test(arguments: Self.seeds)
-    func `a seed keeps every promise`(seed: UInt64) throws {
-        // So long that something is done in the slowest worlds too, where a message may take as long
+    func `a seed passes every check`(seed: UInt64) throws {
+        // Long enough for progress even with the slowest networks, where a message can take as long
         // as an election.
         let report = try SimulationRun(seed: seed, Self.settings(span: .seconds(45))).run()
         #expect(report.violations == [])
@@ -28,11 +25,11 @@ struct SeedTests {
         #expect(report.stateComparisons > 0)
     }
 
-    /// Each process has its own seed for the order of sets and dictionaries.
-    @Test func `two processes with different hash seeds run one seed alike`() async throws {
+    /// Each process has its own hash seed, which determines the order of sets and dictionaries.
+    @Test func `processes with different hash seeds produce the same run`() async throws {
         let first = try await Self.runInChild()
         let second = try await Self.runInChild()
-        #expect(first.run.hasPrefix("seed 5: good"))
+        #expect(first.run.hasPrefix("seed 5: ok"))
         #expect(first.run == second.run)
         #expect(first.hash != second.hash)
     }

@@ -6,14 +6,14 @@ import SimulatedRuntime
 import Testing
 import Wire
 
-/// A file of chunks on a simulated machine's disk, for stories that damage it.
+/// Access to a segment file on a simulated disk, for tests that corrupt it.
 enum StoredSegment {
-    /// The first segment of a machine's store.
+    /// Returns the path of a store's first segment.
     static func path(on machine: SimulatedNode) -> String? {
         machine.disk.filePaths.first { $0.hasSuffix(".segment") }
     }
 
-    /// Changes a byte of a record's first frame and makes the header's checksums fit.
+    /// Corrupts the first frame of the first record, and updates the header's checksums to match.
     static func forge(on machine: SimulatedNode) async throws {
         let path = try #require(Self.path(on: machine))
         let files = machine.environment.files
@@ -38,7 +38,7 @@ enum StoredSegment {
             case .chunk(let record) = try SegmentFormat.readHeader(
                 header[...], segment: 1, offset: 0)
         else {
-            Issue.record("the first record of a segment is a chunk's")
+            Issue.record("the segment does not begin with a chunk record")
             return
         }
         var sealed = try file.read(record.sealedBytes, at: UInt64(record.headerBytes))

@@ -1,17 +1,18 @@
 import Primitives
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
-/// What seeds draw, and that it happens.
+/// Tests that seeds cover all features, and that the chosen features take effect.
 struct SwarmTests {
     private static func plans(_ seeds: ClosedRange<UInt64>) -> [SimulationPlan] {
         seeds.map { SimulationPlan(SimulationSettings(), seed: $0) }
     }
 
-    @Test func `among fifty seeds everything is drawn, and everything is left out`() {
+    @Test func `fifty seeds both include and omit every feature`() {
         let plans = Self.plans(1...50)
-        // A failed sync takes its node out for good, and is drawn by itself.
+        // Failed syncs are permanent, and are planned separately.
         for kind in FaultKind.allCases where kind != .failedSync {
             #expect(plans.contains { $0.rates[kind] != nil }, "\(kind)")
             #expect(plans.contains { $0.rates[kind] == nil }, "\(kind)")
@@ -25,7 +26,7 @@ struct SwarmTests {
             plans.contains { $0.failingDisk != nil } && plans.contains { $0.failingDisk == nil })
         #expect(
             plans.contains { $0.rottingDisk != nil } && plans.contains { $0.rottingDisk == nil })
-        #expect(plans.contains { $0.keepsShortLogs } && plans.contains { !$0.keepsShortLogs })
+        #expect(plans.contains { $0.hasShortLogs } && plans.contains { !$0.hasShortLogs })
         #expect(plans.contains { $0.powerCut != nil } && plans.contains { $0.powerCut == nil })
         #expect(plans.allSatisfy { $0.machineCount == ($0.changesVoters ? 6 : 5) })
     }
@@ -44,19 +45,17 @@ struct SwarmTests {
         let changesVoters: Bool
     }
 
-    /// The runs of `holdfast-simulate --seed` with the first seed of each kind from 100 on; all but
-    /// one only where they take a second.
-    #if DEBUG
-    private static let kinds = [Kind(movesSlots: true, changesVoters: true)]
-    #else
-    private static let kinds = [
-        Kind(movesSlots: true, changesVoters: false), Kind(movesSlots: false, changesVoters: true),
-        Kind(movesSlots: true, changesVoters: true),
-    ]
-    #endif
+    /// Each kind runs the first matching seed from 100 on, as `holdfast-simulate --seed` would.
+    private static let kinds = Tier.pick(
+        [Kind(movesSlots: true, changesVoters: true)],
+        long: [
+            Kind(movesSlots: true, changesVoters: false),
+            Kind(movesSlots: false, changesVoters: true),
+            Kind(movesSlots: true, changesVoters: true),
+        ])
 
     @Test(arguments: Self.kinds)
-    func `what moves does move under faults, and every promise is kept`(kind: Kind) throws {
+    func `slots and voters move under faults, and every check passes`(kind: Kind) throws {
         let settings = SimulationSettings()
         let seed = try #require(
             (100...200 as ClosedRange<UInt64>).first { seed in

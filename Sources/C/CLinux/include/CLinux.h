@@ -1,8 +1,8 @@
-// What Swift cannot reach in Linux's C interface: macros, variadic calls, unions, packed structures,
-// and declarations behind _GNU_SOURCE (which must never be defined in a header: it changes types of
-// the C library between modules).
+// Wrappers for the parts of Linux's C API that Swift cannot import: macros, variadic functions,
+// unions, packed structures, and declarations that need _GNU_SOURCE. Never define that macro in a
+// header, because it would give C library types different layouts in different modules.
 //
-// Unless a comment says otherwise a function returns 0 or more, or the negative error number.
+// Unless noted otherwise, functions return a non-negative value on success and -errno on failure.
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -12,17 +12,17 @@
 
 // --- Threads
 
-/// The mark that the current thread carries; NULL until it is set.
+/// Returns the current thread's thread-local pointer, or NULL if it has not been set.
 void *_Nullable holdfast_thread_mark(void);
 void holdfast_set_thread_mark(void *_Nullable mark);
-/// Names the current thread; at most 15 bytes.
+/// Sets the name of the current thread, at most 15 bytes.
 void holdfast_name_thread(const char *_Nonnull name);
 
 // --- Readiness: epoll(7), eventfd(2)
 
 #define HOLDFAST_READABLE 1u
 #define HOLDFAST_WRITABLE 2u
-/// The peer has ended its side, or the descriptor has failed: reads find out which.
+/// The peer has shut down its side, or the descriptor has failed. A read tells which.
 #define HOLDFAST_ENDED 4u
 /// The descriptor has failed in both directions.
 #define HOLDFAST_FAILED 8u
@@ -33,17 +33,17 @@ typedef struct {
 } holdfast_readiness;
 
 int holdfast_epoll_create(void);
-/// Watches for all events, edge-triggered; each is reported with `token`.
+/// Registers for all events, edge-triggered. Events are reported with `token`.
 int holdfast_epoll_add(int epoll, int descriptor, uint64_t token);
 int holdfast_epoll_remove(int epoll, int descriptor);
-/// Waits up to `nanoseconds` (negative: without end) and returns how many events it has stored.
+/// Waits up to `nanoseconds` (indefinitely if negative) and returns the number of events stored.
 int holdfast_epoll_wait(
     int epoll, holdfast_readiness *_Nonnull ready, int capacity, int64_t nanoseconds);
 
-/// A counter that adds, or (`semaphore`) a blocking one that each read takes 1 from.
+/// Creates an eventfd counter. With `semaphore`, it is blocking and each read decrements it by 1.
 int holdfast_eventfd(bool semaphore);
 void holdfast_eventfd_add(int descriptor, uint64_t count);
-/// Takes 1, blocking while there is none.
+/// Decrements a semaphore, blocking while it is 0.
 void holdfast_eventfd_take(int descriptor);
 
 // --- Sockets: ip(7), tcp(7)
@@ -54,37 +54,36 @@ typedef struct {
     uint32_t length;
 } holdfast_address;
 
-/// Stores up to `capacity` addresses of `host`; with `numeric`, never asks anyone. Returns how many,
-/// or a negative `EAI_` code.
+/// Resolves `host` into at most `capacity` addresses. With `numeric`, only parses an IP address.
+/// Returns the number of addresses, or a negative `EAI_` code.
 int holdfast_resolve(
     const char *_Nonnull host, uint16_t port, bool numeric, holdfast_address *_Nonnull addresses,
     int capacity);
-/// The numeric host, as text of at most 63 bytes, and the port.
+/// Stores the IP address as text of at most 63 bytes, and the port.
 int holdfast_address_text(
     const holdfast_address *_Nonnull address, char *_Nonnull host, size_t capacity,
     uint16_t *_Nonnull port);
 
-/// A listening socket. `joins`: other listeners of this process have the address already.
+/// Returns a listening socket. Pass `joins` if this process already listens on the address.
 int holdfast_listen(const holdfast_address *_Nonnull address, int backlog, bool joins);
-/// A connected socket, with TCP_NODELAY.
+/// Accepts a connection and sets TCP_NODELAY on it.
 int holdfast_accept(int listener, holdfast_address *_Nonnull peer);
-/// A socket with TCP_NODELAY on its way to `address`; `holdfast_connected` tells how it ended.
+/// Starts a non-blocking connect with TCP_NODELAY. `holdfast_connected` reports the result.
 int holdfast_connect(const holdfast_address *_Nonnull address);
-/// 0 when the connection stands. ECONNREFUSED also for a socket that has connected to itself, which
-/// happens to a port of the ephemeral range that nobody listens on.
+/// Returns 0 if the connection is established. A socket that has connected to itself, which can
+/// happen with an unused ephemeral port, reports ECONNREFUSED.
 int holdfast_connected(int socket);
 int holdfast_local_address(int socket, holdfast_address *_Nonnull address);
-/// sendmsg(2) without SIGPIPE.
+/// Calls sendmsg(2) without raising SIGPIPE.
 ssize_t holdfast_send(int socket, const struct iovec *_Nonnull buffers, int count);
 
 // --- Files
 
 int holdfast_duplicate(int descriptor);
 int holdfast_open(const char *_Nonnull path, int flags, unsigned mode);
-/// The same file once more, for writes past the system's cache (O_DIRECT); EINVAL where its file
-/// system has no such thing.
+/// Reopens a file with O_DIRECT. Fails with EINVAL if its file system does not support that.
 int holdfast_reopen_direct(int descriptor);
-/// Fresh pages of memory, zeros; NULL when there are none.
+/// Maps zeroed anonymous memory. Returns NULL on failure.
 void *_Nullable holdfast_map_memory(size_t count);
 void holdfast_unmap_memory(void *_Nonnull base, size_t count);
 int holdfast_lock(int descriptor);
@@ -102,57 +101,57 @@ typedef struct {
     uint16_t permissions;
 } holdfast_status;
 
-/// With `follow`, of what a symbolic link points to.
+/// Calls stat(2) if `follow` is set, and lstat(2) otherwise.
 int holdfast_file_status(const char *_Nonnull path, bool follow, holdfast_status *_Nonnull status);
 int holdfast_file_size(int descriptor, uint64_t *_Nonnull size_bytes);
 int holdfast_set_modified(const char *_Nonnull path, int64_t seconds, int64_t nanoseconds);
-/// Writes out everything that was written to the file system of `path`.
+/// Calls syncfs(2) on the file system that contains `path`.
 int holdfast_sync_file_system(const char *_Nonnull path);
 int holdfast_file_system_space(
     const char *_Nonnull path, uint64_t *_Nonnull total_bytes, uint64_t *_Nonnull free_bytes);
 
 // --- Processes
 
-/// Delivers each of `signal_number` to this process as one byte, its number, in `descriptor`.
+/// Installs a handler that writes the signal's number to `descriptor` as one byte.
 int holdfast_catch_signal(int signal_number, int descriptor);
-/// Gives the signal its default meaning again, if `descriptor` is where it still goes.
+/// Restores the default action, if the signal is still delivered to `descriptor`.
 int holdfast_release_signal(int signal_number, int descriptor);
 int holdfast_ignore_signal(int signal_number);
-/// A pipe whose ends do not block and do not survive exec.
+/// Creates a non-blocking, close-on-exec pipe.
 int holdfast_pipe(int *_Nonnull reader, int *_Nonnull writer);
 int holdfast_set_blocking(int descriptor);
 
-/// Starts a program with default signal handling and these descriptors. `input` -1: /dev/null. `directory` NULL: ours.
-/// Returns the process id.
+/// Starts a program with default signal handling and the given standard streams, and returns its
+/// process ID. An `input` of -1 means /dev/null. A NULL `directory` inherits the working directory.
 int holdfast_spawn(
     const char *_Nonnull program, char *_Nullable const *_Nonnull arguments,
     char *_Nullable const *_Nonnull environment, const char *_Nullable directory, int input,
     int output, int errors);
-/// A file that is only in memory, and is read from its beginning.
+/// Creates an in-memory file with the given content, positioned at its start.
 int holdfast_memory_file(const void *_Nullable bytes, size_t count);
-/// A descriptor that becomes readable when the process has ended.
+/// Returns a pidfd, which becomes readable when the process exits.
 int holdfast_open_process(int process);
 int holdfast_signal_process(int process_descriptor, int signal_number);
-/// Takes an ended child's status: 1 when it was taken, 0 while the child runs.
+/// Reaps a child without blocking. Returns 1 and stores its status, or 0 if it is still running.
 int holdfast_reap(int process, bool *_Nonnull was_signalled, int *_Nonnull status);
-/// Whether the descriptor is readable at this moment.
+/// Returns whether a read would not block.
 bool holdfast_is_readable(int descriptor);
-/// Whether a write of up to PIPE_BUF (4096) bytes would not block.
+/// Returns whether a write of up to PIPE_BUF (4096) bytes would not block.
 bool holdfast_is_writable(int descriptor);
 
 // --- System
 
-/// Fills the buffer with unpredictable bytes (getrandom(2)).
+/// Fills the buffer with cryptographically secure random bytes (getrandom(2)).
 int holdfast_random(void *_Nonnull bytes, size_t count);
-/// Nanoseconds of CLOCK_BOOTTIME.
+/// Returns CLOCK_BOOTTIME in nanoseconds.
 uint64_t holdfast_monotonic_time(void);
-/// Milliseconds of CLOCK_REALTIME.
+/// Returns CLOCK_REALTIME in milliseconds.
 int64_t holdfast_wall_time(void);
-/// Raises RLIMIT_NOFILE to its hard limit and stores what it is now.
+/// Raises RLIMIT_NOFILE to its hard limit and stores the new limit.
 int holdfast_raise_descriptor_limit(uint64_t *_Nonnull limit);
-/// Lets the allocator keep freed buffers of a chunk's size, for whichever thread needs one next, instead
-/// of giving them to the system and taking them back, page fault by page fault. Before threads begin.
+/// Tunes malloc to reuse chunk-sized buffers across threads, instead of returning them to the
+/// kernel and faulting them in again. Call it before starting threads.
 void holdfast_keep_large_buffers(void);
-/// The columns of the terminal, or 0.
+/// Returns the width of the terminal in columns, or 0 if the descriptor is not a terminal.
 int holdfast_terminal_columns(int descriptor);
 char *_Nullable *_Nonnull holdfast_environment(void);

@@ -1,5 +1,5 @@
-// What RocksDB's C API (rocksdb/c.h, release 7.8) lacks. Faults come back as it does them: `*error`
-// is set to a string that the caller frees with `rocksdb_free`, and is left alone otherwise.
+// Functions that RocksDB's C API (rocksdb/c.h, release 7.8) lacks. As in that API, a failure sets
+// `*error` to a string that the caller frees with `rocksdb_free`; success leaves it unchanged.
 #ifndef HOLDFAST_CROCKSDB_SHIM_H
 #define HOLDFAST_CROCKSDB_SHIM_H
 
@@ -11,20 +11,20 @@
 extern "C" {
 #endif
 
-/// Flushes the families together: with `atomic_flush`, a crash leaves the flush of all of them or
-/// of none. (`rocksdb_flush` and `rocksdb_flush_cf` flush one family, even with `atomic_flush`, and
-/// what another family was to say about those rows stays behind.) Waits for the end.
+/// Flushes the column families together and waits for completion. With `atomic_flush`, either all
+/// or none of them survive a crash. `rocksdb_flush` and `rocksdb_flush_cf` flush only one family,
+/// even with `atomic_flush`, which would leave the families inconsistent.
 void holdfast_rocksdb_flush_families(
     rocksdb_t *database, rocksdb_column_family_handle_t *const *families, size_t count,
     char **error);
 
-/// Makes the names in a directory survive a power cut (fsync of the directory).
+/// Calls fsync on a directory to make its entries durable.
 void holdfast_rocksdb_sync_directory(const char *path, char **error);
 
-/// Bytes that the file system of a directory has free for us.
+/// Returns the bytes available to this process on a directory's file system.
 uint64_t holdfast_rocksdb_free_bytes(const char *path, char **error);
 
-/// Whether the library was built with LZ4.
+/// Returns whether the library was built with LZ4.
 int holdfast_rocksdb_supports_lz4(void);
 
 #ifdef __cplusplus

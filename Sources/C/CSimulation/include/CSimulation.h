@@ -1,17 +1,19 @@
+// Hooks into the Swift runtime that detect tasks escaping from the simulator's executor, which
+// would make a run nondeterministic.
 #ifndef HOLDFAST_CSIMULATION_H
 #define HOLDFAST_CSIMULATION_H
 
 #include <stdint.h>
 
-// Names the calling thread: no two living threads have the same number.
+// Returns a number that identifies the calling thread among all running threads.
 uintptr_t holdfast_simulation_thread(void);
 
-// Says whether the calling thread now runs a simulation, and from then on counts the jobs that the
-// thread hands to an executor of the process: the global pool, a delayed queue, the main actor.
+// Mark the start and end of a simulation on the calling thread. In between, jobs that the thread
+// enqueues on the global pool, a delayed queue or the main actor are counted.
 void holdfast_simulation_enter(void);
 void holdfast_simulation_leave(void);
 
-// How many jobs the calling thread has handed away since it last entered.
+// Returns the number of jobs counted on the calling thread since it last entered a simulation.
 uint64_t holdfast_simulation_escaped_jobs(void);
 
 #endif

@@ -1,9 +1,10 @@
+// The body of the sandboxed child process that generates thumbnails.
 #pragma once
 
-/// Reads a picture from standard input and writes a small one, as WebP, to standard output: upright, without metadata,
-/// at most 256 pixels long and 12 KB large.
+/// Reads an image from standard input and writes a WebP thumbnail to standard output: upright,
+/// without metadata, at most 256 pixels on its longer side and at most 12 KB.
 ///
-/// Ends the process: with 0 if it did, with 1 if the input is no picture that can be read within the limits, and with 3
-/// if this machine has no libgd or can't take the process's rights away. It gives them up before it reads the first
-/// byte, because libraries that decode pictures have faults.
+/// Exits with 0 on success, with 1 if the input cannot be decoded within the resource limits, and
+/// with 3 if libgd or the sandbox is unavailable. It enters the sandbox before reading any input,
+/// because image decoders have security bugs.
 _Noreturn void holdfast_thumbnail_process(void);

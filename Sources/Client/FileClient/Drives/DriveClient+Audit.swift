@@ -1,22 +1,22 @@
 import Formats
 import HTTPSyntax
 
-/// Something that a user did in a drive.
+/// An entry in the audit log.
 package struct AuditedAction: Equatable, Sendable {
-    /// As the edge wrote it.
+    /// The timestamp, as formatted by the edge.
     package let time: String
-    /// Such as `created` or `linkDeleted`.
+    /// The action, such as `created` or `linkDeleted`.
     package let action: String
     package let user: String
-    /// Of the file or folder, as it was called then.
+    /// The name that the file or folder had at the time.
     package let name: String
-    /// Nil for what is about an account.
+    /// The item's ID, or `nil` for an action on an account.
     package let fileID: String?
-    /// How often. Reads within an hour are counted together.
+    /// The number of occurrences. Reads within an hour are aggregated.
     package let count: Int
-    /// Of the user's machine.
+    /// The client's IP address.
     package let address: String
-    /// What the user knows the session by.
+    /// The session's label.
     package let session: String
 
     init?(_ value: JSONValue) {
@@ -35,20 +35,20 @@ package struct AuditedAction: Equatable, Sendable {
 }
 
 extension DriveClient {
-    /// What users did in a drive in the last 90 days, the latest first. Passes each page to
-    /// `show`, and ends if that returns false.
+    /// Lists a drive's audit log for the last 90 days, newest first. Passes each page to `show`,
+    /// and stops if that returns `false`.
     ///
-    /// - Parameter drive: nil: the user's own.
+    /// - Parameter drive: The drive's name, or `nil` for the user's own.
     package func audit(
         of drive: String?, show: ([AuditedAction]) async throws(FileClientError) -> Bool
     ) async throws(FileClientError) {
-        let subject = "the log" + (drive.map { " of \($0)" } ?? "")
+        let subject = "the audit log" + (drive.map { " of \($0)" } ?? "")
         var query: [(String, String)] = []
         if let drive { query.append(("drive", drive)) }
         try await self.pages(of: ["audit"], query, about: subject) {
-            (answer) async throws(FileClientError) -> Bool in
+            (response) async throws(FileClientError) -> Bool in
             try await show(
-                try Self.list("entries", in: answer, about: subject, AuditedAction.init))
+                try Self.list("entries", in: response, about: subject, AuditedAction.init))
         }
     }
 }

@@ -1,23 +1,23 @@
 import Formats
 import HTTPSyntax
 
-/// A link that opens a file or folder of a drive to everyone who has it.
-package struct DriveLink: Equatable, Sendable {
+/// A public link to a file or folder in a drive.
+package struct SharedLink: Equatable, Sendable {
     package let id: String
-    /// What its maker knows it by.
+    /// The label that its creator chose.
     package let label: String
     package let createdBy: String
-    /// As the edge wrote it.
+    /// The creation time, as formatted by the edge.
     package let created: String
-    /// Nil: when it is revoked.
+    /// The expiry time, or `nil` if the link never expires.
     package let expires: String?
     package let hasPassword: Bool
-    /// `viewer`, or `uploader` for a link that collects files.
+    /// Either `viewer`, or `uploader` for a file request.
     package let role: String
     package let downloads: Int
-    /// Nil: no limit.
+    /// The download limit, or `nil` if there is none.
     package let maxDownloads: Int?
-    /// Why the link doesn't work; nil: it does.
+    /// The reason why the link doesn't work, or `nil` if it is active.
     package let problem: String?
 
     init?(_ value: JSONValue) {
@@ -26,7 +26,7 @@ package struct DriveLink: Equatable, Sendable {
         self.label = value["label"]?.text ?? ""
         self.createdBy = value["created_by"]?.text ?? ""
         self.created = value["created_at"]?.text ?? ""
-        self.expires = value["ends_at"]?.text
+        self.expires = value["expires_at"]?.text
         self.hasPassword = value["password"] == .bool(true)
         self.role = value["role"]?.text ?? "\(ShareRole.viewer)"
         self.downloads = value["downloads"]?.integer(as: Int.self) ?? 0
@@ -35,18 +35,18 @@ package struct DriveLink: Equatable, Sendable {
     }
 }
 
-/// What a link into a drive asks for and allows, or what of it changes.
-package struct DriveLinkTerms: Sendable {
-    /// From now on; nil: until it is revoked.
+/// The settings of a new link, or the changes to an existing one.
+package struct SharedLinkOptions: Sendable {
+    /// The lifetime from now, or `nil` for a link that never expires.
     package var expiresInSeconds: Int64?
     package var password: String?
     package var label: String?
-    /// Whether visitors add files to a folder, and see nothing of it.
+    /// Whether the link is a file request: visitors can upload to the folder, but not see it.
     package var collectsFiles = false
-    /// How often files can be downloaded; nil: no limit.
+    /// The download limit, or `nil` if there is none.
     package var maxDownloads: Int?
 
-    /// Ten years at most.
+    /// The allowed lifetimes in seconds: up to ten years.
     package static let expiresRange: ClosedRange<Int64> = 1...(10 * 365 * 86_400)
     package static let downloadsRange = 1...1_000
 
@@ -70,43 +70,44 @@ package struct DriveLinkTerms: Sendable {
 }
 
 extension DriveClient {
-    /// Makes a link and returns its URL, which nobody can ask for again. After a lost answer there
-    /// may be a second link, whose URL nobody knows.
+    /// Creates a link and returns its URL, which can't be retrieved later. A retry after a lost
+    /// response may leave a second link whose URL is unknown.
     package func link(
-        to file: DriveFile, _ terms: DriveLinkTerms
+        to file: DriveFile, _ terms: SharedLinkOptions
     ) async throws(FileClientError) -> String {
-        let answer = try await self.ask(
+        let response = try await self.send(
             .post, ["files", file.id, "links"], terms.document, about: file.path)
-        guard let path = JSONValue(answer.body)?["path"]?.text, path.utf8.first == .slash else {
-            throw .malformedAnswer(subject: file.path)
+        guard let path = JSONValue(response.body)?["path"]?.text, path.utf8.first == .slash else {
+            throw .malformedResponse(subject: file.path)
         }
-        return "\(answer.edge)\(path)"
+        return "\(response.edge)\(path)"
     }
 
-    /// The links to this file or folder, with those that don't work any more.
-    package func links(to file: DriveFile) async throws(FileClientError) -> [DriveLink] {
-        let answer = try await self.ask(.get, ["files", file.id, "links"], about: file.path)
-        return try Self.list("links", in: answer, about: file.path, DriveLink.init)
+    /// Returns the links to a file or folder, including inactive ones.
+    package func links(to file: DriveFile) async throws(FileClientError) -> [SharedLink] {
+        let response = try await self.send(.get, ["files", file.id, "links"], about: file.path)
+        return try Self.list("links", in: response, about: file.path, SharedLink.init)
     }
 
-    /// Changes a link, whose URL stays the same: what `terms` doesn't have stays as it is. Returns false if the
-    /// file or folder has none with this id.
+    /// Updates a link without changing its URL. Options that are not set keep their values.
+    ///
+    /// - Returns: `false` if the item has no link with this ID.
     package func change(
-        link id: String, to file: DriveFile, _ terms: DriveLinkTerms
+        link id: String, to file: DriveFile, _ terms: SharedLinkOptions
     ) async throws(FileClientError) -> Bool {
         guard try await self.links(to: file).contains(where: { $0.id == id }) else { return false }
-        _ = try await self.ask(
+        _ = try await self.send(
             .patch, ["files", file.id, "links", id], terms.document, about: file.path)
         return true
     }
 
-    /// Ends a link. Returns false if the file or folder has none with this id.
+    /// Revokes a link. Returns `false` if the item has no link with this ID.
     package func revoke(
         link id: String, to file: DriveFile
     ) async throws(FileClientError) -> Bool {
         guard try await self.links(to: file).contains(where: { $0.id == id }) else { return false }
-        // After a lost answer there may be nothing left to revoke.
-        _ = try await self.ask(
+        // A retry after a lost response finds the link already gone.
+        _ = try await self.send(
             .delete, ["files", file.id, "links", id], about: file.path, accepting: [.notFound])
         return true
     }

@@ -1,27 +1,27 @@
 import Formats
 import HTTPSyntax
 
-/// What a user may do with a file or folder that is shared with them.
+/// A user's role on a shared file or folder.
 package enum ShareRole: String, CaseIterable, Sendable {
-    /// Reads.
+    /// Can read.
     case viewer
-    /// Adds files, and sees nothing.
+    /// Can add files, but not list or read them.
     case uploader
-    /// Reads, writes, deletes and restores.
+    /// Can read, write, delete and restore.
     case editor
-    /// Shares and deletes permanently, too.
+    /// Can also share and delete permanently.
     case manager
 }
 
 /// A role that a user or a team has on a file or folder.
 package struct FileGrant: Equatable, Sendable {
-    /// Or the team.
+    /// The name of the user or team.
     package let user: String
     package let role: String
     package let grantedBy: String
-    /// As the edge wrote it.
+    /// The time of the grant, as formatted by the edge.
     package let granted: String
-    /// The file or folder that was shared. The role is valid for everything in it.
+    /// The shared file or folder. The role applies to everything in it.
     package let shared: DriveFile
 
     init?(_ value: JSONValue) {
@@ -36,14 +36,14 @@ package struct FileGrant: Equatable, Sendable {
     }
 }
 
-/// A file or folder of another user.
+/// A file or folder that another user has shared.
 package struct ReceivedShare: Equatable, Sendable {
     package let file: DriveFile
     package let role: String
     package let sharedBy: String
-    /// The team with which it is shared; nil if it is shared with the user alone.
+    /// The team that it is shared with, or `nil` if it is shared with the user directly.
     package let team: String?
-    /// As the edge wrote it.
+    /// The time it was shared, as formatted by the edge.
     package let shared: String
     /// Whether the user has hidden it from the list.
     package let isHidden: Bool
@@ -61,26 +61,27 @@ package struct ReceivedShare: Equatable, Sendable {
     }
 }
 
-/// A drive or a file or folder of others that the user may use.
-package struct SharedPlace: Equatable, Sendable {
-    /// As commands take it: the name of a drive, or an id.
+/// A drive, file or folder that the user can access but doesn't own.
+package struct SharedItem: Equatable, Sendable {
+    /// The path to use in commands: a drive name or an item ID.
     package let path: String
     package let name: String
     package let role: String
-    /// Nil for the drives of a team.
+    /// The user who shared it, or `nil` for a team drive.
     package let sharedBy: String?
-    /// As the edge wrote it; empty for the drives of a team.
+    /// The time it was shared, as formatted by the edge, or empty for a team drive.
     package let shared: String
 }
 
 extension DriveClient {
-    /// The drives of others that the user may see, and then what else is shared and not hidden.
-    package func sharedPlaces() async throws(FileClientError) -> [SharedPlace] {
+    /// Returns the other drives that the user can access, followed by the shared items that aren't
+    /// hidden.
+    package func sharedItems() async throws(FileClientError) -> [SharedItem] {
         let subject = "the list of drives"
-        let answer = try await self.ask(.get, ["drives"], about: subject)
-        let drives = try Self.list("drives", in: answer, about: subject) { value in
+        let response = try await self.send(.get, ["drives"], about: subject)
+        let drives = try Self.list("drives", in: response, about: subject) { value in
             value["name"]?.text.map { name in
-                SharedPlace(
+                SharedItem(
                     path: name, name: name, role: value["role"]?.text ?? "", sharedBy: nil,
                     shared: "")
             }
@@ -90,7 +91,7 @@ extension DriveClient {
             guard let share = shares.first(where: { $0.file.path == drive.path }) else {
                 return drive
             }
-            return SharedPlace(
+            return SharedItem(
                 path: drive.path, name: drive.name, role: drive.role, sharedBy: share.sharedBy,
                 shared: share.shared)
         }
@@ -99,55 +100,54 @@ extension DriveClient {
         }
         return others
             + items.map {
-                SharedPlace(
+                SharedItem(
                     path: $0.file.path, name: $0.file.name + ($0.file.isFolder ? "/" : ""),
                     role: $0.role, sharedBy: $0.sharedBy, shared: $0.shared)
             }
     }
 
-    /// Who has a role on a file or folder, or on a folder above it.
+    /// Returns the grants on a file or folder, including those inherited from its ancestors.
     package func grants(on file: DriveFile) async throws(FileClientError) -> [FileGrant] {
-        let answer = try await self.ask(.get, ["files", file.id, "grants"], about: file.path)
-        return try Self.list("grants", in: answer, about: file.path, FileGrant.init)
+        let response = try await self.send(.get, ["files", file.id, "grants"], about: file.path)
+        return try Self.list("grants", in: response, about: file.path, FileGrant.init)
     }
 
-    /// Gives a user or a team a role, in place of the one that they had.
+    /// Grants a role to a user or team, replacing any that they had.
     package func share(
         _ file: DriveFile, with user: String, as role: ShareRole
     ) async throws(FileClientError) {
-        _ = try await self.ask(
+        _ = try await self.send(
             .post, ["files", file.id, "grants"],
             ["username": .text(user), "role": .text(role.rawValue)], about: file.path)
     }
 
-    /// Takes the role away that a user has on this file or folder. Returns those that they still
-    /// have through folders above it.
+    /// Revokes a user's role on a file or folder, and returns the grants that they still inherit.
     package func unshare(
         _ file: DriveFile, from user: String
     ) async throws(FileClientError) -> [FileGrant] {
-        _ = try await self.ask(
+        _ = try await self.send(
             .delete, ["files", file.id, "grants", user], about: file.path)
         do throws(FileClientError) {
             return try await self.grants(on: file).filter { $0.user == user }
         } catch .refused(let refusal, _)
             where [Status.forbidden, .notFound].contains(where: { $0.rawValue == refusal.status })
         {
-            // Users who give up their own role may not ask this.
+            // Users who gave up their own role can no longer list the grants.
             return []
         }
     }
 
-    /// What others share with the user.
+    /// Returns the items that others share with the user.
     package func sharedWithMe() async throws(FileClientError) -> [ReceivedShare] {
-        let subject = "what is shared with you"
-        let answer = try await self.ask(.get, ["shares", "with-me"], about: subject)
-        return try Self.list("shares", in: answer, about: subject, ReceivedShare.init)
+        let subject = "items shared with you"
+        let response = try await self.send(.get, ["shares", "with-me"], about: subject)
+        return try Self.list("shares", in: response, about: subject, ReceivedShare.init)
     }
 
-    /// What the user shares with others.
+    /// Returns the grants on items that the user shares.
     package func sharedByMe() async throws(FileClientError) -> [FileGrant] {
-        let subject = "what you share"
-        let answer = try await self.ask(.get, ["shares", "by-me"], about: subject)
-        return try Self.list("grants", in: answer, about: subject, FileGrant.init)
+        let subject = "items shared by you"
+        let response = try await self.send(.get, ["shares", "by-me"], about: subject)
+        return try Self.list("grants", in: response, about: subject, FileGrant.init)
     }
 }

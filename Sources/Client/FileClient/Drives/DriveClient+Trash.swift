@@ -2,10 +2,10 @@ import Formats
 import HTTPSyntax
 import Primitives
 
-/// A file or folder that was deleted, and can be restored for 30 days.
+/// A deleted file or folder, which can be restored for 30 days.
 package struct TrashedFile: Equatable, Sendable {
     package let file: DriveFile
-    /// As the edge wrote it.
+    /// The deletion time, as formatted by the edge.
     package let deleted: String
     package let deletedBy: String
 
@@ -20,10 +20,10 @@ package struct TrashedFile: Equatable, Sendable {
 }
 
 extension DriveClient {
-    /// What was deleted at this path and below it, the latest first. Passes each page to `show`,
-    /// and ends if that returns false.
+    /// Lists the deleted items at or below a path, newest first. Passes each page to `show`, and
+    /// stops if that returns `false`.
     ///
-    /// - Parameter path: nil: the whole drive of the user.
+    /// - Parameter path: The path, or `nil` for the user's whole drive.
     package func trash(
         below path: DrivePath?, show: ([TrashedFile]) async throws(FileClientError) -> Bool
     ) async throws(FileClientError) {
@@ -42,13 +42,15 @@ extension DriveClient {
         var query: [(String, String)] = []
         if let drive { query.append(("drive", drive)) }
         try await self.pages(of: ["trash"], query, about: subject) {
-            (answer) async throws(FileClientError) -> Bool in
-            try await show(try Self.list("files", in: answer, about: subject, TrashedFile.init))
+            (response) async throws(FileClientError) -> Bool in
+            try await show(try Self.list("files", in: response, about: subject, TrashedFile.init))
         }
     }
 
-    /// The latest file or folder that had this path when it was deleted, alone or with a folder
-    /// above it. Or the one with this id.
+    /// Returns the deleted item with this ID, or the most recently deleted one with this path. The
+    /// item may have been deleted along with an ancestor.
+    ///
+    /// - Throws: `.notInTrash` if there is none.
     package func deleted(_ name: String) async throws(FileClientError) -> DriveFile {
         let path = DrivePath(name)
         if path.isID {
@@ -71,7 +73,7 @@ extension DriveClient {
         return found
     }
 
-    /// Nil if the deleted folder has no such file.
+    /// Returns `nil` if the deleted folder doesn't contain the path.
     private func find(
         _ names: [String], in folder: DriveFile
     ) async throws(FileClientError) -> DriveFile? {
@@ -82,10 +84,11 @@ extension DriveClient {
         }
     }
 
-    /// Moves a deleted file or folder back to where it was. Returns where it is now: in the nearest
-    /// folder that is left, if its path leads through a file.
+    /// Restores a deleted file or folder to its original path. If a file now blocks that path, the
+    /// item goes to the nearest remaining folder.
     ///
-    /// - Parameter name: nil: the one that it had.
+    /// - Parameter name: A new name, or `nil` to keep the old one.
+    /// - Returns: The item at its new location.
     package func restore(
         _ file: DriveFile, name: String?
     ) async throws(FileClientError) -> DriveFile {
@@ -93,21 +96,21 @@ extension DriveClient {
         let folder = file.path.splitBytes(separator: "/").dropLast()
         let path = (folder + [restored.name[...]]).joined(separator: "/")
         guard !folder.isEmpty, restored.path != path else { return restored }
-        // The API does not make folders that were deleted too.
+        // The API doesn't recreate parent folders that were also deleted.
         do throws(FileClientError) {
-            let answer = try await self.ask(
+            let response = try await self.send(
                 .patch, ["files", file.id], ["path": .text(path), "parents": true],
                 about: file.path)
-            return try Self.file(in: answer, about: file.path)
+            return try Self.file(in: response, about: file.path)
         } catch .refused { return restored }
     }
 
     private func putBack(
         _ file: DriveFile, name: String?
     ) async throws(FileClientError) -> DriveFile {
-        let answer: EdgeAnswer
+        let response: EdgeResponse
         do throws(FileClientError) {
-            answer = try await self.ask(
+            response = try await self.send(
                 .post, ["trash", file.id, "restore"], name.map { ["name": .text($0)] },
                 about: file.path)
         } catch .refused(let refusal, let subject) where refusal.code == "name-taken" {
@@ -116,28 +119,28 @@ extension DriveClient {
                 EdgeRefusal(status: refusal.status, code: refusal.code, message: message),
                 subject: subject)
         } catch .refused(let refusal, _) where refusal.code == "not-deleted" {
-            // An attempt whose answer was lost has restored it.
-            answer = try await self.ask(.get, ["files", file.id], about: file.path)
+            // An earlier attempt restored it, but its response was lost.
+            response = try await self.send(.get, ["files", file.id], about: file.path)
         }
-        return try Self.file(in: answer, about: file.path)
+        return try Self.file(in: response, about: file.path)
     }
 
-    /// Moves a file or folder to the trash, with everything in it.
+    /// Moves a file or folder to the trash.
     func delete(_ file: DriveFile) async throws(FileClientError) {
-        // After a lost answer there may be nothing left to delete.
-        _ = try await self.ask(
+        // A retry after a lost response finds the item already gone.
+        _ = try await self.send(
             .delete, ["files", file.id], about: file.path, accepting: [.notFound])
     }
 
-    /// Deletes everything in the trash of the user's drive permanently.
+    /// Permanently deletes everything in the trash of the user's drive.
     package func emptyTrash() async throws(FileClientError) {
-        _ = try await self.ask(.delete, ["trash"], about: "the trash")
+        _ = try await self.send(.delete, ["trash"], about: "the trash")
     }
 
-    /// Deletes a file or folder of the trash permanently.
+    /// Permanently deletes an item from the trash.
     package func purge(_ file: DriveFile) async throws(FileClientError) {
-        // After a lost answer there may be nothing left to delete.
-        _ = try await self.ask(
+        // A retry after a lost response finds the item already gone.
+        _ = try await self.send(
             .delete, ["trash", file.id], about: file.path, accepting: [.notFound])
     }
 }

@@ -2,22 +2,24 @@ import Formats
 import HTTPSyntax
 import Primitives
 
-/// Uses drives through the files API, as the user whose session the client has.
+/// A client for the files API, acting as the signed-in user.
 ///
-/// Like every client of edges, it may send a request again after a lost answer. Each call allows
-/// for that.
+/// Requests are retried after a lost response, and every method allows for that. Besides the errors
+/// of `FileClient`, methods throw `.sessionExpired` if the session is no longer valid.
 package struct DriveClient: Sendable {
     let edges: EdgeClient
 
+    /// Sends a request, prompting for the password if the edge requires reauthentication.
+    ///
     /// - Parameters:
-    ///   - path: the words after `/v1/`.
-    ///   - subject: what messages about the request name.
-    ///   - accepted: refusals that the caller receives like other responses.
-    func ask(
+    ///   - path: The path components after `/v1/`.
+    ///   - subject: What error messages should name.
+    ///   - accepted: Error statuses to return as responses instead of throwing.
+    func send(
         _ method: HTTPSyntax.Method, _ path: [String], query: [(String, String)] = [],
         _ document: JSONValue? = nil, about subject: String, accepting accepted: [Status] = [],
         headers: [(name: String, value: String)] = []
-    ) async throws(FileClientError) -> EdgeAnswer {
+    ) async throws(FileClientError) -> EdgeResponse {
         var request = EdgeRequest(method, filesAPI: path, query: query, subject: subject)
         request.acceptedRefusals = accepted
         request.headers = headers
@@ -25,7 +27,7 @@ package struct DriveClient: Sendable {
         do throws(FileClientError) {
             return try await self.edges.fetch(request, body: document?.bytes ?? [])
         } catch .refused(let refusal, _) where refusal.status == Status.unauthorized.rawValue {
-            throw .sessionEnded
+            throw .sessionExpired
         } catch {
             guard case .refused(let refusal, _) = error,
                 refusal.code == "reauthentication-required",
@@ -56,77 +58,81 @@ package struct DriveClient: Sendable {
 
     private static let pageEntries = 1_000
 
-    /// Gets the pages of a list one after the other, until `take` returns false.
+    /// Fetches the pages of a list in order, until `take` returns `false`.
     func pages(
         of path: [String], _ query: [(String, String)], about subject: String,
-        take: (EdgeAnswer) async throws(FileClientError) -> Bool
+        take: (EdgeResponse) async throws(FileClientError) -> Bool
     ) async throws(FileClientError) {
         var cursor: String?
         repeat {
             let place = cursor.map { [("cursor", $0)] } ?? []
-            let answer = try await self.ask(
+            let response = try await self.send(
                 .get, path, query: query + [("limit", "\(Self.pageEntries)")] + place,
                 about: subject)
-            guard try await take(answer) else { return }
-            let next = JSONValue(answer.body)?["next_cursor"]?.text
-            guard next == nil || next != cursor else { throw .malformedAnswer(subject: subject) }
+            guard try await take(response) else { return }
+            let next = JSONValue(response.body)?["next_cursor"]?.text
+            guard next == nil || next != cursor else { throw .malformedResponse(subject: subject) }
             cursor = next
         } while cursor != nil
     }
 
-    /// The members of the list `name` in an answer.
+    /// Decodes the array `name` in a JSON response.
     static func list<Member>(
-        _ name: String, in answer: EdgeAnswer, about subject: String,
+        _ name: String, in response: EdgeResponse, about subject: String,
         _ read: (JSONValue) -> Member?
     ) throws(FileClientError) -> [Member] {
-        guard case .array(let values)? = JSONValue(answer.body)?[name] else {
-            throw .malformedAnswer(subject: subject)
+        guard case .array(let values)? = JSONValue(response.body)?[name] else {
+            throw .malformedResponse(subject: subject)
         }
         let members = values.compactMap(read)
-        guard members.count == values.count else { throw .malformedAnswer(subject: subject) }
+        guard members.count == values.count else { throw .malformedResponse(subject: subject) }
         return members
     }
 
     static func file(
-        in answer: EdgeAnswer, about subject: String
+        in response: EdgeResponse, about subject: String
     ) throws(FileClientError) -> DriveFile {
-        guard let value = JSONValue(answer.body), let file = DriveFile(value) else {
-            throw .malformedAnswer(subject: subject)
+        guard let value = JSONValue(response.body), let file = DriveFile(value) else {
+            throw .malformedResponse(subject: subject)
         }
         return file
     }
 
-    /// Ends the session. Every edge refuses it within a second.
+    /// Signs out. Every edge rejects the session within a second.
     package func signOut() async throws(FileClientError) {
         do throws(FileClientError) {
-            _ = try await self.ask(.delete, ["sessions", "current"], about: "the session")
-        } catch .sessionEnded {}
+            _ = try await self.send(.delete, ["sessions", "current"], about: "the session")
+        } catch .sessionExpired {}
     }
 
     // MARK: - Finding
 
-    /// The names of the drives that the user may see as a whole, their own first.
+    /// Returns the names of the drives that the user can access in full, their own first.
     package func names() async throws(FileClientError) -> [String] {
         let subject = "the list of drives"
-        let answer = try await self.ask(.get, ["drives"], about: subject)
-        return try Self.list("drives", in: answer, about: subject) { $0["name"]?.text }
+        let response = try await self.send(.get, ["drives"], about: subject)
+        return try Self.list("drives", in: response, about: subject) { $0["name"]?.text }
     }
 
-    /// A file or folder by its path, or by its id. Returns nil if no drive has the name that the
-    /// path begins with, so that it may be one of a bucket.
+    /// Looks up a file or folder by path or ID.
+    ///
+    /// - Returns: `nil` if the path doesn't start with a drive's name, and so may refer to a
+    ///   bucket.
+    /// - Throws: `.refused` if the drive has no such item.
     package func find(_ path: String) async throws(FileClientError) -> DriveFile? {
         do throws(FileClientError) {
-            let answer = try await self.ask(.get, ["files"], query: [("path", path)], about: path)
-            return try Self.file(in: answer, about: path)
+            let response = try await self.send(
+                .get, ["files"], query: [("path", path)], about: path)
+            return try Self.file(in: response, about: path)
         } catch .refused(let refusal, let subject) where refusal.code == "no-such-file" {
-            // Edges don't say whether there is a drive that the user can't see.
+            // Edges don't reveal whether a drive exists if the user can't access it.
             let start = path.splitBytes(separator: "/").first.map(String.init) ?? ""
             if !start.contains(":"), try await !self.names().contains(start) { return nil }
             throw .refused(refusal, subject: subject)
         }
     }
 
-    /// The same for a path that must lead into a drive.
+    /// Like `find`, but throws `.noSuchDrive` if the path is not in a drive.
     package func existing(_ path: String) async throws(FileClientError) -> DriveFile {
         guard let file = try await self.find(path) else { throw .noSuchDrive(path: path) }
         return file
@@ -134,42 +140,45 @@ package struct DriveClient: Sendable {
 
     // MARK: - Versions
 
-    /// The present version of a file, and those that others took the place of, the latest first.
-    package func versions(of file: DriveFile) async throws(FileClientError) -> [ListedVersion] {
-        let answer = try await self.ask(.get, ["files", file.id, "versions"], about: file.path)
+    /// Returns a file's current and previous versions, newest first.
+    package func versions(of file: DriveFile) async throws(FileClientError) -> [RemoteVersion] {
+        let response = try await self.send(.get, ["files", file.id, "versions"], about: file.path)
         let key = file.remotePath.key
-        let older = try Self.list("versions", in: answer, about: file.path) { value in
+        let older = try Self.list("versions", in: response, about: file.path) { value in
             value["version_id"]?.text.map { version in
-                ListedVersion(
+                RemoteVersion(
                     key: key, version: version, isLatest: false, isDeleted: false,
                     sizeBytes: value["size"].flatMap(DriveFile.size) ?? 0,
                     lastModified: value["uploaded_at"]?.text ?? "")
             }
         }
         guard let version = file.version else { return older }
-        let present = ListedVersion(
+        let present = RemoteVersion(
             key: key, version: version, isLatest: true, isDeleted: false,
             sizeBytes: file.sizeBytes, lastModified: file.updated)
         return [present] + older
     }
 
     /// Permanently deletes one old version of a file, or all of them if `version` is `nil`.
+    ///
+    /// - Throws: `.noSuchVersion` if the version doesn't exist.
     package func delete(version: String?, of file: DriveFile) async throws(FileClientError) {
         let path = ["files", file.id, "versions"] + (version.map { [$0] } ?? [])
         do throws(FileClientError) {
-            _ = try await self.ask(.delete, path, about: file.path)
+            _ = try await self.send(.delete, path, about: file.path)
         } catch .refused(let refusal, _) where refusal.code == "no-such-file" && version != nil {
             throw .noSuchVersion(file.remotePath)
         }
     }
 
-    /// Makes the bytes of an older version the present ones. The file keeps those that it has now
-    /// as a version.
+    /// Restores an old version of a file. The current content is kept as a version.
+    ///
+    /// - Throws: `.noSuchVersion` if the version doesn't exist.
     package func restore(
         version: String, of file: DriveFile
     ) async throws(FileClientError) {
         do throws(FileClientError) {
-            _ = try await self.ask(
+            _ = try await self.send(
                 .post, ["files", file.id, "versions", version, "restore"], about: file.path)
         } catch .refused(let refusal, _) where refusal.code == "no-such-file" {
             throw .noSuchVersion(file.remotePath)

@@ -3,33 +3,33 @@ import Primitives
 
 /// A file or folder in a drive, as the files API describes it.
 package struct DriveFile: Equatable, Sendable {
-    /// Such as `ada:1k9x`. It never changes.
+    /// The permanent ID, such as `ada:1k9x`.
     package let id: String
-    /// Begins with the name of the drive, or with the id of the topmost folder that the user may
-    /// see.
+    /// The path, starting with the drive's name or the ID of the topmost folder visible to the
+    /// user.
     package let path: String
     package let name: String
     package let isFolder: Bool
-    /// Of a folder: of everything in it. 0 for a user who may only add files.
+    /// The size, including all contents for a folder. It is 0 for a user who can only upload.
     package let sizeBytes: UInt64
-    /// The number of files in a folder; 1 for a file.
+    /// The number of files in a folder, or 1 for a file.
     package let fileCount: Int
     /// The number of folders in a folder.
     package let folderCount: Int
-    /// The user or team whose drive it is in.
+    /// The user or team that owns the drive.
     package let owner: String
-    /// When it was last changed, as the edge wrote it: `2026-01-31T12:00:00.000Z`.
+    /// The time of the last change, as formatted by the edge: `2026-01-31T12:00:00.000Z`.
     package let updated: String
-    /// Whether it is in the trash, or in a folder that is.
+    /// Whether the item or one of its ancestors is in the trash.
     package let isDeleted: Bool
-    /// The present version of a file; nil for a folder.
+    /// A file's current version, or `nil` for a folder.
     package let version: String?
-    /// The SHA-256 of the SHA-256s of each 4 MiB, in hexadecimal; nil if it is unknown.
+    /// The hexadecimal SHA-256 of the SHA-256s of all 4 MiB blocks, or `nil` if unknown.
     package let contentHash: String?
-    /// When a file was modified on the machine that it came from; nil for a folder.
+    /// The modification time on the machine that uploaded the file, or `nil` for a folder.
     let modified: Timestamp?
 
-    /// Nil if a member is missing.
+    /// Returns `nil` if a required member is missing.
     init?(_ value: JSONValue) {
         guard let id = value["id"]?.text, let path = value["path"]?.text,
             let kind = value["kind"]?.text
@@ -54,15 +54,14 @@ package struct DriveFile: Equatable, Sendable {
         text.flatMap(ISOTime.nanoseconds).map { Timestamp(milliseconds: $0 / 1_000_000) }
     }
 
-    /// A number, or a text if a script could not hold it exactly.
+    /// Decodes a size, which is sent as a string if JavaScript can't represent it exactly.
     static func size(_ value: JSONValue) -> UInt64? {
         value.integer(as: UInt64.self) ?? value.text.flatMap { UInt64($0) }
     }
 
-    /// Whether it is a folder without files and folders.
     var isEmptyFolder: Bool { self.isFolder && self.fileCount == 0 && self.folderCount == 0 }
 
-    /// The path in the form that bucket and key have.
+    /// The path as a bucket and a key.
     package var remotePath: RemotePath {
         let words = self.path.splitBytes(separator: "/", maxSplits: 1)
         var path = RemotePath(
@@ -73,28 +72,28 @@ package struct DriveFile: Equatable, Sendable {
     }
 }
 
-/// A path in a drive as a user writes it: `ada/photos/a.jpg`, or `ada:1k9x/a.jpg` from a folder's
-/// id on.
+/// A path in a drive as typed by a user: `ada/photos/a.jpg`, or `ada:1k9x/a.jpg` relative to a
+/// folder ID.
 package struct DrivePath: Sendable {
     private let words: [String]
 
     package init(_ text: String) { self.words = text.splitBytes(separator: "/").map(String.init) }
 
-    /// Whether it is the id of a file or folder alone.
+    /// Whether the path is just an item ID.
     package var isID: Bool { self.words.count == 1 && self.words[0].contains(":") }
 
-    /// The drive that it leads into; nil for an empty path.
+    /// The drive's name, or `nil` for an empty path.
     package var drive: String? {
         self.words.first?.split(separator: ":", omittingEmptySubsequences: false).first.map {
             String($0)
         }
     }
 
-    /// The path of the folder that it is in; empty for a drive.
+    /// The parent folder's path, which is empty for a drive.
     var parent: String { self.words.dropLast().joined(separator: "/") }
 
-    /// The names from `folder` down to this path: none if they are the same. Nil if this path is
-    /// not in it. As in drives, names that differ only in case are one name.
+    /// Returns this path's components relative to `folder`, or `nil` if it is not at or below it.
+    /// Like drives, the comparison ignores case.
     package func names(below folder: DrivePath) -> [String]? {
         guard folder.words.count <= self.words.count else { return nil }
         let isBelow = zip(folder.words, self.words).allSatisfy {

@@ -2,27 +2,28 @@ import Formats
 import HTTPSyntax
 import Primitives
 
-/// Lists the files below a path of a drive as S3 lists keys, for drives that S3 does not reach.
+/// Lists a drive like an S3 bucket, for drives that are not reachable over S3.
 ///
-/// The keys are not in order. A page reads folders, or parts of them.
+/// Keys are not sorted. Each page covers one or more folders, or parts of them.
 package struct DriveListing {
     private let drives: DriveClient
     private let path: RemotePath
     private let foldersAtOnce: Int
 
-    /// - Parameter foldersAtOnce: how many a page reads. With one, everything in a folder comes together.
+    /// - Parameter foldersAtOnce: The number of folders to read per page. With 1, the contents of
+    ///   each folder are listed contiguously.
     init(_ drives: DriveClient, _ path: RemotePath, foldersAtOnce: Int) {
         self.foldersAtOnce = foldersAtOnce
         self.drives = drives
         self.path = path
     }
 
-    /// A folder that is not listed, or not to its end.
+    /// A folder that has not been listed completely.
     package struct Folder: Equatable {
         let id: String
-        /// What its keys begin with.
+        /// The prefix of its keys.
         let prefix: String
-        /// Nil: from the beginning.
+        /// Where to continue, or `nil` to start at the beginning.
         let cursor: String?
 
         package init(id: String, prefix: String, cursor: String?) {
@@ -32,14 +33,16 @@ package struct DriveListing {
         }
     }
 
+    /// Returns the next page.
+    ///
     /// - Parameters:
-    ///   - isDeep: whether to list also what is in the folders. Otherwise they are common prefixes.
-    ///   - token: `next` of the previous page.
+    ///   - isDeep: Whether to list recursively. Otherwise folders become common prefixes.
+    ///   - token: The previous page's `next`, or `nil` for the first page.
     func page(isDeep: Bool, after token: String?) async throws(FileClientError) -> ListingPage {
         var folders: [Folder]
         if let token {
             guard let known = Self.folders(in: token) else {
-                throw .malformedAnswer(subject: self.path.description)
+                throw .malformedResponse(subject: self.path.description)
             }
             folders = known
         } else {
@@ -74,12 +77,12 @@ package struct DriveListing {
         }
     }
 
-    /// Returns what remains to be listed of the folder. The last comes next.
+    /// Adds a folder's children to the page. Returns the folders left to list, the next one last.
     private func add(
         _ children: Children, of folder: Folder, to page: inout ListingPage, isDeep: Bool
     ) -> [Folder] {
         let files = children.files
-        // An empty folder is a key with a slash at its end.
+        // An empty folder is listed as a key with a trailing slash.
         if files.isEmpty, folder.cursor == nil, !folder.prefix.isEmpty, isDeep {
             page.objects.append(Self.object(folder.prefix))
         }
@@ -101,8 +104,8 @@ package struct DriveListing {
         return (rest ?? []) + inner.reversed()
     }
 
-    private static func object(_ key: String, _ file: DriveFile? = nil) -> ListedObject {
-        var object = ListedObject(
+    private static func object(_ key: String, _ file: DriveFile? = nil) -> RemoteObject {
+        var object = RemoteObject(
             key: key, sizeBytes: file?.isFolder == false ? file?.sizeBytes ?? 0 : 0,
             lastModified: file?.updated ?? "", etag: "")
         object.contentHash = file?.contentHash
@@ -110,7 +113,7 @@ package struct DriveListing {
         return object
     }
 
-    /// The folder in which the keys with the wanted prefix are; nil if there is none.
+    /// Returns the folder that contains the keys with the requested prefix, if it exists.
     private func first() async throws(FileClientError) -> Folder? {
         let names = self.path.key.utf8.split(
             separator: .slash, omittingEmptySubsequences: false
@@ -143,23 +146,23 @@ package struct DriveListing {
 }
 
 extension DriveClient {
-    /// One page of the files and folders in a folder, and where the next begins.
+    /// Returns one page of a folder's children and the cursor for the next page.
     func children(
         ofFolder id: String, after cursor: String?, about subject: String
     ) async throws(FileClientError) -> (files: [DriveFile], next: String?) {
         let place = cursor.map { [("cursor", $0)] } ?? []
-        let headers = "id,path,kind,name,size,files,folders,updated_at,modified_at,content_hash"
-        let answer = try await self.ask(
+        let fields = "id,path,kind,name,size,files,folders,updated_at,modified_at,content_hash"
+        let response = try await self.send(
             .get, ["files", id, "children"],
-            query: [("limit", "\(TransferBounds.pageKeys)"), ("fields", headers)] + place,
+            query: [("limit", "\(TransferLimits.pageKeys)"), ("fields", fields)] + place,
             about: subject)
-        guard let page = JSONValue(answer.body), case .array(let values)? = page["files"],
+        guard let page = JSONValue(response.body), case .array(let values)? = page["files"],
             case let files = values.compactMap(DriveFile.init), files.count == values.count
-        else { throw .malformedAnswer(subject: subject) }
+        else { throw .malformedResponse(subject: subject) }
         return (files, page["next_cursor"]?.text)
     }
 
-    /// The file or folder with a path; nil if there is none.
+    /// Returns the file or folder at a path, or `nil` if there is none.
     func file(at path: RemotePath) async throws(FileClientError) -> DriveFile? {
         do throws(FileClientError) {
             return try await self.find(path.description)
@@ -168,6 +171,6 @@ extension DriveClient {
 }
 
 extension EdgeRefusal {
-    /// Whether the drive has nothing with this path, or a file where the path needs a folder.
+    /// Whether the path doesn't exist, or has a file where it needs a folder.
     var isMissingFile: Bool { ["no-such-file", "wrong-kind"].contains(self.code) }
 }

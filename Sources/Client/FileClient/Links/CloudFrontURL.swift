@@ -2,16 +2,16 @@ import HTTPSyntax
 import Primitives
 import Signing
 
-/// A URL that an owner's key signed for CloudFront.
+/// A CloudFront-style signed URL.
 package struct CloudFrontURL: Sendable {
-    /// The edge that it names.
+    /// The edge in the URL.
     package let edge: EdgeAddress
     let claim: CloudFrontClaim
     let policy: CloudFrontPolicy
     private let rawPath: [UInt8]
     private let rawQuery: [UInt8]
 
-    /// Nil for any other text.
+    /// Returns `nil` if the text is not such a URL.
     package init?(_ text: String) {
         guard let scheme = ["http://", "https://"].first(where: { text.hasPrefix($0) }) else {
             return nil
@@ -32,20 +32,21 @@ package struct CloudFrontURL: Sendable {
         } catch { return nil }
     }
 
-    /// `BUCKET/KEY`, as the URL writes it.
+    /// The decoded `BUCKET/KEY` of the URL.
     var target: String {
         let name = PercentCoding.decode(self.rawPath.dropFirst()) ?? []
         return String(decoding: name, as: UTF8.self)
     }
 
-    /// The request of a client that opens the URL.
+    /// Returns the request that a client sends when it opens the URL.
     func request(now: Timestamp) -> CloudFrontRequest {
         CloudFrontRequest(
             method: "GET", host: Array(self.edge.host.utf8), rawPath: self.rawPath[...],
             client: nil, now: now)
     }
 
-    /// For the first byte, because a response to HEAD would have no reason for a refusal.
+    /// Returns a GET request for the first byte. A HEAD response would lack the reason for a
+    /// refusal.
     func firstByte() throws(HeaderError) -> OutgoingRequest {
         var headers = HeaderBlock()
         try headers.add("Range", "bytes=0-0")

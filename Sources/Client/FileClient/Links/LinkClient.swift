@@ -6,31 +6,31 @@ import IORuntime
 import Primitives
 import Signing
 
-/// Creates, checks and revokes links.
+/// Creates, checks and revokes signed links.
 package struct LinkClient: Sendable {
     let edges: EdgeClient
     let environment: any Environment
-    /// Requests at a time.
+    /// The maximum number of concurrent requests.
     let jobs: Int
 
-    /// Asks an edge for a link. The edge asks a meta node to sign it.
+    /// Creates a signed link.
     package func create(_ wanted: LinkTerms) async throws(FileClientError) -> SignedLink {
         let isFolder = wanted.scope == .prefix
         var request = EdgeRequest(
             .post, prefix: "/f/",
             isFolder ? wanted.path.with(key: wanted.path.folderPrefix) : wanted.path,
             query: wanted.query)
-        // A whole bucket ends in a slash, like any folder.
+        // A whole bucket needs a trailing slash, like any folder.
         if isFolder, wanted.path.isBucket { request.rawPath.append(.slash) }
-        let answer = try await self.edges.fetch(request)
-        let document = JSONValue(answer.body)
+        let response = try await self.edges.fetch(request)
+        let document = JSONValue(response.body)
         guard let target = document?["path"]?.text, let expires = document?["expires"]?.text,
             target.utf8.first == .slash
-        else { throw .malformedAnswer(subject: wanted.path.description) }
-        return SignedLink(edge: answer.edge, target: target, expires: expires)
+        else { throw .malformedResponse(subject: wanted.path.description) }
+        return SignedLink(edge: response.edge, target: target, expires: expires)
     }
 
-    /// Links to objects with the keys `path.key` and eight digits, from 00000000 on, in order.
+    /// Creates `count` links, to `path.key` followed by eight digits counting from 00000000.
     package func create(
         _ wanted: LinkTerms, count: Int
     ) async throws(FileClientError) -> [SignedLink] {
@@ -67,26 +67,27 @@ package struct LinkClient: Sendable {
         return String(repeating: "0", count: max(0, 8 - digits.utf8.count)) + digits
     }
 
-    /// Revokes a link. Only the bucket's owner may do this. A second later no edge accepts the
-    /// link.
+    /// Revokes a link, which every edge rejects within a second. Only the bucket's owner may do
+    /// this.
     package func revoke(_ url: LinkURL) async throws(FileClientError) {
         _ = try await self.edges.fetch(Self.request(about: url, ("revoke", "link")))
     }
 
     /// Asks an edge whether a link is valid for this machine.
-    package func standing(of url: LinkURL) async throws(FileClientError) -> LinkStanding {
+    package func validity(of url: LinkURL) async throws(FileClientError) -> LinkValidity {
         var request = Self.request(about: url, ("check", "link"))
         request.acceptedRefusals = [.forbidden]
-        let answer = try await self.edges.fetch(request)
-        guard answer.head.status == .forbidden else { return .holds }
-        return .refused(EdgeRefusal(status: .forbidden, body: answer.body).message)
+        let response = try await self.edges.fetch(request)
+        guard response.head.status == .forbidden else { return .valid }
+        return .refused(EdgeRefusal(status: .forbidden, body: response.body).message)
     }
 
-    /// Whether a new link finds its object. True as well if this machine may not use the link.
+    /// Returns whether a link's object exists. Also returns `true` if this machine may not use the
+    /// link.
     package func hasTarget(_ link: SignedLink) async throws(FileClientError) -> Bool {
         let url: LinkURL
         do throws(LinkURL.Failure) { url = try LinkURL(link.target) } catch {
-            throw .malformedAnswer(subject: link.target)
+            throw .malformedResponse(subject: link.target)
         }
         var request = EdgeRequest(.head, RemotePath(bucket: url.target))
         request.rawPath = Array("/f/".utf8) + url.rawPath
@@ -102,7 +103,7 @@ package struct LinkClient: Sendable {
         return request
     }
 
-    /// Revokes every link into a bucket that was made so far.
+    /// Revokes all existing links into a bucket.
     package func revokeAll(into bucket: String) async throws(FileClientError) {
         _ = try await self.edges.fetch(
             EdgeRequest(
@@ -112,7 +113,7 @@ package struct LinkClient: Sendable {
     /// Revokes a signed URL and all others with the same terms. Only the bucket's owner may do
     /// this.
     package func revoke(_ url: CloudFrontURL) async throws(FileClientError) {
-        let number = url.claim.number(
+        let number = url.claim.revocationID(
             for: url.request(now: self.environment.wallClock), sha256: SHA256.hash)
         var request = EdgeRequest(.post, prefix: "/f/", RemotePath(bucket: ""))
         request.rawPath += PercentCoding.encode(url.target.utf8, keepingSlashes: true)
@@ -124,31 +125,31 @@ package struct LinkClient: Sendable {
         _ = try await self.edges.fetch(request)
     }
 
-    /// Opens a signed URL to find out whether it works.
-    package func standing(of url: CloudFrontURL) async throws(FileClientError) -> LinkStanding {
+    /// Opens a signed URL to check whether it is valid.
+    package func validity(of url: CloudFrontURL) async throws(FileClientError) -> LinkValidity {
         let request: OutgoingRequest
         do throws(HeaderError) { request = try url.firstByte() } catch {
             throw .unsendable(subject: url.target)
         }
-        let answer: (status: Status, body: [UInt8])
+        let reply: (status: Status, body: [UInt8])
         do throws(HTTPClientError) {
             let response = try await self.edges.exchange(request, with: url.edge)
-            answer = (
+            reply = (
                 response.head.status,
-                try await response.collect(limit: TransferBounds.smallAnswerBytes)
+                try await response.collect(limit: TransferLimits.maxResponseBytes)
             )
         } catch {
-            throw .noEdgeAnswered(
+            throw .retriesExhausted(
                 subject: url.target, edge: url.edge,
                 last: try EdgeFailure(error, at: url.edge, subject: url.target), reason: nil,
                 attempts: 1)
         }
-        let refusal = EdgeRefusal(status: answer.status, body: answer.body)
-        switch answer.status {
+        let refusal = EdgeRefusal(status: reply.status, body: reply.body)
+        switch reply.status {
         case .forbidden: return .refused(refusal.message)
-        // The object is empty or does not exist, but the URL itself works.
-        case .rangeNotSatisfiable, .notFound: return .holds
-        case let status where status.isSuccess: return .holds
+        // The object is empty or missing, but the URL itself is valid.
+        case .rangeNotSatisfiable, .notFound: return .valid
+        case let status where status.isSuccess: return .valid
         default: throw .refused(refusal, subject: url.target)
         }
     }

@@ -1,23 +1,23 @@
 import Primitives
 import Signing
 
-/// A link as a user received it: a URL, or its part after the edge's address.
+/// A signed link, parsed from a full URL or from its path and query.
 package struct LinkURL: Sendable {
-    /// The part after `/f/`, as the URL writes it.
+    /// The path after `/f/`, still percent-encoded.
     package let rawPath: [UInt8]
     package let rawQuery: [UInt8]
     package let link: Link
 
     package enum Failure: Error, Equatable, CustomStringConvertible {
         case notALink
-        /// It has the form of a link, but no edge would have made it.
+        /// The text looks like a link, but its parameters are invalid.
         case malformed
 
         package var description: String {
             switch self {
             case .notALink:
-                "this is no link: one has /f/BUCKET/KEY?hf-policy=…&hf-signature=… in it"
-            case .malformed: "the link is damaged: a part of it is missing or changed"
+                "not a signed link: expected /f/BUCKET/KEY?hf-policy=…&hf-signature=…"
+            case .malformed: "malformed link: it is incomplete or was modified"
             }
         }
     }
@@ -43,13 +43,13 @@ package struct LinkURL: Sendable {
         self.link = link
     }
 
-    /// The name that the link opens, if it is text.
+    /// The `BUCKET/KEY` that the link opens.
     package var target: String { String(decoding: self.link.policy.path.bytes, as: UTF8.self) }
 }
 
-/// Whether an edge says that a link is valid.
-package enum LinkStanding: Equatable, Sendable {
-    case holds
-    /// The edge's reason.
+/// An edge's verdict on a link.
+package enum LinkValidity: Equatable, Sendable {
+    case valid
+    /// The link is invalid, for the given reason.
     case refused(String)
 }

@@ -1,18 +1,18 @@
 import Primitives
 
-/// A URL that allows every client that has it to do one thing for a while.
+/// A URL that grants limited access to anyone who has it, until it expires.
 package struct SignedLink: Equatable, Sendable {
-    /// The edge that made it; every edge accepts it.
+    /// The edge that issued the link. Every edge accepts it.
     package let edge: EdgeAddress
-    /// Path and query.
+    /// The path and query.
     package let target: String
-    /// When it expires, as the edge wrote it.
+    /// The expiry time, as formatted by the edge.
     package let expires: String
 
     package var url: String { "\(self.edge)\(self.target)" }
 }
 
-/// What a new link allows.
+/// The terms of a new signed link.
 package struct LinkTerms: Sendable {
     package enum Scope: String, Sendable {
         case exact
@@ -22,21 +22,21 @@ package struct LinkTerms: Sendable {
 
     package var path: RemotePath
     package var scope: Scope
-    /// In capitals: `GET`, `PUT`.
+    /// The allowed methods in uppercase, such as `GET` and `PUT`.
     package var methods: [String]
     package var expiresInSeconds: Int64
-    /// When it becomes valid, from now.
+    /// The delay before the link becomes valid.
     package var startsInSeconds: Int64 = 0
-    /// The client's address, or its network such as `10.0.0.0/8`.
+    /// The allowed client address or network, such as `10.0.0.0/8`.
     package var network: String?
-    /// The most bytes that one upload may have; for `PUT` alone.
+    /// The maximum size of one upload. Applies only to `PUT`.
     package var bodyLimitBytes: UInt64?
-    /// Whether it opens only the version that is current now.
+    /// Whether the link is pinned to the version that is current now.
     package var isForCurrentVersion = false
 
-    /// Edges sign links for a week at most.
+    /// The allowed lifetimes in seconds: up to a week.
     package static let expiresRange: ClosedRange<Int64> = 1...604_800
-    /// Links asked for in one call.
+    /// The maximum number of links per call.
     package static let maxLinks = 1_000_000
 
     package init(
@@ -49,7 +49,7 @@ package struct LinkTerms: Sendable {
         self.expiresInSeconds = expiresInSeconds
     }
 
-    /// The parameters of the request.
+    /// The query parameters of the request.
     var query: [(String, String)] {
         var query = [
             ("expires-in", "\(self.expiresInSeconds)"),

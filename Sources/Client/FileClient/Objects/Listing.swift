@@ -2,15 +2,15 @@ import Formats
 import Primitives
 
 /// An object in a listing.
-package struct ListedObject: Hashable, Sendable {
+package struct RemoteObject: Hashable, Sendable {
     package let key: String
     package let sizeBytes: UInt64
-    /// As the edge wrote it: `2026-01-31T12:00:00.000Z`.
+    /// The time as formatted by the edge: `2026-01-31T12:00:00.000Z`.
     package let lastModified: String
     package let etag: String
-    /// See `DriveFile.contentHash`; nil in listings by S3.
+    /// See `DriveFile.contentHash`. It is `nil` in S3 listings.
     var contentHash: String?
-    /// See `DriveFile.modified`; nil in listings by S3.
+    /// See `DriveFile.modified`. It is `nil` in S3 listings.
     var modified: Timestamp?
 
     var stamp: FileStamp? {
@@ -29,10 +29,10 @@ package struct ListedObject: Hashable, Sendable {
 
 /// One page of a bucket's keys (S3's ListObjectsV2).
 package struct ListingPage: Equatable, Sendable {
-    package var objects: [ListedObject] = []
+    package var objects: [RemoteObject] = []
     /// The common prefixes of keys up to the delimiter.
     package var commonPrefixes: [String] = []
-    /// The beginning of the next page; nil on the last.
+    /// The continuation token, or `nil` on the last page.
     package var next: String?
 
     package init() {}
@@ -45,7 +45,7 @@ package struct ListingPage: Equatable, Sendable {
                 let size = entry.first("Size").flatMap({ UInt64($0.text) })
             else { return nil }
             self.objects.append(
-                ListedObject(
+                RemoteObject(
                     key: key, sizeBytes: size,
                     lastModified: entry.first("LastModified")?.text ?? "",
                     etag: entry.first("ETag")?.text ?? ""))
@@ -62,12 +62,12 @@ package struct ListingPage: Equatable, Sendable {
         }
     }
 
-    /// Keys may have characters that XML does not allow, so listings are requested with
-    /// percent-encoded keys.
+    /// Decodes a key. Listings are requested percent-encoded, because keys may contain characters
+    /// that XML forbids.
     static func decode(_ element: XMLElement?, _ isEncoded: Bool) -> String? {
         guard let text = element?.text else { return nil }
         guard isEncoded else { return text }
-        // S3 itself writes a space as a plus sign, and a plus sign as %2B.
+        // Amazon S3 encodes a space as "+", and a plus sign as "%2B".
         let bytes = text.utf8.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }
         guard let decoded = PercentCoding.decode(bytes[...]) else { return nil }
         return String(validating: decoded, as: UTF8.self)

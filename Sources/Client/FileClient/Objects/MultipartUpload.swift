@@ -4,12 +4,12 @@ import HTTPTransport
 import Primitives
 import Signing
 
-/// A part of an upload that the store has.
+/// A part that has been uploaded.
 package struct UploadedPart: Equatable, Sendable {
     package let number: Int
     package let etag: String
     package let sizeBytes: UInt64
-    /// Base64; empty if the upload has no checksums.
+    /// The SHA-256 in Base64, or empty if the upload has no checksums.
     package let sha256: String
 
     package init(number: Int, etag: String, sizeBytes: UInt64, sha256: String) {
@@ -23,7 +23,7 @@ package struct UploadedPart: Equatable, Sendable {
 /// One page of the parts of an upload (S3's ListParts).
 package struct UploadedPartPage: Equatable, Sendable {
     package var parts: [UploadedPart] = []
-    /// The number after which the next page begins; nil on the last.
+    /// The part number marker for the next page, or `nil` on the last page.
     package var next: Int?
 
     package init?(_ document: XMLElement) {
@@ -47,7 +47,7 @@ package struct UploadedPartPage: Equatable, Sendable {
     }
 }
 
-/// An upload in parts (Amazon S3 API Reference, "CreateMultipartUpload"), request by request.
+/// The requests of a multipart upload (Amazon S3 API Reference, "CreateMultipartUpload").
 struct MultipartUpload: Sendable {
     let id: String
     let object: RemotePath
@@ -58,7 +58,7 @@ struct MultipartUpload: Sendable {
             .put, self.object, query: [("partNumber", "\(number)"), ("uploadId", self.id)])
     }
 
-    /// The parts that the cluster has, by number; nil if the upload does not exist.
+    /// Returns the uploaded parts by number, or `nil` if the upload doesn't exist.
     func parts() async throws(FileClientError) -> [Int: UploadedPart]? {
         var parts: [Int: UploadedPart] = [:]
         var marker = 0
@@ -67,22 +67,22 @@ struct MultipartUpload: Sendable {
                 .get, self.object,
                 query: [("uploadId", self.id), ("part-number-marker", "\(marker)")])
             request.acceptedRefusals = [.notFound]
-            let answer = try await self.edges.fetch(request)
-            guard answer.head.status.isSuccess else { return nil }
-            guard let document = answer.document,
+            let response = try await self.edges.fetch(request)
+            guard response.head.status.isSuccess else { return nil }
+            guard let document = response.document,
                 let page = UploadedPartPage(document), page.next.map({ $0 > marker }) ?? true
-            else { throw .malformedAnswer(subject: self.object.description) }
+            else { throw .malformedResponse(subject: self.object.description) }
             for part in page.parts { parts[part.number] = part }
             guard let next = page.next else { return parts }
             marker = next
         }
     }
 
-    /// Sends one part, and returns its entity tag.
+    /// Uploads one part and returns its ETag.
     ///
     /// - Parameters:
-    ///   - hash: the SHA-256 of the body.
-    ///   - subject: the name of the object, for messages.
+    ///   - hash: The SHA-256 of the body.
+    ///   - subject: What error messages should name.
     func put(
         part number: Int, _ hash: [UInt8], sizeBytes: UInt64, subject: String,
         body: () -> RequestBody
@@ -95,14 +95,13 @@ struct MultipartUpload: Sendable {
         let response = try await self.edges.send(
             request, &attempts, bodyBytes: sizeBytes, body: body)
         let etag = response.head.headers.text("etag") ?? ""
-        await EdgeClient.readAway(response)
+        await EdgeClient.drain(response)
         return etag
     }
 
-    /// Makes an object of the parts, which are in order.
+    /// Completes the upload from the given parts, which must be in order.
     ///
-    /// - Parameter checksum: the composite SHA-256 that the edge must compute; nil if those of the
-    ///   parts are unknown.
+    /// - Parameter checksum: The expected composite SHA-256, or `nil` if the parts have none.
     func complete(_ parts: [UploadedPart], checksum: String?) async throws(FileClientError) {
         var document = XMLWriter(hasDeclaration: false)
         document.element("CompleteMultipartUpload") { xml in
@@ -118,20 +117,20 @@ struct MultipartUpload: Sendable {
         let sizeBytes = parts.reduce(0) { $0 + $1.sizeBytes }
         request.headers = [("x-amz-mp-object-size", "\(sizeBytes)")]
         if let checksum { request.headers.append(("x-amz-checksum-sha256", checksum)) }
-        let answer = try await self.edges.fetch(request, body: document.bytes)
-        guard answer.document?.name == "CompleteMultipartUploadResult" else {
-            throw .malformedAnswer(subject: self.object.description)
+        let response = try await self.edges.fetch(request, body: document.bytes)
+        guard response.document?.name == "CompleteMultipartUploadResult" else {
+            throw .malformedResponse(subject: self.object.description)
         }
     }
 
-    /// Aborts the upload with all its parts, if it exists.
+    /// Aborts the upload if it exists.
     func abort() async throws(FileClientError) {
         var request = EdgeRequest(.delete, self.object, query: [("uploadId", self.id)])
         request.acceptedRefusals = [.notFound]
         _ = try await self.edges.fetch(request)
     }
 
-    /// The same after a failure, which is more important to report than that of the abort.
+    /// Aborts the upload and ignores errors, so that the failure that led here is the one reported.
     func abandon() async {
         do throws(FileClientError) { try await self.abort() } catch {
             // The cluster aborts uploads that receive no part for a week.

@@ -3,11 +3,11 @@ import HTTPSyntax
 import Primitives
 
 extension ObjectClient {
-    /// Up to this size an object is copied between buckets by one request.
+    /// The maximum size of an object that is copied between buckets in a single request.
     private static let wholeCopyLimitBytes: UInt64 = 64 << 20
     private static let copyPartBytes: UInt64 = 64 << 20
 
-    /// Copies an object inside the cluster, if it is still the version with this entity tag.
+    /// Copies an object on the server, provided that it still has this ETag.
     func copy(
         _ source: RemotePath, etag: String, sizeBytes: UInt64, to target: RemotePath
     ) async throws(FileClientError) {
@@ -19,13 +19,13 @@ extension ObjectClient {
                 throw .refused(
                     EdgeRefusal(
                         status: Status.conflict.rawValue, code: "not-copied",
-                        message: "no edge copies between buckets and what others share "
-                            + "(\(target)); get it, and put it there"),
+                        message: "cannot copy between a bucket and a shared drive "
+                            + "(\(target)); download the file and upload it instead"),
                     subject: source.description)
             }
             return try await self.drives.copyFile(source, to: target)
         }
-        // A copy inside a bucket shares the bytes, so its size does not matter.
+        // A copy within a bucket shares the data, so its size doesn't matter.
         guard source.bucket == target.bucket || sizeBytes <= Self.wholeCopyLimitBytes else {
             return try await self.copyInParts(source, etag: etag, to: target)
         }
@@ -35,7 +35,8 @@ extension ObjectClient {
         _ = try await self.expectingSameVersion(of: source, request)
     }
 
-    /// Copies an empty folder, which drives list as a key and cannot copy by it. In a bucket it may be any object.
+    /// Copies an empty folder. Drives list one as a key, but can't copy it by that key. In a bucket
+    /// such a key is an ordinary object.
     private func copyFolder(
         _ source: RemotePath, to target: RemotePath
     ) async throws(FileClientError) {
@@ -45,29 +46,29 @@ extension ObjectClient {
             request.acceptedRefusals = [.notFound]
             if try await self.edges.fetch(request).head.status.isSuccess { return }
         }
-        try await self.makeFolder(target)
+        try await self.createFolder(target)
     }
 
-    /// Makes an empty folder: in a bucket, an object whose key ends in a slash.
-    func makeFolder(_ path: RemotePath) async throws(FileClientError) {
+    /// Creates an empty folder. In a bucket, that is an object whose key ends in a slash.
+    func createFolder(_ path: RemotePath) async throws(FileClientError) {
         guard path.home == .bucket else {
-            return try await self.drives.makeFolder(path.description)
+            return try await self.drives.createFolder(path.description)
         }
         try await self.put(bytes: [], as: path)
     }
 
-    /// Copies an object between buckets. The edge reads, encrypts and stores the bytes again, so
-    /// this copies in parts, and no single request takes long.
+    /// Copies an object between buckets. The edge has to re-encrypt the data, so it is copied in
+    /// parts to keep each request short.
     private func copyInParts(
         _ source: RemotePath, etag: String, to target: RemotePath
     ) async throws(FileClientError) {
-        guard let facts = try await self.facts(source) else { throw .nothingThere(source) }
-        guard facts.etag == etag else { throw .changedWhileRead(source) }
-        let plan = PartPlan(sizeBytes: facts.sizeBytes, wanted: Self.copyPartBytes)
-        let ownField = "\(PartPlan.metadataField)"
+        guard let metadata = try await self.metadata(source) else { throw .noSuchObject(source) }
+        guard metadata.etag == etag else { throw .changedWhileRead(source) }
+        let plan = PartPlan(sizeBytes: metadata.sizeBytes, wanted: Self.copyPartBytes)
+        let partSizeHeader = "\(PartPlan.partSizeHeader)"
         let headers =
-            facts.headers.filter { $0.name != ownField }
-            + (facts.contentType.map { [("content-type", $0)] } ?? [])
+            metadata.headers.filter { $0.name != partSizeHeader }
+            + (metadata.contentType.map { [("content-type", $0)] } ?? [])
         let upload = try await self.openUpload(
             of: target, partBytes: plan.partBytes, headers: headers)
         do throws(FileClientError) {
@@ -83,9 +84,9 @@ extension ObjectClient {
                             "bytes=\(range.lowerBound)-\(range.upperBound - 1)"
                         )
                     ]
-                let answer = try await self.expectingSameVersion(of: source, request)
-                guard let tag = answer.document?.first("ETag")?.text else {
-                    throw .malformedAnswer(subject: source.description)
+                let response = try await self.expectingSameVersion(of: source, request)
+                guard let tag = response.document?.first("ETag")?.text else {
+                    throw .malformedResponse(subject: source.description)
                 }
                 parts.append(
                     UploadedPart(
@@ -99,7 +100,7 @@ extension ObjectClient {
         }
     }
 
-    /// Makes an older version of an object the current one.
+    /// Makes a copy of an old version the current one.
     func copy(version: String, of path: RemotePath) async throws(FileClientError) {
         var request = EdgeRequest(.put, path)
         request.headers = [
@@ -125,7 +126,7 @@ extension ObjectClient {
 
     func expectingSameVersion(
         of source: RemotePath, _ request: EdgeRequest
-    ) async throws(FileClientError) -> EdgeAnswer {
+    ) async throws(FileClientError) -> EdgeResponse {
         do throws(FileClientError) { return try await self.edges.fetch(request) } catch {
             if case .refused(let refusal, _) = error, refusal.status == 412 {
                 throw .changedWhileRead(source)

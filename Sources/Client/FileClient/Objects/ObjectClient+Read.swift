@@ -3,14 +3,13 @@ import HTTPTransport
 import Primitives
 
 extension ObjectClient {
-    /// Takes pieces of an object in their order. Returns false to end the read.
+    /// Receives an object's bytes in order. Returns `false` to stop the read.
     typealias PieceSink = ([UInt8], _ offset: UInt64) async throws(FileClientError) -> Bool
 
-    /// Reads a range of one version of an object, with one piece in memory at a time. If an edge
-    /// fails in the middle, the next one continues where it stopped. Does not check the bytes; see
-    /// `ContentCheck`.
+    /// Reads a range of one version, holding one buffer in memory at a time. If an edge fails
+    /// midway, the next one resumes. The bytes are not verified; see `ContentCheck`.
     func read(
-        _ range: Range<UInt64>, of object: ObjectFacts, into sink: PieceSink
+        _ range: Range<UInt64>, of object: ObjectMetadata, into sink: PieceSink
     ) async throws(FileClientError) {
         var attempts = self.edges.attempts()
         var position = range.lowerBound
@@ -28,7 +27,7 @@ extension ObjectClient {
             while position < range.upperBound {
                 let bytes: [UInt8]
                 do throws(HTTPClientError) {
-                    bytes = try await response.read(upTo: TransferBounds.readBytes)
+                    bytes = try await response.read(upTo: TransferLimits.readBytes)
                     if bytes.isEmpty { throw .responseTruncated }
                 } catch {
                     failure = error
@@ -49,17 +48,20 @@ extension ObjectClient {
         guard head.status == .partialContent else { throw .changedWhileRead(path) }
         guard let range = head.headers.first("content-range").flatMap(ContentRange.init),
             case .bytes(let bytes, _) = range, bytes.lowerBound == position
-        else { throw .malformedAnswer(subject: path.description) }
+        else { throw .malformedResponse(subject: path.description) }
     }
 
-    /// Passes an object's bytes to `write` as they arrive. Throws at the end if they do not have
-    /// the object's checksum. Returns false if `write` did.
+    /// Passes an object's bytes to `write` as they arrive.
+    ///
+    /// - Returns: `false` if `write` stopped the transfer by returning `false`.
+    /// - Throws: `.noSuchObject`, `.noSuchVersion` or `.isFolder` at the start; `.corrupted` at the
+    ///   end if the checksum doesn't match.
     package func stream(
         _ path: RemotePath, version: String? = nil, to write: ([UInt8]) async -> Bool
     ) async throws(FileClientError) -> Bool {
-        guard let object = try await self.facts(path, version: version) else {
+        guard let object = try await self.metadata(path, version: version) else {
             if version != nil { throw .noSuchVersion(path) }
-            throw try await self.isFolder(path) ? .isFolder(path) : .nothingThere(path)
+            throw try await self.isFolder(path) ? .isFolder(path) : .noSuchObject(path)
         }
         var check = object.check
         var isTaken = true
@@ -77,10 +79,14 @@ extension ObjectClient {
         return true
     }
 
-    /// For a response, so that the reason of a refusal fits even if the object's limit is smaller.
+    /// The minimum response limit, so that an error body fits even if the caller's limit is
+    /// smaller.
     private static let refusalLimitBytes = 65_536
 
-    /// The whole object; nil if there is none with this key. Throws if it is longer than `limit`.
+    /// Downloads an object into memory, or returns `nil` if the key doesn't exist.
+    ///
+    /// - Throws: `.responseTooLarge` if it exceeds `limit` bytes, or `.corrupted` after repeated
+    ///   checksum mismatches.
     package func bytes(
         of object: RemotePath, limit: Int
     ) async throws(FileClientError) -> [UInt8]? {
@@ -89,21 +95,22 @@ extension ObjectClient {
         var answers = 0
         while true {
             answers += 1
-            let answer = try await self.edges.fetch(
+            let response = try await self.edges.fetch(
                 request, limitBytes: max(limit, Self.refusalLimitBytes))
-            if answer.head.status == .notFound {
-                let refusal = EdgeRefusal(status: .notFound, body: answer.body)
+            if response.head.status == .notFound {
+                let refusal = EdgeRefusal(status: .notFound, body: response.body)
                 guard refusal.code == "NoSuchKey" else {
                     throw .refused(refusal, subject: object.description)
                 }
                 return nil
             }
-            guard answer.body.count <= limit else {
-                throw .answerTooLarge(subject: object.description, limitBytes: limit)
+            guard response.body.count <= limit else {
+                throw .responseTooLarge(subject: object.description, limitBytes: limit)
             }
-            let check = ContentCheck(announcedBy: answer.head.headers).updated(with: answer.body)
-            guard let mismatch = check.mismatch else { return answer.body }
-            guard answers < TransferBounds.maxCorruptedAnswers else {
+            let check = ContentCheck(announcedBy: response.head.headers).updated(
+                with: response.body)
+            guard let mismatch = check.mismatch else { return response.body }
+            guard answers < TransferLimits.maxCorruptResponses else {
                 throw .corrupted(
                     subject: object.description, expected: mismatch.expected,
                     received: mismatch.received)
@@ -111,30 +118,30 @@ extension ObjectClient {
         }
     }
 
-    /// The outcome of reading one response's body.
+    /// The result of reading one response body.
     private enum Reading {
         case complete
         case cut(HTTPClientError)
-        /// The object is no longer the version whose first bytes were read.
+        /// The object has changed since its first bytes were read.
         case outdated
     }
 
-    /// Reads the object into `partial` until it has all bytes and the right checksum. If an edge
-    /// fails in the middle, the next one continues where it stopped.
+    /// Downloads an object into `partial` until it is complete and its checksum matches. If an edge
+    /// fails midway, the next one resumes.
     func fill(
         _ partial: PartialDownload, from object: RemotePath
     ) async throws(FileClientError) {
         var attempts = self.edges.attempts()
-        var corruptedAnswers = 0
+        var corruptResponses = 0
         while true {
             let before = partial.offset
-            let request = Self.request(for: object, goingOnWith: partial)
+            let request = Self.request(for: object, resuming: partial)
             let response = try await self.edges.send(request, &attempts)
             switch try await self.read(response, into: partial) {
             case .complete:
                 guard let mismatch = partial.mismatch else { return }
-                corruptedAnswers += 1
-                guard corruptedAnswers < TransferBounds.maxCorruptedAnswers else {
+                corruptResponses += 1
+                guard corruptResponses < TransferLimits.maxCorruptResponses else {
                     throw .corrupted(
                         subject: object.description, expected: mismatch.expected,
                         received: mismatch.received)
@@ -152,11 +159,11 @@ extension ObjectClient {
     }
 
     private static func request(
-        for object: RemotePath, goingOnWith partial: PartialDownload
+        for object: RemotePath, resuming partial: PartialDownload
     ) -> EdgeRequest {
         var request = EdgeRequest(.get, object)
         request.headers = [Self.checksumMode]
-        // Without a version, the two halves could belong to different versions.
+        // Without an ETag, the two halves could come from different versions.
         if partial.offset > 0, let etag = partial.etag {
             request.headers += [("range", "bytes=\(partial.offset)-"), ("if-match", etag)]
             request.acceptedRefusals = [.preconditionFailed, .rangeNotSatisfiable]
@@ -172,7 +179,7 @@ extension ObjectClient {
         case .ok:
             partial.restart(
                 etag: head.headers.text("etag"), check: ContentCheck(announcedBy: head.headers))
-            partial.isExecutable = ObjectFacts.isExecutable(head.headers)
+            partial.isExecutable = ObjectMetadata.isExecutable(head.headers)
         case .partialContent:
             guard let range = head.headers.first("content-range").flatMap(ContentRange.init),
                 case .bytes(let bytes, _) = range, bytes.lowerBound == partial.offset
@@ -182,17 +189,17 @@ extension ObjectClient {
         var piece: [UInt8] = []
         while true {
             do throws(HTTPClientError) {
-                let room = TransferBounds.pieceBytes - piece.count
-                let bytes = try await response.read(upTo: min(room, TransferBounds.readBytes))
+                let limit = TransferLimits.pieceBytes - piece.count
+                let bytes = try await response.read(upTo: min(limit, TransferLimits.readBytes))
                 piece += bytes
-                if !bytes.isEmpty, piece.count < TransferBounds.pieceBytes { continue }
+                if !bytes.isEmpty, piece.count < TransferLimits.pieceBytes { continue }
             } catch {
-                // The bytes so far are kept, and the next edge continues after them.
+                // Keep the bytes received so far. The next edge resumes after them.
                 if !piece.isEmpty { try await partial.append(piece) }
                 return .cut(error)
             }
             guard !piece.isEmpty else { return .complete }
-            let isLast = piece.count < TransferBounds.pieceBytes
+            let isLast = piece.count < TransferLimits.pieceBytes
             try await partial.append(piece)
             if isLast { return .complete }
             piece.removeAll(keepingCapacity: true)

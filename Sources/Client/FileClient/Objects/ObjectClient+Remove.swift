@@ -6,12 +6,12 @@ import Primitives
 /// An object, or one version of it.
 struct ObjectToRemove: Hashable, Sendable {
     let key: String
-    /// Nil: the current one.
+    /// The version, or `nil` for the current one.
     var version: String?
 }
 
 extension ObjectClient {
-    /// Removes one object, which need not exist, or an empty bucket.
+    /// Removes an object or an empty bucket. Succeeds if the object doesn't exist.
     package func remove(_ path: RemotePath) async throws(FileClientError) {
         guard path.home != .sharedDrive else {
             if let file = try await self.drives.file(at: path) {
@@ -22,7 +22,7 @@ extension ObjectClient {
         _ = try await self.edges.fetch(EdgeRequest(.delete, path))
     }
 
-    /// The same. Throws if the path is a folder.
+    /// Like `remove`, but throws `.isFolder` if the path is a folder.
     package func removeOne(_ path: RemotePath) async throws(FileClientError) {
         if !path.isBucket || path.home == .sharedDrive, try await self.head(path) == nil,
             try await self.isFolder(path)
@@ -32,28 +32,28 @@ extension ObjectClient {
         try await self.remove(path)
     }
 
-    /// Removes an object if it is still the version with this entity tag.
+    /// Removes an object, provided that it still has this ETag.
     func remove(_ path: RemotePath, etag: String) async throws(FileClientError) {
-        // Only what is empty is deleted by the key of a folder.
+        // Deleting a folder's key only ever removes an empty folder.
         guard path.home != .sharedDrive, !path.isFolder else { return try await self.remove(path) }
         var request = EdgeRequest(.delete, path)
         request.headers = [("if-match", etag)]
-        // Another client has removed it already.
+        // Another client may have removed it already.
         request.acceptedRefusals = [.notFound]
         _ = try await self.expectingSameVersion(of: path, request)
     }
 
-    /// A page of a listing has work for every job. S3 accepts a thousand.
+    /// The batch size, chosen so that one listing page keeps every job busy. S3 allows 1,000.
     static let keysPerRequest = 250
 
-    /// Splits objects into as many as one request can remove.
+    /// Splits objects into batches of one request each.
     static func removals(_ objects: [ObjectToRemove]) -> [ArraySlice<ObjectToRemove>] {
         stride(from: 0, to: objects.count, by: Self.keysPerRequest).map {
             objects[$0..<min($0 + Self.keysPerRequest, objects.count)]
         }
     }
 
-    /// Removes objects with one request. Returns why some of them could not be removed.
+    /// Removes objects in one request, and returns an error for each that could not be removed.
     func remove(
         _ objects: ArraySlice<ObjectToRemove>, in bucket: String
     ) async throws(FileClientError) -> [FileClientError] {
@@ -71,14 +71,14 @@ extension ObjectClient {
         let path = RemotePath(bucket: bucket)
         var request = EdgeRequest(.post, path, query: [("delete", "")])
         request.headers = [("content-md5", Base64.encode(MD5.hash(body)))]
-        let answer = try await self.edges.fetch(request, body: body)
-        guard let document = answer.document, document.name == "DeleteResult" else {
-            throw .malformedAnswer(subject: bucket)
+        let response = try await self.edges.fetch(request, body: body)
+        guard let document = response.document, document.name == "DeleteResult" else {
+            throw .malformedResponse(subject: bucket)
         }
         return document.all("Error").map { error in
             .refused(
                 EdgeRefusal(
-                    status: answer.head.status.rawValue, code: error.first("Code")?.text ?? "",
+                    status: response.head.status.rawValue, code: error.first("Code")?.text ?? "",
                     message: error.first("Message")?.text ?? ""),
                 subject: path.with(key: error.first("Key")?.text ?? "").description)
         }

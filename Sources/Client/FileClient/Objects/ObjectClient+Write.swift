@@ -7,13 +7,13 @@ import Primitives
 import Signing
 
 extension ObjectClient {
-    /// Puts a small object from memory. Returns when an edge has confirmed it. After a fault the
-    /// object may have been stored, unless an edge refused it.
+    /// Uploads a small object from memory, and returns once an edge has acknowledged it. After any
+    /// error other than `.refused`, the object may have been stored.
     package func put(bytes: [UInt8], as object: RemotePath) async throws(FileClientError) {
         let hash = SHA256.hash(bytes)
         if object.home == .sharedDrive {
             return try await self.put(
-                toDrive: object, subject: object.description, FileDetails(), hash,
+                toDrive: object, subject: object.description, UploadAttributes(), hash,
                 sizeBytes: UInt64(bytes.count)
             ) { .bytes(bytes) }
         }
@@ -27,14 +27,13 @@ extension ObjectClient {
         try await Self.confirm(response, hash: hash, md5: MD5.hash(bytes), object)
     }
 
-    /// Puts a file by one request.
+    /// Uploads a file in a single request.
     ///
-    /// - Parameters:
-    ///   - path: of the file, for messages.
+    /// - Parameter path: The local path, for error messages.
     func put(
-        _ source: UploadSource, path: String, as object: RemotePath, _ details: FileDetails
+        _ source: UploadSource, path: String, as object: RemotePath, _ details: UploadAttributes
     ) async throws(FileClientError) {
-        // S3 has no place for the executable bit.
+        // The executable bit is sent through the files API.
         if object.home == .sharedDrive || object.home == .ownDrive && details.isExecutable {
             let hash: [UInt8]
             do throws(FileError) { hash = try await source.hash() } catch { throw .file(error) }
@@ -45,9 +44,9 @@ extension ObjectClient {
         var request = EdgeRequest(.put, object)
         request.subject = path
         request.headers = ContentType.headers(for: object) + details.headers
-        // Without TLS the body's hash must be signed, since others could change the body. With TLS
-        // a large file is read only once.
-        if self.edges.isSecure, source.sizeBytes > TransferBounds.readTwiceBytes {
+        // Without TLS, the body's hash must be signed to prevent tampering. With TLS, a large file
+        // is sent unsigned so that it is read only once.
+        if self.edges.isSecure, source.sizeBytes > TransferLimits.readTwiceBytes {
             request.payload = .unsigned
         } else {
             do throws(FileError) { request.payload = .hash(try await source.hash()) } catch {
@@ -66,11 +65,11 @@ extension ObjectClient {
         try await Self.confirm(response, hash: source.sentHash, md5: source.sentMD5, object)
     }
 
-    /// Puts a file into a drive over the files API.
+    /// Uploads a file to a drive through the files API.
     ///
-    /// - Parameter hash: the SHA-256 of the body.
+    /// - Parameter hash: The SHA-256 of the body.
     private func put(
-        toDrive target: RemotePath, subject: String, _ details: FileDetails, _ hash: [UInt8],
+        toDrive target: RemotePath, subject: String, _ details: UploadAttributes, _ hash: [UInt8],
         sizeBytes: UInt64, body: () -> RequestBody
     ) async throws(FileClientError) {
         var path = target
@@ -80,18 +79,18 @@ extension ObjectClient {
         request.subject = subject
         request.headers = ContentType.headers(for: target)
         request.payload = .hash(hash)
-        let answer = try await self.edges.fetch(request, bodyBytes: sizeBytes, body: body)
+        let response = try await self.edges.fetch(request, bodyBytes: sizeBytes, body: body)
         guard (1...ContentCheck.driveBlockBytes).contains(sizeBytes),
-            let stored = JSONValue(answer.body)?["content_hash"]?.text
+            let stored = JSONValue(response.body)?["content_hash"]?.text
         else { return }
         let sent = Hex.encode(SHA256.hash(hash))
         guard sent == stored else {
-            throw .storedDifferently(subject: target.description, sent: sent, stored: stored)
+            throw .uploadChecksumMismatch(subject: target.description, sent: sent, stored: stored)
         }
     }
 
-    /// Compares the checksum of the stored object with that of the file: the SHA-256 if the edge
-    /// states one, otherwise the MD5 in the ETag.
+    /// Compares the stored object's checksum with the file's: the SHA-256 if the edge returns one,
+    /// and otherwise the MD5 in the ETag.
     private static func confirm(
         _ response: HTTPClientResponse, hash: [UInt8]?, md5: [UInt8]?, _ object: RemotePath
     ) async throws(FileClientError) {
@@ -100,15 +99,15 @@ extension ObjectClient {
         let storedMD5 = headers.text("etag").flatMap(ContentCheck.md5(inETag:))
         let pairs = [(hash, stored), (stored == nil ? md5 : nil, storedMD5)]
         for case (let sent?, let stored?) in pairs where Hex.encode(sent) != stored {
-            throw .storedDifferently(
+            throw .uploadChecksumMismatch(
                 subject: object.description, sent: Hex.encode(sent), stored: stored)
         }
-        await EdgeClient.readAway(response)
+        await EdgeClient.drain(response)
     }
 
-    /// Opens an upload whose parts state their SHA-256.
+    /// Starts a multipart upload with SHA-256 checksums for its parts.
     ///
-    /// - Parameter headers: of the object, besides the size of its parts.
+    /// - Parameter headers: The object's headers. The part size is added to them.
     func openUpload(
         of object: RemotePath, partBytes: UInt64, headers: [(name: String, value: String)] = []
     ) async throws(FileClientError) -> MultipartUpload {
@@ -116,15 +115,15 @@ extension ObjectClient {
         request.headers =
             ContentType.headers(for: object) + headers + [
                 ("x-amz-checksum-algorithm", "SHA256"),
-                ("\(PartPlan.metadataField)", "\(partBytes)"),
+                ("\(PartPlan.partSizeHeader)", "\(partBytes)"),
             ]
-        let answer = try await self.edges.fetch(request)
-        guard let id = answer.document?.first("UploadId")?.text, !id.isEmpty
-        else { throw .malformedAnswer(subject: object.description) }
+        let response = try await self.edges.fetch(request)
+        guard let id = response.document?.first("UploadId")?.text, !id.isEmpty
+        else { throw .malformedResponse(subject: object.description) }
         return self.upload(id, of: object)
     }
 
-    /// An upload that was opened before.
+    /// Returns a handle for an existing upload.
     func upload(_ id: String, of object: RemotePath) -> MultipartUpload {
         MultipartUpload(id: id, object: object, edges: self.edges)
     }

@@ -2,15 +2,15 @@ import Formats
 import HTTPSyntax
 import Primitives
 
-/// Reads and changes buckets and objects over S3. Transfers of files use the protocol only through
-/// this type and `MultipartUpload`.
+/// An S3 client for buckets and objects. File transfers use S3 only through this type and
+/// `MultipartUpload`.
 package struct ObjectClient: Sendable {
     let edges: EdgeClient
 
-    /// Asks an edge for the checksums besides the entity tag.
+    /// The header that requests checksums in addition to the ETag.
     static let checksumMode = (name: "x-amz-checksum-mode", value: "ENABLED")
 
-    /// For paths that S3 does not reach.
+    /// The client for paths that are not reachable over S3.
     var drives: DriveClient { DriveClient(edges: self.edges) }
 
     static func query(of version: String?) -> [(String, String)] {
@@ -19,31 +19,31 @@ package struct ObjectClient: Sendable {
 
     // MARK: - Buckets
 
-    /// All buckets that the access key may see.
+    /// Returns all buckets that the caller can see.
     package func buckets() async throws(FileClientError) -> [ListedBucket] {
-        let answer = try await self.edges.fetch(.buckets)
-        guard let document = answer.document, document.name == "ListAllMyBucketsResult"
-        else { throw .malformedAnswer(subject: EdgeRequest.buckets.subject) }
+        let response = try await self.edges.fetch(.buckets)
+        guard let document = response.document, document.name == "ListAllMyBucketsResult"
+        else { throw .malformedResponse(subject: EdgeRequest.buckets.subject) }
         return (document.first("Buckets")?.all("Bucket") ?? []).map {
             ListedBucket(
                 name: $0.first("Name")?.text ?? "", created: $0.first("CreationDate")?.text ?? "")
         }
     }
 
-    /// Creates the bucket of a path if it does not exist. Drives exist.
+    /// Creates the path's bucket if it doesn't exist. Does nothing for a drive.
     package func ensureBucket(of path: RemotePath) async throws(FileClientError) {
         if path.home == .bucket { try await self.ensureBucket(path.bucket) }
     }
 
-    /// Creates the bucket if it does not exist. Returns whether it did so. If the access key may
-    /// not see the bucket, the first write fails.
+    /// Creates the bucket if it doesn't exist, and returns whether it did. A lack of access is not
+    /// detected here, but by the first write.
     @discardableResult
     package func ensureBucket(_ bucket: String) async throws(FileClientError) -> Bool {
         let path = RemotePath(bucket: bucket)
         var look = EdgeRequest(.head, path)
         look.acceptedRefusals = [.notFound, .forbidden]
         guard try await self.edges.fetch(look).head.status == .notFound else { return false }
-        // Another client may create it at the same time, which is fine if we may write to it.
+        // Another client may create it concurrently, which is fine if we have access to it.
         var make = EdgeRequest(.put, path)
         make.acceptedRefusals = [.conflict]
         let status = try await self.edges.fetch(make).head.status
@@ -54,12 +54,13 @@ package struct ObjectClient: Sendable {
 
     // MARK: - Listings and properties
 
-    /// One page of the keys that begin with `path.key`, in order.
+    /// Returns one page of the keys that start with `path.key`.
     ///
     /// - Parameters:
-    ///   - delimiter: keys that continue after it are listed as one common prefix.
-    ///   - token: `next` of the previous page; nil for the first.
-    ///   - needsHashes: whether files of drives need their content hashes. Then they may come in another order.
+    ///   - delimiter: Keys that contain it after the prefix are grouped into common prefixes.
+    ///   - token: The previous page's `next`, or `nil` for the first page.
+    ///   - needsHashes: Whether to include the content hashes of files in drives. The keys may then
+    ///     be unsorted.
     package func list(
         _ path: RemotePath, delimiter: String? = nil, after token: String? = nil,
         needsHashes: Bool = false
@@ -70,20 +71,20 @@ package struct ObjectClient: Sendable {
         }
         var query = [
             ("list-type", "2"), ("encoding-type", "url"),
-            ("max-keys", "\(TransferBounds.pageKeys)"), ("prefix", path.key),
+            ("max-keys", "\(TransferLimits.pageKeys)"), ("prefix", path.key),
         ]
         if let delimiter { query.append(("delimiter", delimiter)) }
         if let token { query.append(("continuation-token", token)) }
         var request = EdgeRequest(.get, path.with(key: ""), query: query)
         request.subject = path.description
-        let answer = try await self.edges.fetch(request)
-        guard let document = answer.document, let page = ListingPage(document),
+        let response = try await self.edges.fetch(request)
+        guard let document = response.document, let page = ListingPage(document),
             page.next == nil || page.next != token
-        else { throw .malformedAnswer(subject: path.description) }
+        else { throw .malformedResponse(subject: path.description) }
         return page
     }
 
-    /// Whether there are objects in a folder of that name.
+    /// Returns whether the path is a folder, which in a bucket means a prefix with objects.
     package func isFolder(_ path: RemotePath) async throws(FileClientError) -> Bool {
         guard path.home != .sharedDrive else {
             return try await self.drives.file(at: path)?.isFolder ?? false
@@ -91,48 +92,51 @@ package struct ObjectClient: Sendable {
         return try await !self.list(path.with(key: path.folderPrefix)).objects.isEmpty
     }
 
-    /// The object with exactly this key; nil if there is none, or if the access key may not read
-    /// it. Responses to HEAD have no reason; the next request returns it.
-    func head(_ path: RemotePath) async throws(FileClientError) -> ListedObject? {
+    /// Returns the object with exactly this key, or `nil` if it is missing or access is denied. A
+    /// HEAD response has no error body, so the next request reports the reason.
+    func head(_ path: RemotePath) async throws(FileClientError) -> RemoteObject? {
         var request = EdgeRequest(.head, path)
-        // The files API answers with a conflict for a folder.
+        // The files API responds with 409 for a folder.
         request.acceptedRefusals = [.notFound, .forbidden, .conflict]
         let head = try await self.edges.fetch(request).head
         guard head.status.isSuccess else { return nil }
-        guard let size = head.statedLength else {
-            throw .malformedAnswer(subject: path.description)
+        guard let size = head.contentLength else {
+            throw .malformedResponse(subject: path.description)
         }
-        return ListedObject(
+        return RemoteObject(
             key: path.key, sizeBytes: size, lastModified: head.headers.text("last-modified") ?? "",
             etag: head.headers.text("etag") ?? "")
     }
 
-    /// The properties of the object with exactly this key; nil if there is none.
+    /// Returns the metadata of the object with exactly this key, or `nil` if it doesn't exist.
     ///
-    /// - Parameter version: nil: the current one.
-    package func facts(
+    /// - Parameter version: The version, or `nil` for the current one.
+    package func metadata(
         _ path: RemotePath, version: String? = nil
-    ) async throws(FileClientError) -> ObjectFacts? {
+    ) async throws(FileClientError) -> ObjectMetadata? {
         var request = EdgeRequest(.head, path, query: Self.query(of: version))
         request.headers = [Self.checksumMode]
         request.acceptedRefusals = [.notFound, .conflict]
         let head = try await self.edges.fetch(request).head
         guard head.status.isSuccess else { return nil }
-        guard var facts = ObjectFacts(path, version: version, head) else {
-            throw .malformedAnswer(subject: path.description)
+        guard var metadata = ObjectMetadata(path, version: version, head) else {
+            throw .malformedResponse(subject: path.description)
         }
-        // A file that came in chunks has no SHA-256 of the whole, but the hash that drives keep.
-        if facts.check.isNone, path.home != .bucket, version == nil,
-            let file = try await self.drives.file(at: path), file.sizeBytes == facts.sizeBytes,
+        // A file that was uploaded in chunks has no overall SHA-256, but has a content hash.
+        if metadata.check.isNone, path.home != .bucket, version == nil,
+            let file = try await self.drives.file(at: path), file.sizeBytes == metadata.sizeBytes,
             let hash = file.contentHash, let check = ContentCheck(hash, sizeBytes: file.sizeBytes)
         {
-            facts.check = check
+            metadata.check = check
         }
-        return facts
+        return metadata
     }
 
-    /// Counts the objects in each folder below `path`, to a depth, and in all of them. Passes each
-    /// folder to `show` as soon as it is counted, and the total last. Ends if `show` returns false.
+    /// Totals the objects in each folder below `path`, down to `depth` levels. Passes each folder
+    /// to `show` as soon as it is complete, and the grand total last. Stops if `show` returns
+    /// `false`.
+    ///
+    /// - Throws: `.noSuchObject` if nothing matches and `path` is not a bucket.
     package func usage(
         of path: RemotePath, depth: Int, show: (Usage) -> Bool
     ) async throws(FileClientError) {
@@ -152,7 +156,7 @@ package struct ObjectClient: Sendable {
             }
         } while token != nil
         if !foundAny, !path.isBucket {
-            guard let object = try await self.head(path) else { throw .nothingThere(path) }
+            guard let object = try await self.head(path) else { throw .noSuchObject(path) }
             _ = show(Usage(name: object.key, objects: 1, sizeBytes: object.sizeBytes))
             return
         }

@@ -2,7 +2,7 @@ import Primitives
 
 /// The number and size of the objects in a folder or bucket.
 package struct Usage: Equatable, Sendable {
-    /// Ends in `/`, but for a bucket.
+    /// The folder's name with a trailing slash, or the bucket's name.
     package let name: String
     package internal(set) var objects: Int
     package internal(set) var sizeBytes: UInt64
@@ -14,25 +14,27 @@ package struct Usage: Equatable, Sendable {
     }
 }
 
-/// Adds up the objects of a listing by folder. Its memory grows only with the depth, because a
-/// listing is sorted and the objects of a folder follow each other.
+/// Totals a listing by folder. Memory use grows only with the depth, because the objects of a
+/// folder are contiguous in a listing.
 package struct UsageCount: Sendable {
     private let depth: Int
     private let prefix: String
-    /// The folder itself, and the folders in it that contain the last key, outermost first.
+    /// The root and the folders that contain the last key, outermost first.
     private var open: [Usage]
 
+    /// Creates an empty count.
+    ///
     /// - Parameters:
-    ///   - name: of the whole.
-    ///   - prefix: of all keys: a folder's name with its slash, or empty.
-    ///   - depth: how many levels of folders below it are returned.
+    ///   - name: The name of the grand total.
+    ///   - prefix: The prefix of all keys: a folder with its trailing slash, or empty.
+    ///   - depth: The number of folder levels to report.
     package init(_ name: String, prefix: String, depth: Int) {
         self.depth = depth
         self.prefix = prefix
         self.open = [Usage(name: name)]
     }
 
-    /// Counts the next object. Returns the folders that are complete now, innermost first.
+    /// Counts the next object, and returns the folders that are now complete, innermost first.
     package mutating func add(key: String, sizeBytes: UInt64) -> [Usage] {
         let folders = self.folders(of: key)
         var common = 0
@@ -46,7 +48,7 @@ package struct UsageCount: Sendable {
         return complete
     }
 
-    /// Returns the remaining folders, and the whole last.
+    /// Returns the remaining folders, followed by the grand total.
     package mutating func finish() -> [Usage] { self.close(downTo: 0) }
 
     private mutating func close(downTo count: Int) -> [Usage] {

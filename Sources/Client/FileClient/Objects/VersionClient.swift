@@ -2,16 +2,17 @@ import Formats
 import HTTPSyntax
 import Primitives
 
-/// Older versions of objects, which a bucket keeps if it is asked to.
+/// Configures versioning, and lists, restores and removes the versions in a bucket.
 package struct VersionClient: Sendable {
     let objects: ObjectClient
 
     private var edges: EdgeClient { self.objects.edges }
 
-    /// Keeps older versions of the bucket's objects from now on.
+    /// Enables versioning.
     ///
-    /// - Parameter days: how long to keep them; nil: permanently. Applies to existing versions too.
-    package func keep(
+    /// - Parameter days: How long to retain noncurrent versions, including existing ones, or `nil`
+    ///   to keep them forever.
+    package func enable(
         in bucket: RemotePath, days: Int?
     ) async throws(FileClientError) {
         if let days {
@@ -32,7 +33,7 @@ package struct VersionClient: Sendable {
         try await self.setVersioning("Enabled", of: bucket)
     }
 
-    /// Stops keeping older versions. Existing ones stay.
+    /// Suspends versioning. Existing versions are kept.
     package func suspend(in bucket: RemotePath) async throws(FileClientError) {
         try await self.setVersioning("Suspended", of: bucket)
     }
@@ -47,35 +48,36 @@ package struct VersionClient: Sendable {
     }
 
     private func keepsVersions(_ bucket: RemotePath) async throws(FileClientError) -> Bool {
-        let answer = try await self.edges.fetch(
+        let response = try await self.edges.fetch(
             EdgeRequest(.get, bucket, query: [("versioning", "")]))
-        return answer.document?.first("Status")?.text == "Enabled"
+        return response.document?.first("Status")?.text == "Enabled"
     }
 
-    /// One page of the versions of all keys that begin with `path.key`.
+    /// Returns one page of the versions of all keys that start with `path.key`.
     package func list(
-        _ path: RemotePath, after place: VersionListingPage.Place? = nil
+        _ path: RemotePath, after cursor: VersionListingPage.Cursor? = nil
     ) async throws(FileClientError) -> VersionListingPage {
         var query = [
             ("versions", ""), ("encoding-type", "url"),
-            ("max-keys", "\(TransferBounds.pageKeys)"), ("prefix", path.key),
+            ("max-keys", "\(TransferLimits.pageKeys)"), ("prefix", path.key),
         ]
-        if let place {
-            query += [("key-marker", place.key), ("version-id-marker", place.version)]
+        if let cursor {
+            query += [("key-marker", cursor.key), ("version-id-marker", cursor.version)]
         }
         var request = EdgeRequest(.get, path.with(key: ""), query: query)
         request.subject = path.description
-        let answer = try await self.edges.fetch(request)
-        guard let document = answer.document, let page = VersionListingPage(document),
-            page.next == nil || page.next != place
-        else { throw .malformedAnswer(subject: path.description) }
+        let response = try await self.edges.fetch(request)
+        guard let document = response.document, let page = VersionListingPage(document),
+            page.next == nil || page.next != cursor
+        else { throw .malformedResponse(subject: path.description) }
         return page
     }
 
-    /// Makes an older version of an object the current one, by a copy. The present version is kept.
+    /// Restores an old version by copying it. The current version is kept.
     ///
-    /// - Parameter version: nil: the latest one, if a delete marker hides it.
-    /// - Returns: the version that was restored.
+    /// - Parameter version: The version, or `nil` to undelete the latest one.
+    /// - Returns: The version that was restored.
+    /// - Throws: `.versioningDisabled`; without a version, `.noVersionToRestore` or `.notDeleted`.
     package func restore(
         _ path: RemotePath, version: String?
     ) async throws(FileClientError) -> String {
@@ -83,46 +85,51 @@ package struct VersionClient: Sendable {
         if let version {
             chosen = version
         } else {
-            guard let latest = try await self.latestKept(path) else { throw .nothingKept(path) }
+            guard let latest = try await self.latestKept(path) else {
+                throw .noVersionToRestore(path)
+            }
             guard !latest.isLatest else { throw .notDeleted(path) }
             chosen = latest.version
         }
-        // Otherwise the copy would replace the present version.
-        guard try await self.keepsVersions(path.with(key: "")) else { throw .keepsNoVersions(path) }
+        // Without versioning, the copy would overwrite the current version.
+        guard try await self.keepsVersions(path.with(key: "")) else {
+            throw .versioningDisabled(path)
+        }
         try await self.objects.copy(version: chosen, of: path)
         return chosen
     }
 
     private func latestKept(
         _ path: RemotePath
-    ) async throws(FileClientError) -> ListedVersion? {
-        var place: VersionListingPage.Place?
+    ) async throws(FileClientError) -> RemoteVersion? {
+        var cursor: VersionListingPage.Cursor?
         repeat {
-            let page = try await self.list(path, after: place)
+            let page = try await self.list(path, after: cursor)
             for version in page.versions {
-                // Other keys with this prefix come after this one.
+                // Longer keys with this prefix sort after this key.
                 guard version.key.utf8.elementsEqual(path.key.utf8) else { return nil }
                 if !version.isDeleted { return version }
             }
-            place = page.next
-        } while place != nil
+            cursor = page.next
+        } while cursor != nil
         return nil
     }
 
-    /// Removes every version of the object with the key `path.key` and of all objects in the folder
-    /// of that name, permanently. For a bucket alone, removes all versions and then the bucket.
-    /// Removes the latest version last; otherwise an older one would become current. Ends if one
-    /// cannot be removed.
+    /// Permanently removes all versions of the object `path.key` and of every object in the folder
+    /// of that name. If `path` is a bucket, also removes the bucket.
+    ///
+    /// A key's latest version is removed last, so that an older one never becomes current. Stops
+    /// after a version that can't be removed.
     package func remove(
         _ path: RemotePath, progress: TransferProgress,
         report: @escaping @Sendable (TransferEvent) -> Void
     ) async throws(FileClientError) {
-        var place: VersionListingPage.Place?
+        var cursor: VersionListingPage.Cursor?
         var latest: ObjectToRemove?
         let failedBefore = progress.counts.filesFailed
         repeat {
-            let page = try await self.list(path, after: place)
-            place = page.next
+            let page = try await self.list(path, after: cursor)
+            cursor = page.next
             var older: [ObjectToRemove] = []
             var whole: [ObjectToRemove] = []
             for version in page.versions
@@ -137,14 +144,14 @@ package struct VersionClient: Sendable {
                 if let latest { whole.append(latest) }
                 latest = object
             }
-            if place == nil, let latest { whole.append(latest) }
+            if cursor == nil, let latest { whole.append(latest) }
             progress.found(files: older.count + whole.count, bytes: 0)
-            if place == nil { progress.foundAll() }
+            if cursor == nil { progress.foundAll() }
             for objects in [older, whole] {
                 try await self.remove(objects, in: path.bucket, progress: progress, report: report)
                 guard progress.counts.filesFailed == failedBefore else { return }
             }
-        } while place != nil
+        } while cursor != nil
         if path.isBucket { try await self.objects.remove(path) }
     }
 

@@ -1,13 +1,13 @@
 import Formats
 
-/// A version of an object, or a delete marker, as a listing has it.
-package struct ListedVersion: Hashable, Sendable {
+/// A version or a delete marker in a listing.
+package struct RemoteVersion: Hashable, Sendable {
     package let key: String
     package let version: String
     package let isLatest: Bool
     package let isDeleted: Bool
     package let sizeBytes: UInt64
-    /// As the edge wrote it: `2026-01-31T12:00:00.000Z`.
+    /// The time as formatted by the edge: `2026-01-31T12:00:00.000Z`.
     package let lastModified: String
 
     package init(
@@ -23,16 +23,16 @@ package struct ListedVersion: Hashable, Sendable {
     }
 }
 
-/// One page of all versions in a bucket (S3's ListObjectVersions): by key, the latest first.
+/// One page of a bucket's versions (S3's ListObjectVersions), sorted by key and then newest first.
 package struct VersionListingPage: Equatable, Sendable {
-    package struct Place: Equatable, Sendable {
+    package struct Cursor: Equatable, Sendable {
         let key: String
         let version: String
     }
 
-    package private(set) var versions: [ListedVersion] = []
-    /// The beginning of the next page; nil on the last.
-    package private(set) var next: Place?
+    package private(set) var versions: [RemoteVersion] = []
+    /// The position of the next page, or `nil` on the last page.
+    package private(set) var next: Cursor?
 
     package init?(_ document: XMLElement) {
         guard document.name == "ListVersionsResult" else { return nil }
@@ -42,7 +42,7 @@ package struct VersionListingPage: Equatable, Sendable {
                 let version = entry.first("VersionId")?.text
             else { return nil }
             self.versions.append(
-                ListedVersion(
+                RemoteVersion(
                     key: key, version: version, isLatest: entry.first("IsLatest")?.text == "true",
                     isDeleted: entry.name == "DeleteMarker",
                     sizeBytes: entry.first("Size").flatMap { UInt64($0.text) } ?? 0,
@@ -52,6 +52,6 @@ package struct VersionListingPage: Equatable, Sendable {
         guard let key = ListingPage.decode(document.first("NextKeyMarker"), isEncoded),
             let version = document.first("NextVersionIdMarker")?.text
         else { return nil }
-        self.next = Place(key: key, version: version)
+        self.next = Cursor(key: key, version: version)
     }
 }

@@ -2,7 +2,7 @@ import HTTPTransport
 import IORuntime
 import Primitives
 
-/// The address of an edge: `http://host:port`, `https://host:port`, or `host:port` for clear text.
+/// The address of an edge: `http://host:port`, `https://host:port`, or `host:port` for HTTP.
 package struct EdgeAddress: Hashable, Sendable, CustomStringConvertible {
     package let isSecure: Bool
     package let address: SocketAddress
@@ -12,7 +12,8 @@ package struct EdgeAddress: Hashable, Sendable, CustomStringConvertible {
         self.isSecure = isSecure
     }
 
-    /// Nil if the text has more than an origin: a path, a query or a user's name would be ignored.
+    /// Parses an origin. Returns `nil` if it has a path, query or user name, which would be
+    /// ignored.
     package init?(_ text: some StringProtocol) {
         var rest = Substring(text)
         var isSecure = false
@@ -47,8 +48,7 @@ package struct EdgeAddress: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// The value of the Host field, which signatures cover: without the port that the scheme
-    /// implies.
+    /// The value of the Host header, which is signed. It omits the scheme's default port.
     package var host: String {
         let standard: UInt16 = self.isSecure ? 443 : 80
         guard self.address.port == standard else { return self.address.description }

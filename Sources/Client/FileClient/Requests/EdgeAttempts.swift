@@ -1,19 +1,19 @@
 import Primitives
 
-/// The attempts at one idempotent request: the next edge, the pause before it, and when to give up.
-/// A round tries every usable edge once, without a pause. The pause between rounds grows.
+/// The retry state of one idempotent request. Each round tries every usable edge once, without
+/// pausing, and the pause between rounds grows exponentially.
 package struct EdgeAttempts: Sendable {
     package struct Limits: Equatable, Sendable {
-        /// Rounds after which the request is given up.
+        /// The number of rounds after which the request fails.
         package var maxRounds = 16
-        /// Rounds that are always tried, however long they take.
+        /// The number of rounds that are always tried, however long they take.
         package var minRounds = 2
-        /// Since the first failure. It has no effect before `minRounds` are done.
+        /// How long to keep retrying after the first failure, once `minRounds` are done.
         package var window: Duration = .seconds(60)
         package var firstPause: Duration = .milliseconds(100)
-        package var longestPause: Duration = .seconds(2)
-        /// An edge that asks for a longer pause is tried after this one.
-        package var longestRetryAfter: Duration = .seconds(10)
+        package var maxPause: Duration = .seconds(2)
+        /// The cap on an edge's `Retry-After`.
+        package var maxRetryAfter: Duration = .seconds(10)
 
         package init() {}
     }
@@ -24,30 +24,31 @@ package struct EdgeAttempts: Sendable {
     }
 
     private let limits: Limits
-    /// The position in the list of the edge that is being tried.
+    /// The index of the edge being tried.
     package private(set) var edge: Int
     package private(set) var attemptCount = 1
-    /// Edges that fail permanently.
+    /// The edges that failed permanently.
     private var isExcluded: [Bool]
     private var hasFailedInRound: [Bool]
     private var completedRounds = 0
     private var firstFailure: Instant?
-    /// The shortest pause that an edge asked for in this round.
+    /// The shortest `Retry-After` received in this round.
     private var retryAfter: Duration?
-    /// The last failure with a reason, which explains more than that other edges cannot be reached.
-    var lastExplained: EdgeTrouble?
+    /// The last failure that came with a reason, which is more useful to report than a later
+    /// connection failure.
+    var lastExplained: FailedAttempt?
 
     package init(edgeCount: Int, first: Int, limits: Limits = Limits()) {
-        invariant(edgeCount > 0, "a client knows an edge")
+        invariant(edgeCount > 0, "a client has at least one edge")
         self.limits = limits
         self.edge = first % edgeCount
         self.isExcluded = Array(repeating: false, count: edgeCount)
         self.hasFailedInRound = self.isExcluded
     }
 
-    /// Decides what to do after a failed attempt.
+    /// Records a failed attempt and returns what to do next.
     ///
-    /// - Parameter jitter: any number; spreads the pauses of many clients over half their length.
+    /// - Parameter jitter: A random number, which shortens the pause by up to half.
     package mutating func failed(
         _ failure: EdgeFailure, at now: Instant, jitter: UInt64
     ) -> Step {
@@ -58,7 +59,7 @@ package struct EdgeAttempts: Sendable {
         switch failure {
         case .untrusted: self.isExcluded[self.edge] = true
         case .overloaded(let rest?):
-            let rest = min(max(rest, .zero), self.limits.longestRetryAfter)
+            let rest = min(max(rest, .zero), self.limits.maxRetryAfter)
             self.retryAfter = min(rest, self.retryAfter ?? rest)
         case .unreachable, .broken, .timedOut, .overloaded(nil), .failed, .corrupted: break
         }
@@ -69,7 +70,7 @@ package struct EdgeAttempts: Sendable {
         return self.beginRound(since: since, now: now, jitter: jitter)
     }
 
-    /// Part of the work is done and will not be repeated, so the rounds start again.
+    /// Resets the retry budget, because the transfer has made progress that won't be repeated.
     package mutating func progressed() {
         self.completedRounds = 0
         self.firstFailure = nil
@@ -83,8 +84,8 @@ package struct EdgeAttempts: Sendable {
             let next = self.next(where: { !self.isExcluded[$0] })
         else { return .giveUp }
         var pause = self.limits.firstPause
-        for _ in 1..<self.completedRounds where pause < self.limits.longestPause { pause *= 2 }
-        pause = min(pause, self.limits.longestPause)
+        for _ in 1..<self.completedRounds where pause < self.limits.maxPause { pause *= 2 }
+        pause = min(pause, self.limits.maxPause)
         pause = pause / 2 + pause / 2 * Int(jitter % 1024) / 1024
         pause = max(pause, self.retryAfter ?? .zero)
         if self.completedRounds >= self.limits.minRounds,
@@ -98,38 +99,38 @@ package struct EdgeAttempts: Sendable {
         return .again(edge: next, after: pause)
     }
 
-    /// The next usable edge after the one that failed, which comes last.
+    /// Returns the next usable edge in cyclic order, considering the current one last.
     private func next(where isUsable: (Int) -> Bool) -> Int? {
         let count = self.isExcluded.count
         return (1...count).map { (self.edge + $0) % count }.first(where: isUsable)
     }
 }
 
-/// The edge that a new request tries first: each in turn, except for those that have just failed.
-package struct EdgeTurns: Sendable {
-    /// How long an edge that failed receives no new request, if there are others.
-    package static let restAfterFailure: Duration = .seconds(5)
+/// Chooses the first edge for each new request: round-robin, skipping those that just failed.
+package struct EdgeRotation: Sendable {
+    /// How long a failed edge is skipped, if others are available.
+    package static let cooldown: Duration = .seconds(5)
 
     private var turn: Int
-    private var restsUntil: [Instant?]
+    private var cooldownEnds: [Instant?]
 
     package init(edgeCount: Int, first: Int) {
-        invariant(edgeCount > 0, "a client knows an edge")
+        invariant(edgeCount > 0, "a client has at least one edge")
         self.turn = first % edgeCount
-        self.restsUntil = Array(repeating: nil, count: edgeCount)
+        self.cooldownEnds = Array(repeating: nil, count: edgeCount)
     }
 
     package mutating func next(at now: Instant) -> Int {
-        let count = self.restsUntil.count
+        let count = self.cooldownEnds.count
         let order = (0..<count).map { (self.turn + $0) % count }
-        let edge = order.first { self.restsUntil[$0].map { $0 <= now } ?? true } ?? self.turn
+        let edge = order.first { self.cooldownEnds[$0].map { $0 <= now } ?? true } ?? self.turn
         self.turn = (edge + 1) % count
         return edge
     }
 
     package mutating func failed(_ edge: Int, at now: Instant) {
-        self.restsUntil[edge] = now + Self.restAfterFailure
+        self.cooldownEnds[edge] = now + Self.cooldown
     }
 
-    package mutating func answered(_ edge: Int) { self.restsUntil[edge] = nil }
+    package mutating func answered(_ edge: Int) { self.cooldownEnds[edge] = nil }
 }

@@ -7,13 +7,13 @@ import Primitives
 import Signing
 import Synchronization
 
-/// A response that was read to its end.
-struct EdgeAnswer {
+/// A response with its complete body.
+struct EdgeResponse {
     let head: ResponseHead
     let body: [UInt8]
     let edge: EdgeAddress
 
-    /// The XML document in the body; nil if there is none.
+    /// The body parsed as XML, or `nil` if it isn't XML.
     var document: XMLElement? { Self.document(self.body) }
 
     static func document(_ body: [UInt8]) -> XMLElement? {
@@ -21,74 +21,71 @@ struct EdgeAnswer {
     }
 }
 
-/// Sends requests to any edge. If one edge fails, it uses the next, until an edge accepts or
-/// refuses the request, or until every attempt has failed. It can repeat every request.
-///
-/// Only tasks of one loop may use a client.
+/// Sends idempotent requests, failing over between edges until one accepts or refuses the request
+/// or the retries are exhausted. It must be used from a single event loop.
 final class EdgeClient: Sendable {
     private let edges: [EdgeAddress]
     private let limits: EdgeAttempts.Limits
-    private let waits: @Sendable (EdgeTrouble) -> Void
+    private let onRetry: @Sendable (FailedAttempt) -> Void
     let askForSecret: @Sendable (_ prompt: String) async -> String?
     private let signer: RequestSigner
     private let environment: any Environment
     private let loop: any EventLoop
     private let http: HTTPClient
-    private let turns: Mutex<EdgeTurns>
-    /// Spreads pauses. No secret depends on it.
+    private let turns: Mutex<EdgeRotation>
+    /// The source of retry jitter. It is not cryptographically secure.
     private let jitter: Mutex<SeededGenerator>
 
-    /// The outcome of one attempt.
+    /// The result of one attempt.
     private enum Attempt {
         case answered(HTTPClientResponse)
         case failed(EdgeFailure, EdgeRefusal?)
     }
 
-    /// `security` is for edges with `https://`; without it they are refused.
+    /// Creates a client. `security` is required for `https://` edges.
     init(
         _ environment: any Environment, loop: any EventLoop, options: FileClientOptions,
         signer: RequestSigner, security: (any ChannelSecurity)?
     ) {
-        invariant(!options.edges.isEmpty, "a client knows an edge")
+        invariant(!options.edges.isEmpty, "a client has at least one edge")
         self.edges = options.edges
         self.limits = options.attempts
-        self.waits = options.waits
+        self.onRetry = options.onRetry
         self.askForSecret = options.askForSecret
         self.signer = signer
         self.environment = environment
         self.loop = loop
         var settings = HTTPClientSettings()
-        settings.minBytesPerSecond = TransferBounds.minBytesPerSecond
+        settings.minBytesPerSecond = TransferLimits.minBytesPerSecond
         self.http = HTTPClient(environment, loop: loop, security: security, settings: settings)
         let seed = environment.randomBytes(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
         var generator = SeededGenerator(seed: seed)
-        // Many clients start at the same moment and send one request; they must not all use the
-        // first edge.
+        // Start at a random edge, so that many short-lived clients don't all use the first.
         let first = Int(generator.next() % UInt64(options.edges.count))
-        self.turns = Mutex(EdgeTurns(edgeCount: options.edges.count, first: first))
+        self.turns = Mutex(EdgeRotation(edgeCount: options.edges.count, first: first))
         self.jitter = Mutex(generator)
     }
 
-    /// Closes the connections that are not in use.
+    /// Closes idle connections.
     func close() { self.http.closeUnused() }
 
-    /// Whether others on the network can change no request.
+    /// Whether all edges use TLS.
     var isSecure: Bool { self.edges.allSatisfy(\.isSecure) }
 
-    /// The attempts at a new request, beginning with the next edge in turn.
+    /// Returns the retry state for a new request, starting at the next edge in the rotation.
     func attempts() -> EdgeAttempts {
         let now = self.loop.now
         let first = self.turns.withLock { $0.next(at: now) }
         return EdgeAttempts(edgeCount: self.edges.count, first: first, limits: self.limits)
     }
 
-    /// Sends a request and reads the whole response. Throws if it is longer than `limitBytes`.
+    /// Sends a request with a small signed body, and reads the whole response.
     ///
-    /// - Parameter body: small, and covered by the signature.
+    /// - Throws: `.responseTooLarge` if the response exceeds `limitBytes`.
     func fetch(
         _ request: EdgeRequest, body: [UInt8] = [],
-        limitBytes: Int = TransferBounds.smallAnswerBytes
-    ) async throws(FileClientError) -> EdgeAnswer {
+        limitBytes: Int = TransferLimits.maxResponseBytes
+    ) async throws(FileClientError) -> EdgeResponse {
         var request = request
         if !body.isEmpty { request.payload = .hash(SHA256.hash(body)) }
         return try await self.fetch(
@@ -96,18 +93,19 @@ final class EdgeClient: Sendable {
         ) { body.isEmpty ? .none : .bytes(body) }
     }
 
-    /// The same with a large body, which is made for each attempt.
+    /// Sends a request with a large body, which `body` recreates for each attempt, and reads the
+    /// whole response.
     func fetch(
         _ request: EdgeRequest, bodyBytes: UInt64,
-        limitBytes: Int = TransferBounds.smallAnswerBytes, body: () -> RequestBody
-    ) async throws(FileClientError) -> EdgeAnswer {
+        limitBytes: Int = TransferLimits.maxResponseBytes, body: () -> RequestBody
+    ) async throws(FileClientError) -> EdgeResponse {
         var attempts = self.attempts()
         while true {
             let response = try await self.send(
                 request, &attempts, bodyBytes: bodyBytes, body: body)
             do throws(HTTPClientError) {
                 let body = try await response.collect(limit: limitBytes)
-                return EdgeAnswer(
+                return EdgeResponse(
                     head: response.head, body: body, edge: self.edges[attempts.edge])
             } catch {
                 try await self.prepareNext(&attempts, after: error, of: request)
@@ -115,12 +113,12 @@ final class EdgeClient: Sendable {
         }
     }
 
-    /// Sends a request until an edge accepts or refuses it. Returns the response before its body is
-    /// read.
+    /// Sends a request until an edge accepts or refuses it, and returns the response with its body
+    /// unread.
     ///
     /// - Parameters:
-    ///   - attempts: the caller can continue with them if the response's body is bad.
-    ///   - bodyBytes: the size of the body; `body` is called for each attempt.
+    ///   - attempts: The retry state, which the caller can reuse if the response body fails.
+    ///   - bodyBytes: The size of the body. `body` is called once per attempt.
     func send(
         _ request: EdgeRequest, _ attempts: inout EdgeAttempts, bodyBytes: UInt64 = 0,
         body: () -> RequestBody = { .none }
@@ -138,14 +136,15 @@ final class EdgeClient: Sendable {
             case .answered(let response):
                 let position = attempts.edge
                 self.turns.withLock { $0.answered(position) }
-                return try await Self.judge(response, request)
+                return try await Self.checkStatus(response, request)
             case .failed(let failure, let reason):
                 try await self.prepareNext(&attempts, after: failure, reason, of: request)
             }
         }
     }
 
-    /// Waits for the next attempt after a response whose body broke off. Throws if there is none.
+    /// Records a failure while reading a response body, and waits for the next attempt. Throws if
+    /// there is none.
     func prepareNext(
         _ attempts: inout EdgeAttempts, after error: HTTPClientError, of request: EdgeRequest
     ) async throws(FileClientError) {
@@ -154,46 +153,46 @@ final class EdgeClient: Sendable {
         try await self.prepareNext(&attempts, after: failure, of: request)
     }
 
-    /// Records a failure and waits until the next attempt. Throws if there is none.
+    /// Records a failure and waits for the next attempt. Throws if there is none.
     func prepareNext(
         _ attempts: inout EdgeAttempts, after failure: EdgeFailure, _ reason: EdgeRefusal? = nil,
         of request: EdgeRequest
     ) async throws(FileClientError) {
         let (edge, count) = (attempts.edge, attempts.attemptCount)
         let now = self.loop.now
-        // An edge that returned one bad copy may be right about other objects.
+        // An edge that returned one corrupt object may still serve others correctly.
         if failure != .corrupted { self.turns.withLock { $0.failed(edge, at: now) } }
-        let trouble = EdgeTrouble(edge: self.edges[edge], failure: failure, reason: reason)
-        if reason != nil { attempts.lastExplained = trouble }
-        let shown = failure == .unreachable ? attempts.lastExplained ?? trouble : trouble
+        let attempt = FailedAttempt(edge: self.edges[edge], failure: failure, reason: reason)
+        if reason != nil { attempts.lastExplained = attempt }
+        let shown = failure == .unreachable ? attempts.lastExplained ?? attempt : attempt
         let jitter = self.jitter.withLock { $0.next() }
         switch attempts.failed(failure, at: self.loop.now, jitter: jitter) {
         case .again(_, let pause):
             guard pause > .zero else { return }
-            self.waits(shown)
+            self.onRetry(shown)
             do { try await self.loop.sleep(for: pause) } catch { throw .cancelled }
         case .giveUp:
-            throw .noEdgeAnswered(
+            throw .retriesExhausted(
                 subject: request.subject, edge: shown.edge, last: shown.failure,
                 reason: shown.reason, attempts: count)
         }
     }
 
-    /// Waits before the state of some work in the cluster is asked for again.
+    /// Sleeps between polls.
     func pause(_ duration: Duration) async throws(FileClientError) {
         do { try await self.loop.sleep(for: duration) } catch { throw .cancelled }
     }
 
-    /// Sends one finished request once.
+    /// Sends a prepared request once, without retries.
     func exchange(
         _ request: OutgoingRequest, with edge: EdgeAddress, body: RequestBody = .none,
         bodyBytes: UInt64 = 0
     ) async throws(HTTPClientError) -> HTTPClientResponse {
         try await self.http.send(
             request, to: edge.endpoint, body: body,
-            // An edge can refuse a large body before the client sends it.
-            expectsContinue: bodyBytes > UInt64(TransferBounds.pieceBytes),
-            deadline: TransferBounds.deadline(from: self.loop.now, bodyBytes: bodyBytes))
+            // Let the edge refuse a large body before it is sent.
+            expectsContinue: bodyBytes > UInt64(TransferLimits.pieceBytes),
+            deadline: TransferLimits.deadline(from: self.loop.now, bodyBytes: bodyBytes))
     }
 
     private func attempt(
@@ -204,33 +203,33 @@ final class EdgeClient: Sendable {
             let response = try await self.exchange(
                 outgoing, with: edge, body: body, bodyBytes: bodyBytes)
             guard let failure = EdgeFailure(response.head) else { return .answered(response) }
-            // Read the rest, so that the next attempt can use the connection.
-            let text = try await response.collect(limit: TransferBounds.smallAnswerBytes)
+            // Drain the body, so that the connection can be reused.
+            let text = try await response.collect(limit: TransferLimits.maxResponseBytes)
             return .failed(failure, EdgeRefusal(status: response.head.status, body: text))
         } catch {
             return .failed(try EdgeFailure(error, at: edge, subject: request.subject), nil)
         }
     }
 
-    /// Returns a successful response, or a refusal that the caller accepts. Throws for others.
-    private static func judge(
+    /// Returns the response if it is a success or an accepted refusal, and throws otherwise.
+    private static func checkStatus(
         _ response: HTTPClientResponse, _ request: EdgeRequest
     ) async throws(FileClientError) -> HTTPClientResponse {
         let status = response.head.status
         if status.isSuccess || request.acceptedRefusals.contains(status) { return response }
         var body: [UInt8] = []
         do throws(HTTPClientError) {
-            body = try await response.collect(limit: TransferBounds.smallAnswerBytes)
+            body = try await response.collect(limit: TransferLimits.maxResponseBytes)
         } catch {
-            // The reason did not arrive; the status is enough.
+            // The error body was lost, but the status is enough.
         }
         throw .refused(EdgeRefusal(status: status, body: body), subject: request.subject)
     }
 
-    /// Reads the rest of a successful response, so that the connection can be used again.
-    static func readAway(_ response: HTTPClientResponse) async {
+    /// Discards the rest of a response, so that the connection can be reused.
+    static func drain(_ response: HTTPClientResponse) async {
         do throws(HTTPClientError) {
-            _ = try await response.collect(limit: TransferBounds.smallAnswerBytes)
+            _ = try await response.collect(limit: TransferLimits.maxResponseBytes)
         } catch {
             response.close()
         }

@@ -2,25 +2,25 @@ import HTTPSyntax
 import HTTPTransport
 import IORuntime
 
-/// Why one attempt at one edge failed. It decides about the next attempt.
+/// The reason why one attempt failed, which determines how it is retried.
 package enum EdgeFailure: Error, Equatable, Sendable {
-    /// Nothing listens there, or there is no route.
+    /// The connection was refused, or there is no route to the host.
     case unreachable
-    /// The connection broke before the answer was complete.
+    /// The connection was lost before the response was complete.
     case broken
     case timedOut
-    /// 503 or 429, perhaps with the time after which to retry.
+    /// A 503 or 429 response, with its `Retry-After` if it has one.
     case overloaded(retryAfter: Duration?)
-    /// Another 5xx, or 408: whether the edge acted on the request is unknown.
+    /// A 500, 502, 504 or 408 response. The request may or may not have taken effect.
     case failed(status: UInt16)
-    /// The bytes do not have the checksum that the edge stated.
+    /// The content doesn't match the checksum that the edge sent.
     case corrupted
-    /// The edge could not prove its identity. To retry does not help.
+    /// The edge's certificate is not trusted. Retrying won't help.
     case untrusted(reason: String)
 }
 
-/// The failure of an edge, with its reason.
-package struct EdgeTrouble: Equatable, Sendable {
+/// A failed attempt at an edge, with the error that the edge returned, if any.
+package struct FailedAttempt: Equatable, Sendable {
     package let edge: EdgeAddress
     package let failure: EdgeFailure
     package let reason: EdgeRefusal?
@@ -33,7 +33,7 @@ package struct EdgeTrouble: Equatable, Sendable {
 }
 
 extension EdgeFailure {
-    /// Nil if the edge has accepted or refused the request.
+    /// Classifies a response. Returns `nil` if it is a success or a final refusal.
     init?(_ head: ResponseHead) {
         switch head.status {
         case .unavailable, .tooManyRequests:
@@ -45,9 +45,9 @@ extension EdgeFailure {
         }
     }
 
-    /// The failure that a fault of the transport means. Throws if another attempt cannot help.
+    /// Classifies a transport error, or throws if retrying can't help.
     ///
-    /// - Parameter subject: that of the request.
+    /// - Parameter subject: What error messages should name.
     init(
         _ error: HTTPClientError, at edge: EdgeAddress, subject: String
     ) throws(FileClientError) {
@@ -59,9 +59,9 @@ extension EdgeFailure {
             .connection(.addressInUse), .connection(.system), .responseTruncated,
             .tooManyWaiting:
             self = .broken
-        case .responseRefused: throw .malformedAnswer(subject: subject)
+        case .responseRefused: throw .malformedResponse(subject: subject)
         case .responseTooLarge(let limit):
-            throw .answerTooLarge(subject: subject, limitBytes: limit)
+            throw .responseTooLarge(subject: subject, limitBytes: limit)
         case .bodySourceFailed, .bodyLengthMismatch: throw .changedWhileSent(path: subject)
         case .noSecurity: throw .noSecurity(edge)
         }

@@ -2,30 +2,30 @@ import HTTPSyntax
 import Primitives
 import Signing
 
-/// A request to any edge, before it has a host and a signature.
+/// A request that is not yet addressed to an edge or signed.
 struct EdgeRequest: Sendable {
     var method: HTTPSyntax.Method
-    /// Escaped as signatures require.
+    /// The path, percent-encoded as SigV4 requires.
     var rawPath: [UInt8]
-    /// Not escaped, in order.
+    /// The query parameters in order, not encoded.
     var query: [(name: String, value: String)] = []
     var headers: [(name: String, value: String)] = []
     var payload: SigV4Payload = .hash(Self.emptyHash)
-    /// The subject of messages about this request.
+    /// What error messages should name.
     var subject: String
-    /// Refusals that the caller receives like other responses.
+    /// The error statuses to return as responses instead of throwing.
     var acceptedRefusals: [Status] = []
 
-    /// The SHA-256 of no bytes.
+    /// The SHA-256 of an empty body.
     private static let emptyHash = Hex.decode(SigV4Payload.emptyHash) ?? []
 
-    /// A request for a path where edges reach it. The bytes of a file are the same over S3 and the files API.
+    /// Creates a request for a path's content, over S3 or the files API depending on its `home`.
     init(_ method: HTTPSyntax.Method, _ path: RemotePath, query: [(String, String)] = []) {
         self.init(
             method, prefix: path.home == .sharedDrive ? "/v1/content/" : "/", path, query: query)
     }
 
-    /// `prefix` is the door: `/` for S3, `/f/` for links.
+    /// Creates a request for a path below `prefix`: `/` for S3, or `/f/` for signed links.
     init(
         _ method: HTTPSyntax.Method, prefix: String, _ path: RemotePath,
         query: [(String, String)] = []
@@ -38,9 +38,9 @@ struct EdgeRequest: Sendable {
         self.subject = path.description
     }
 
-    /// A request to the files API.
+    /// Creates a request to the files API.
     ///
-    /// - Parameter path: the words after `/v1/`, not escaped.
+    /// - Parameter path: The path components after `/v1/`, not encoded.
     init(
         _ method: HTTPSyntax.Method, filesAPI path: [String], query: [(String, String)] = [],
         subject: String
@@ -54,7 +54,7 @@ struct EdgeRequest: Sendable {
         self.subject = subject
     }
 
-    /// The list of buckets.
+    /// The request that lists buckets.
     static let buckets = {
         var request = EdgeRequest(.get, RemotePath(bucket: ""))
         request.subject = "the list of buckets"

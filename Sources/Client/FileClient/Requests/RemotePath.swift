@@ -1,24 +1,24 @@
 import Primitives
 
-/// A bucket with a key, a prefix of keys, or neither. Or a drive, or a folder that is shared, with a path in it.
+/// A location in the cluster: a bucket, drive or shared folder, and an optional key or prefix.
 package struct RemotePath: Hashable, Sendable, CustomStringConvertible {
-    /// How edges reach a path.
+    /// The APIs through which a path is reachable.
     package enum Home: Sendable {
-        /// Over S3.
+        /// A bucket, reachable over S3.
         case bucket
-        /// Over S3 and the files API. It belongs to the user who is signed in.
+        /// The signed-in user's drive, reachable over S3 and the files API.
         case ownDrive
-        /// Only over the files API: the drive of another user or a team, or a folder by its id.
+        /// Another user's or a team's drive, or a folder by ID, reachable only over the files API.
         case sharedDrive
     }
 
     package let bucket: String
-    /// Empty for the bucket itself.
+    /// The key, which is empty for the bucket itself.
     package let key: String
-    /// `FileClient.located` finds it out.
+    /// The kind of location, as resolved by `FileClient.located`.
     package var home = Home.bucket
 
-    /// S3's limit for a key, in bytes of UTF-8.
+    /// The maximum length of an S3 key, in UTF-8 bytes.
     package static let keyLimitBytes = 1024
 
     package init(bucket: String, key: String = "") {
@@ -26,31 +26,32 @@ package struct RemotePath: Hashable, Sendable, CustomStringConvertible {
         self.key = key
     }
 
-    /// Reads `BUCKET` or `BUCKET/KEY`. Nil if the bucket's name is not valid (Amazon S3, "Bucket
-    /// naming rules") or the key is too long. A folder that is shared has its id in place of a name: `bob:1k9x`.
+    /// Parses `BUCKET` or `BUCKET/KEY`. A shared folder uses its ID, such as `bob:1k9x`, as the
+    /// bucket. Returns `nil` if the bucket name is invalid (Amazon S3, "Bucket naming rules") or
+    /// the key is too long.
     package init?(_ text: String) {
         let parts = text.utf8.split(
             separator: .slash, maxSplits: 1, omittingEmptySubsequences: false)
         let bucket = parts[0]
         let key = parts.count > 1 ? parts[1] : "".utf8[...]
         let words = bucket.split(separator: UInt8(ascii: ":"), omittingEmptySubsequences: false)
-        let isName = (3...63).contains(words[0].count) && words[0].allSatisfy(Self.mayNameBucket)
-        let isID = words.count == 2 && !words[1].isEmpty && words[1].allSatisfy(Self.mayNumberFile)
+        let isName = (3...63).contains(words[0].count) && words[0].allSatisfy(Self.isBucketNameByte)
+        let isID = words.count == 2 && !words[1].isEmpty && words[1].allSatisfy(Self.isFileIDByte)
         guard isName, words.count == 1 || isID, key.count <= Self.keyLimitBytes else { return nil }
         self.init(bucket: String(Substring(bucket)), key: String(Substring(key)))
         if isID { self.home = .sharedDrive }
     }
 
-    /// Compares keys by their bytes. In a bucket, two Unicode spellings of a key name two objects.
+    /// Compares keys bytewise, because canonically equivalent keys name different objects.
     package static func == (a: Self, b: Self) -> Bool {
         a.bucket == b.bucket && a.key.utf8.elementsEqual(b.key.utf8) && a.home == b.home
     }
 
-    private static func mayNumberFile(_ byte: UInt8) -> Bool {
-        Self.mayNameBucket(byte) && byte != UInt8(ascii: "-") && byte != UInt8(ascii: ".")
+    private static func isFileIDByte(_ byte: UInt8) -> Bool {
+        Self.isBucketNameByte(byte) && byte != UInt8(ascii: "-") && byte != UInt8(ascii: ".")
     }
 
-    private static func mayNameBucket(_ byte: UInt8) -> Bool {
+    private static func isBucketNameByte(_ byte: UInt8) -> Bool {
         switch byte {
         case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "0")...UInt8(ascii: "9"),
             UInt8(ascii: "-"), UInt8(ascii: "."):
@@ -59,12 +60,12 @@ package struct RemotePath: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// The prefix of all keys in this folder; empty for the whole bucket.
+    /// The prefix of all keys in this folder, which is empty for the whole bucket.
     package var folderPrefix: String {
         self.key.isEmpty || self.key.utf8.last == .slash ? self.key : self.key + "/"
     }
 
-    /// Whether the key names a folder and cannot name an object in it.
+    /// Whether the key ends in a slash.
     package var isFolder: Bool { self.key.utf8.last == .slash }
 
     package var isBucket: Bool { self.key.isEmpty }
@@ -81,7 +82,7 @@ package struct RemotePath: Hashable, Sendable, CustomStringConvertible {
 }
 
 extension UInt8 {
-    /// Paths and keys are split by bytes: in Swift, a slash with an accent is another character,
-    /// but to the file system it is still a slash.
+    /// The path separator. Paths and keys are split bytewise, because Swift merges a slash and a
+    /// following combining mark into one `Character`.
     static let slash = UInt8(ascii: "/")
 }

@@ -4,8 +4,8 @@ import Primitives
 import Signing
 import Telemetry
 
-/// Proves to an edge who sends a request: signs it with an access key (SigV4), or adds the token of a session.
-/// Nothing else in this module knows the client's credentials.
+/// Authenticates requests with a SigV4 signature or a session token. No other type in this module
+/// uses the client's secrets.
 struct RequestSigner: Sendable {
     private let signer: SigV4Signer?
     private let token: Redacted<String>?
@@ -26,7 +26,7 @@ struct RequestSigner: Sendable {
         }
     }
 
-    /// The request for `edge`. Throws if a head cannot contain it.
+    /// Returns the authenticated request for `edge`. Throws if the target or a header is invalid.
     func sign(
         _ request: EdgeRequest, for edge: EdgeAddress, at now: Timestamp
     ) throws(HeaderError) -> OutgoingRequest {

@@ -8,21 +8,21 @@ import Primitives
 package struct NodeStatus: Codable, Equatable, Sendable {
     package struct Group: Codable, Equatable, Sendable {
         package let group: UInt32
-        /// `leader`, `follower`, `candidate`, `learner`.
+        /// One of `leader`, `follower`, `candidate` and `learner`.
         package let role: String
         package let term: UInt64
-        /// The node that this one follows; nil or 0 while it knows none.
+        /// The group's leader, or `nil` or 0 if this node knows none.
         package let leader: UInt32?
         package let applied: UInt64
         package let commit: UInt64
-        /// Nil unless the log has lost entries.
+        /// Present only if the log has lost entries.
         package let recovering: Recovering?
     }
 
-    /// A log that has lost entries: its present end and its former end, as term/index.
+    /// The current and previous end of a log that has lost entries, each as `term/index`.
     package struct Recovering: Codable, Equatable, Sendable {
-        package let holds: String
-        package let held: String
+        package let current: String
+        package let previous: String
     }
 
     package struct Store: Codable, Equatable, Sendable {
@@ -32,43 +32,43 @@ package struct NodeStatus: Codable, Equatable, Sendable {
         package let freeBytes: UInt64
     }
 
-    /// The master keys that a meta node knows, by their ids.
+    /// The IDs of the master keys that a meta node knows.
     package struct MasterKeys: Codable, Equatable, Sendable {
         package struct Waiting: Codable, Equatable, Sendable {
             package let group: UInt32
             package let secrets: UInt64
         }
 
-        /// In the node's memory, oldest first.
+        /// The keys in the node's memory, oldest first.
         package let held: [String]
-        /// Wraps all new secrets; nil before the cluster exists.
-        package let inForce: String?
-        /// Replaced, and perhaps still needed.
+        /// The key that wraps new secrets, or `nil` before the cluster is initialized.
+        package let active: String?
+        /// The keys that were replaced, but may still be needed.
         package let former: [String]
-        /// No longer needed.
+        /// The keys that are no longer needed.
         package let retired: [String]
-        /// Secrets of each group that are still under older keys.
+        /// The number of secrets per group that are still wrapped by older keys.
         package let waiting: [Waiting]
     }
 
     package struct Disk: Codable, Equatable, Sendable {
-        /// `ample`, `low` (the node refuses writes) or `exhausted` (the node logs nothing more).
+        /// One of `ample`, `low` (writes are refused) and `exhausted` (nothing more is logged).
         package let space: String
         package let freeBytes: UInt64
-        /// The free space from which the node accepts writes again.
+        /// The free space at which the node accepts writes again.
         package let recoveryBytes: UInt64
     }
 
-    /// The missing copies of a group's chunks, by its leader.
+    /// A group's pending copies, as reported by its leader.
     package struct Repairs: Codable, Equatable, Sendable {
         package let group: UInt32
         /// Whether the leader is still counting.
         package let isCounting: Bool
-        package let copiesOwed: UInt64
-        package let bytesOwed: UInt64
+        package let copiesPending: UInt64
+        package let bytesPending: UInt64
         package let chunksWithOneCopy: UInt64
         package let chunksWithoutCopy: UInt64
-        /// Nil if no copy is missing.
+        /// The age of the oldest pending copy, or `nil` if there is none.
         package let oldestSeconds: UInt64?
         package let bytesPerSecond: UInt64
     }
@@ -77,21 +77,21 @@ package struct NodeStatus: Codable, Equatable, Sendable {
     package let cluster: String
     package let zone: String
     package let version: String
-    /// The failures that the cluster tolerates at present, in words.
-    package let promise: String
-    /// The numbers of all nodes of the cluster; nil when the node does not say.
+    /// A description of the failures that the cluster currently tolerates.
+    package let durability: String
+    /// The IDs of all nodes in the cluster, if reported.
     package let members: [UInt32]?
-    /// False while the node has not found the cluster yet; nil when it does not say.
+    /// Whether the node has joined the cluster, if reported.
     package let ready: Bool?
-    /// Nil if the node does not report them. Its groups and its store then show them.
+    /// The node's roles, if reported. Otherwise they are inferred from `groups` and `store`.
     package let roles: [String]?
     package let groups: [Group]?
     package let store: Store?
-    /// Nil on nodes without the meta role.
+    /// Present only on nodes with the meta role.
     package let masterKeys: MasterKeys?
-    /// The disk below the metadata; nil when the node keeps none or does not say.
+    /// The state of the metadata disk, if the node has one and reports it.
     package let disk: Disk?
-    /// Of the groups that the node leads; nil when it does not say.
+    /// The repair status of the groups that the node leads, if reported.
     package let repairs: [Repairs]?
 
     package init?(json: [UInt8]) {
@@ -100,7 +100,7 @@ package struct NodeStatus: Codable, Equatable, Sendable {
     }
 }
 
-/// Why a node's status is not known.
+/// The reason why a node's status is unavailable.
 package enum NodeStatusError: Error, Equatable, Sendable, CustomStringConvertible {
     case unreachable
     case noAnswer
@@ -109,57 +109,57 @@ package enum NodeStatusError: Error, Equatable, Sendable, CustomStringConvertibl
 
     package var description: String {
         switch self {
-        case .unreachable: "cannot be reached"
-        case .noAnswer: "does not answer"
-        case .refused(let status): "answers \(status)"
-        case .malformed: "answers with something else than a status"
+        case .unreachable: "unreachable"
+        case .noAnswer: "not responding"
+        case .refused(let status): "HTTP \(status)"
+        case .malformed: "invalid status response"
         }
     }
 }
 
-/// The answer of one node.
-package struct AskedNode: Equatable, Sendable {
+/// The result of querying one node.
+package struct NodeStatusResult: Equatable, Sendable {
     package let address: SocketAddress
-    package let answer: Result<NodeStatus, NodeStatusError>
+    package let result: Result<NodeStatus, NodeStatusError>
 
-    package init(_ address: SocketAddress, _ answer: Result<NodeStatus, NodeStatusError>) {
+    package init(_ address: SocketAddress, _ result: Result<NodeStatus, NodeStatusError>) {
         self.address = address
-        self.answer = answer
+        self.result = result
     }
 }
 
-/// Asks all nodes for their status at the same time. Only tasks of one loop may use it.
+/// Queries the admin ports of nodes for their status. It must be used from a single event loop.
 package struct StatusClient: Sendable {
     private let loop: any EventLoop
     private let http: HTTPClient
 
-    /// For one node's answer.
+    /// The timeout per node.
     package static let timeout: Duration = .seconds(5)
-    package static let answerLimitBytes = 4 << 20
+    package static let maxResponseBytes = 4 << 20
 
     package init(_ environment: any Environment, loop: any EventLoop) {
         self.loop = loop
         self.http = HTTPClient(environment, loop: loop)
     }
 
-    /// The answers in the order of the addresses.
-    package func ask(_ addresses: [SocketAddress]) async -> [AskedNode] {
-        let answers = await withTaskGroup(of: (Int, AskedNode).self) { group in
+    /// Queries all nodes concurrently, and returns the results in the order of `addresses`.
+    package func query(_ addresses: [SocketAddress]) async -> [NodeStatusResult] {
+        let answers = await withTaskGroup(of: (Int, NodeStatusResult).self) { group in
             for (index, address) in addresses.enumerated() {
-                group.addTask { (index, await self.ask(address)) }
+                group.addTask { (index, await self.query(address)) }
             }
-            var answers: [(Int, AskedNode)] = []
-            for await answer in group { answers.append(answer) }
+            var answers: [(Int, NodeStatusResult)] = []
+            for await result in group { answers.append(result) }
             return answers
         }
         return answers.sorted { $0.0 < $1.0 }.map(\.1)
     }
 
-    private func ask(_ address: SocketAddress) async -> AskedNode {
+    private func query(_ address: SocketAddress) async -> NodeStatusResult {
         do throws(NodeStatusError) {
-            return AskedNode(address, .success(try await self.status(of: address)))
+            return NodeStatusResult(address, .success(try await self.status(of: address)))
         } catch {
-            return AskedNode(address, .failure(error))
+            return NodeStatusResult(address, .failure(error))
         }
     }
 
@@ -171,7 +171,7 @@ package struct StatusClient: Sendable {
             let response = try await self.http.send(
                 request, to: HTTPEndpoint(address), deadline: self.loop.now + Self.timeout)
             status = response.head.status
-            body = try await response.collect(limit: Self.answerLimitBytes)
+            body = try await response.collect(limit: Self.maxResponseBytes)
         } catch .connection(.refused), .connection(.unreachable) {
             throw .unreachable
         } catch .responseRefused, .responseTooLarge {
@@ -180,8 +180,8 @@ package struct StatusClient: Sendable {
             throw .noAnswer
         }
         guard status.isSuccess else { throw .refused(status: status.rawValue) }
-        guard let answer = NodeStatus(json: body) else { throw .malformed }
-        return answer
+        guard let result = NodeStatus(json: body) else { throw .malformed }
+        return result
     }
 
     private static func request(to address: SocketAddress) -> OutgoingRequest? {

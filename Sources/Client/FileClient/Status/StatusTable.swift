@@ -1,19 +1,19 @@
 import IORuntime
 import Primitives
 
-/// The answers of all nodes as a table that a user can read.
+/// Formats the status of all nodes for `holdfast status`.
 package struct StatusTable: Sendable {
-    private let asked: [AskedNode]
+    private let results: [NodeStatusResult]
 
-    package init(_ asked: [AskedNode]) { self.asked = asked }
+    package init(_ results: [NodeStatusResult]) { self.results = results }
 
-    package var allAnswered: Bool { self.asked.allSatisfy { $0.status != nil } }
+    package var allAnswered: Bool { self.results.allSatisfy { $0.status != nil } }
 
     package var lines: [String] {
         self.nodeLines + [""] + self.groupLines + self.closingLines
     }
 
-    /// Fits 80 columns. Roles and versions have columns only if the nodes differ in them.
+    /// The node table, which fits 80 columns. Roles and versions appear only if the nodes differ.
     private var nodeLines: [String] {
         let roles = Self.distinct(self.statuses.map(Self.roles)).count > 1
         let versions = Self.distinct(self.statuses.map(\.version)).count > 1
@@ -22,8 +22,8 @@ package struct StatusTable: Sendable {
             + (roles ? ["ROLES"] : []) + (versions ? ["VERSION"] : [])
         return TextTable.lines(
             [heads]
-                + self.asked.enumerated().map { place, node in
-                    switch node.answer {
+                + self.results.enumerated().map { place, node in
+                    switch node.result {
                     case .failure(let error):
                         let number = self.number(ofSilentNodeAt: place).map { "\($0)" } ?? "-"
                         return [number, node.address.description, "-", "DOWN: \(error)"]
@@ -35,25 +35,25 @@ package struct StatusTable: Sendable {
                 })
     }
 
-    /// All nodes of the cluster, from the answer that lists most of them.
+    /// The IDs of all nodes, from the longest member list that any node reported.
     private var members: [UInt32] {
         (self.statuses.compactMap(\.members).max { $0.count < $1.count } ?? []).sorted()
     }
 
-    /// The number of a node that does not answer, which commands about this node need; nil if it
-    /// is not certain.
+    /// Infers the ID of an unresponsive node, which operators need for commands about it. Returns
+    /// `nil` if it is ambiguous.
     ///
-    /// `holdfast init` lists all nodes by ascending number. If all nodes that answer are in that
-    /// order, the place gives the number. Otherwise, if a single node is silent, it is the member
-    /// that is missing.
+    /// `holdfast init` lists nodes in ascending order of ID. If the responding nodes match that
+    /// order, the position determines the ID. Otherwise, if only one node is down, it is the
+    /// missing member.
     private func number(ofSilentNodeAt place: Int) -> UInt32? {
         let members = self.members
         let isInOrder =
-            members.count == self.asked.count
-            && zip(self.asked, members).allSatisfy { ($0.status?.node ?? $1) == $1 }
+            members.count == self.results.count
+            && zip(self.results, members).allSatisfy { ($0.status?.node ?? $1) == $1 }
         if isInOrder { return members[place] }
-        let silent = self.silentMembers
-        return silent.count == 1 && self.downCount == 1 ? silent[0] : nil
+        let missing = self.silentMembers
+        return missing.count == 1 && self.downCount == 1 ? missing[0] : nil
     }
 
     private var silentMembers: [UInt32] {
@@ -61,7 +61,7 @@ package struct StatusTable: Sendable {
         return self.members.filter { !answering.contains($0) }
     }
 
-    private static func row(_ status: NodeStatus, at node: AskedNode) -> [String] {
+    private static func row(_ status: NodeStatus, at node: NodeStatusResult) -> [String] {
         let groups = status.groups ?? []
         let led = groups.filter { $0.role == "leader" }.map { "\($0.group)" }
         let behind = groups.reduce(0) { $0 + ($1.commit > $1.applied ? $1.commit - $1.applied : 0) }
@@ -97,7 +97,7 @@ package struct StatusTable: Sendable {
         return low == high ? "\(low)" : "\(low)-\(high)"
     }
 
-    /// One line for each group: its leader, and how much its replicas have applied.
+    /// The group table, with each group's leader and the applied indexes of its replicas.
     private var groupLines: [String] {
         var rows = [["GROUP", "LEADER", "TERM", "APPLIED", "COPIES"]]
         let all = self.statuses.flatMap { status in
@@ -117,7 +117,7 @@ package struct StatusTable: Sendable {
         return rows.count == 1 ? [] : TextTable.lines(rows) + [""]
     }
 
-    private var downCount: Int { self.asked.count - self.statuses.count }
+    private var downCount: Int { self.results.count - self.statuses.count }
 
     private var closingLines: [String] {
         var lines: [String] = []
@@ -129,40 +129,41 @@ package struct StatusTable: Sendable {
         if !full.isEmpty {
             let needed = full.compactMap(\.disk?.recoveryBytes).max() ?? 0
             lines.append(
-                "WARNING: \(full.count) nodes are short of disk space; deletes go on, and writes "
-                    + "do again once \(TransferText.size(needed)) are free there")
+                "WARNING: \(full.count) nodes are low on disk space; deletes still work, and "
+                    + "writes resume once each has \(TransferText.size(needed)) free")
         }
         lines += self.recoveringLines + self.leaderlessLines + self.copyLines
-        for promise in Self.distinct(self.statuses.map(\.promise)) {
-            // The promise counts from all nodes, so the nodes that are down are already losses.
+        for durability in Self.distinct(self.statuses.map(\.durability)) {
+            // Durability is stated for the full cluster, so nodes that are down already count
+            // against it.
             let down = self.downCount == 0 ? "" : "; \(self.downCount) down now"
-            lines.append("promise: \(TransferText.printable(promise))\(down)")
+            lines.append("durability: \(TransferText.printable(durability))\(down)")
         }
         lines += self.masterKeyLines
         if self.downCount > 0, !self.silentMembers.isEmpty {
             let names = self.silentMembers.map(String.init).joined(separator: ", ")
-            lines.append("no answer from node \(names)")
+            lines.append("no response from node \(names)")
         }
         let up = self.statuses.count
         let versions = Self.distinct(self.statuses.map(\.version))
         let running =
             versions.count == 1 ? ", running \(TransferText.printable(versions[0]))" : ""
-        lines.append("\(up) of \(self.asked.count) nodes answer\(running)")
+        lines.append("\(up) of \(self.results.count) nodes responding\(running)")
         return lines
     }
 
-    /// The missing copies in all groups whose leaders answer, and the groups whose leaders do not.
+    /// A summary of pending copies, which also names the groups whose leaders didn't respond.
     private var copyLines: [String] {
         let all = self.statuses.flatMap { $0.repairs ?? [] }
         let groups = self.statuses.flatMap { $0.groups ?? [] }
-        let untold = Set(groups.map(\.group)).subtracting(all.map(\.group)).subtracting([0])
-        // A new leader has not counted yet.
-        let led = untold.intersection(groups.filter { $0.role == "leader" }.map(\.group))
+        let unreported = Set(groups.map(\.group)).subtracting(all.map(\.group)).subtracting([0])
+        // A new leader hasn't started counting yet.
+        let led = unreported.intersection(groups.filter { $0.role == "leader" }.map(\.group))
         let isCounting = !led.isEmpty || all.contains(where: \.isCounting)
-        let silent = untold.subtracting(led).sorted()
-        let unknown = "not known of group " + silent.map(String.init).joined(separator: ", ")
+        let missing = unreported.subtracting(led).sorted()
+        let unknown = "unknown for group " + missing.map(String.init).joined(separator: ", ")
         guard !all.isEmpty || isCounting else {
-            return silent.isEmpty ? [] : ["copies: " + unknown]
+            return missing.isEmpty ? [] : ["copies: " + unknown]
         }
         func sum(_ value: (NodeStatus.Repairs) -> UInt64) -> UInt64 {
             all.reduce(0) { $0 &+ value($1) }
@@ -171,38 +172,39 @@ package struct StatusTable: Sendable {
         let lost = sum(\.chunksWithoutCopy)
         if lost > 0 {
             lines.append(
-                "WARNING: no copy that is known to be sound of \(lost) chunks: start the stores "
+                "WARNING: \(lost) chunks have no known good copy: start the stores "
                     + "that are down")
         }
-        let owed = sum(\.copiesOwed)
-        guard owed > 0 else {
-            var state = isCounting ? "being looked over" : "none to be made"
+        let pending = sum(\.copiesPending)
+        guard pending > 0 else {
+            var state = isCounting ? "being counted" : "none pending"
             let stay = self.downCount == 1 ? "node stays" : "nodes stay"
             if !isCounting, self.downCount > 0 { state += " unless \(self.downCount) \(stay) down" }
-            lines.append("copies: " + state + (silent.isEmpty ? "" : ", " + unknown))
+            lines.append("copies: " + state + (missing.isEmpty ? "" : ", " + unknown))
             return lines
         }
         var words = [
-            "copies: \(owed) to be made\(isCounting ? " or more" : "") "
-                + "(\(TransferText.size(sum(\.bytesOwed))))"
+            "copies: \(pending)\(isCounting ? " or more" : "") pending "
+                + "(\(TransferText.size(sum(\.bytesPending))))"
         ]
         let last = sum(\.chunksWithOneCopy)
-        if last > 0 { words.append("\(last) chunks have a single one") }
+        if last > 0 { words.append("\(last) chunks with a single copy") }
         if let oldest = all.compactMap(\.oldestSeconds).max() {
-            words.append("oldest since \(TransferText.span(seconds: oldest))")
+            words.append("oldest waiting \(TransferText.span(seconds: oldest))")
         }
-        // Groups are repaired at the same time, so the slowest one decides.
-        let spans = all.filter { $0.bytesOwed > 0 && $0.bytesPerSecond > 0 }
-            .map { $0.bytesOwed / $0.bytesPerSecond }
+        // Groups repair in parallel, so the slowest determines the time left.
+        let spans = all.filter { $0.bytesPending > 0 && $0.bytesPerSecond > 0 }
+            .map { $0.bytesPending / $0.bytesPerSecond }
         if let longest = spans.max() {
             words.append("\(TransferText.span(seconds: longest)) left")
         }
-        if !silent.isEmpty { words.append(unknown) }
+        if !missing.isEmpty { words.append(unknown) }
         lines.append(words.joined(separator: ", "))
         return lines
     }
 
-    /// The leader of a group, as reported by itself, or by a follower if the leader was not asked.
+    /// Returns a group's leader as reported by itself, or by a follower if the leader didn't
+    /// respond.
     private func leader(of group: UInt32) -> UInt32? {
         let all = self.statuses.flatMap { status in
             (status.groups ?? []).filter { $0.group == group }
@@ -213,59 +215,60 @@ package struct StatusTable: Sendable {
             ?? latest.compactMap(\.group.leader).first { $0 != 0 }
     }
 
-    /// Groups without a leader that only wait for nodes that are down.
+    /// A warning about groups that lack a leader only because nodes are down.
     private var leaderlessLines: [String] {
         let all = self.statuses.flatMap { $0.groups ?? [] }
         let waiting = Set(all.map(\.group)).subtracting(
             all.filter { $0.recovering != nil }.map(\.group)
         ).filter { self.leader(of: $0) == nil }
         guard !waiting.isEmpty else { return [] }
+        let groups = waiting.sorted().map(String.init).joined(separator: ", ")
         return [
-            "WARNING: no leader in group \(waiting.sorted().map(String.init).joined(separator: ", "))"
-                + ": what is there can neither be read nor written until most of its nodes run"
+            "WARNING: no leader in group \(groups)"
+                + ": its data is unavailable until a majority of its nodes is running"
         ]
     }
 
-    /// Replicas whose logs have lost entries, and what to do if a group has no leader because of
-    /// them.
+    /// Warnings about replicas that have lost log entries, with advice if their group has no
+    /// leader.
     private var recoveringLines: [String] {
         let all = self.statuses.flatMap { status in
             (status.groups ?? []).map { (node: status.node, group: $0) }
         }
-        let lacking = all.compactMap { copy in
+        let recovering = all.compactMap { copy in
             copy.group.recovering.map { (node: copy.node, group: copy.group.group, log: $0) }
         }.sorted { ($0.group, $0.node) < ($1.group, $1.node) }
-        var lines = lacking.map {
-            "WARNING: group \($0.group) on node \($0.node) is recovering: its log had reached "
-                + "\(TransferText.printable($0.log.held)), and holds "
-                + TransferText.printable($0.log.holds)
+        var lines = recovering.map {
+            "WARNING: group \($0.group) on node \($0.node) is recovering: its log reached "
+                + "\(TransferText.printable($0.log.previous)) but now ends at "
+                + TransferText.printable($0.log.current)
         }
-        let leaderless = Set(lacking.map(\.group)).sorted().filter { group in
+        let leaderless = Set(recovering.map(\.group)).sorted().filter { group in
             !all.contains { $0.group.group == group && $0.group.role == "leader" }
         }
         lines += leaderless.map {
-            "WARNING: group \($0) has no leader: start the nodes that are down, for whoever holds "
-                + "what these logs had held will lead; if all are up, entries that may have been "
-                + "acknowledged are gone from every disk, and its data has to come from a backup"
+            "WARNING: group \($0) has no leader: start the nodes that are down, since one of them "
+                + "may have the lost entries; if all nodes are up, possibly acknowledged entries "
+                + "are lost on every disk, and the group's data must be restored from a backup"
         }
         return lines
     }
 
-    /// The progress of a rotation of the master key; empty if there is none.
+    /// The progress of a master key rotation, if there is one.
     private var masterKeyLines: [String] {
-        let reports = self.asked.compactMap(\.masterKeys)
+        let reports = self.results.compactMap(\.masterKeys)
         var lines: [String] = []
         let held = reports.map(\.held)
         let former = Self.distinct(reports.flatMap(\.former))
         let retired = Self.distinct(reports.flatMap(\.retired))
         for key in Self.distinct(reports.compactMap(\.held.last))
-        where !reports.contains(where: { $0.inForce == key })
+        where !reports.contains(where: { $0.active == key })
             && !former.contains(key) && !retired.contains(key)
         {
             let count = held.filter { $0.contains(key) }.count
             lines.append(
                 "master key \(TransferText.printable(key)): new, held by \(count) of "
-                    + "\(reports.count) meta nodes that answer")
+                    + "\(reports.count) responding meta nodes")
         }
         for key in former where !retired.contains(key) {
             lines.append("master key \(TransferText.printable(key)): replaced, still needed")
@@ -274,7 +277,7 @@ package struct StatusTable: Sendable {
         for group in Set(waiting.map(\.group)).sorted() {
             let secrets = waiting.filter { $0.group == group }.map(\.secrets).max() ?? 0
             if secrets > 0 {
-                lines.append("group \(group): \(secrets) secrets wait under older master keys")
+                lines.append("group \(group): \(secrets) secrets still wrapped by old master keys")
             }
         }
         for key in retired where held.contains(where: { $0.contains(key) }) {
@@ -284,7 +287,7 @@ package struct StatusTable: Sendable {
         return lines
     }
 
-    private var statuses: [NodeStatus] { self.asked.compactMap(\.status) }
+    private var statuses: [NodeStatus] { self.results.compactMap(\.status) }
 
     private static func distinct(_ texts: [String]) -> [String] {
         var seen: [String] = []
@@ -293,11 +296,11 @@ package struct StatusTable: Sendable {
     }
 }
 
-extension AskedNode {
+extension NodeStatusResult {
     package var masterKeys: NodeStatus.MasterKeys? { self.status?.masterKeys }
 
     var status: NodeStatus? {
-        switch self.answer {
+        switch self.result {
         case .success(let status): status
         case .failure: nil
         }

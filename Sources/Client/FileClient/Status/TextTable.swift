@@ -1,6 +1,6 @@
-/// Aligns the columns of a text.
+/// Formats text in aligned columns.
 package enum TextTable {
-    /// A line for each row, with two blanks between columns. A row may have fewer cells.
+    /// Returns one line per row, with two spaces between columns. Rows may have fewer cells.
     package static func lines(_ rows: [[String]]) -> [String] {
         let columns = rows.map(\.count).max() ?? 0
         let widths = (0..<columns).map { column in

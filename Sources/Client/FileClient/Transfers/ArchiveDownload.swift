@@ -4,11 +4,11 @@ import HTTPTransport
 import IORuntime
 import Primitives
 
-/// Gets a folder of a drive by one request, as a tar archive that is unpacked while it arrives.
+/// Downloads a drive folder as one tar archive, unpacking it as it arrives.
 struct ArchiveDownload {
-    /// Folders whose files are larger on average are fetched file by file, several at once.
-    private static let defaultFileBytes: UInt64 = 1 << 20
-    /// Fewer files need no archive.
+    /// Folders with a larger average file size are downloaded file by file, in parallel.
+    private static let maxAverageFileBytes: UInt64 = 1 << 20
+    /// The minimum number of files for which an archive pays off.
     private static let minFiles = 8
 
     let client: FileClient
@@ -18,15 +18,15 @@ struct ArchiveDownload {
     let report: @Sendable (TransferEvent) -> Void
     let keepsTimes: Bool
 
-    /// Whether an archive is the faster way, and leaves nothing out that the user wants.
+    /// Returns whether an archive is faster and supports all of the requested options.
     static func suits(_ folder: DriveFile, _ options: TransferOptions) -> Bool {
         folder.isFolder && folder.fileCount >= Self.minFiles
-            && folder.sizeBytes / UInt64(folder.fileCount) <= Self.defaultFileBytes
+            && folder.sizeBytes / UInt64(folder.fileCount) <= Self.maxAverageFileBytes
             && options.filter.choosesAll && !options.verifies && !options.syncs
     }
 
-    /// Returns the keys of the files that are done, and whether these are all. An archive that breaks off cannot be
-    /// continued.
+    /// Returns the keys that were handled, and whether those are all of them. An interrupted
+    /// archive can't be resumed.
     func run() async throws(FileClientError) -> (done: Set<String>, isWhole: Bool) {
         var request = EdgeRequest(
             .get, filesAPI: ["archive", self.path.bucket] + self.path.names,
@@ -35,7 +35,7 @@ struct ArchiveDownload {
         var attempts = self.client.objects.edges.attempts()
         let response = try await self.client.objects.edges.send(request, &attempts)
         guard response.head.status.isSuccess else {
-            await EdgeClient.readAway(response)
+            await EdgeClient.drain(response)
             return ([], false)
         }
         var done: Set<String> = []
@@ -55,7 +55,7 @@ struct ArchiveDownload {
                 }
                 try await body.skip(UInt64(TarWriter.padding(after: entry.sizeBytes).count))
             }
-            await EdgeClient.readAway(response)
+            await EdgeClient.drain(response)
             return (done, isWhole)
         } catch {
             response.close()
@@ -64,7 +64,7 @@ struct ArchiveDownload {
         }
     }
 
-    /// The paths in the archive begin with the name of the folder.
+    /// Returns an entry's key. Paths in the archive start with the folder's name.
     private func key(of entry: ArchiveEntry) -> String? {
         let names = entry.path.utf8.split(separator: .slash).dropFirst()
         guard !names.isEmpty else { return nil }
@@ -86,10 +86,10 @@ struct ArchiveDownload {
             case .next: continue
             case .entry(let entry): return entry
             case .end: return nil
-            case .readDetails(let count):
+            case .readExtendedHeader(let count):
                 let details = try await body.read(count)
                 try await body.skip(UInt64(TarWriter.padding(after: UInt64(count)).count))
-                do throws(TarReader.Failure) { try reader.read(details: details) } catch {
+                do throws(TarReader.Failure) { try reader.read(extendedHeader: details) } catch {
                     throw .broken
                 }
             case .skip(_, let size, _):
@@ -99,19 +99,21 @@ struct ArchiveDownload {
         }
     }
 
-    /// Writes one file, or makes a folder. Reports a file that cannot be written, and skips its bytes. Returns false if the
-    /// bytes are not those that the edge states: the file must be fetched again, by itself.
+    /// Extracts one file or folder. A file that can't be written is reported and skipped.
+    ///
+    /// - Returns: `false` after a checksum mismatch, in which case the file must be downloaded
+    ///   separately.
     private func take(
         _ entry: ArchiveEntry, _ key: String, from body: ArchiveBody
     ) async throws(ArchiveBody.Failure) -> Bool {
         var bytes = entry.sizeBytes
-        // As in S3, the content of a link is where it leads.
+        // As in S3, a symbolic link's content is its target.
         var link: [UInt8]?
         if case .symbolicLink(let target) = entry.kind {
             link = Array(target.utf8)
             bytes = UInt64(target.utf8.count)
         }
-        // Only files count.
+        // Folders are not counted.
         if entry.kind != .folder { self.progress.found(files: 1, bytes: bytes) }
         var left = entry.sizeBytes
         do throws(FileClientError) {
@@ -119,11 +121,11 @@ struct ArchiveDownload {
             do throws(DownloadName.Refusal) {
                 place = try DownloadName.place(of: key, askedFor: self.path)
             } catch {
-                throw .noDownloadPlace(subject: self.path.with(key: key).description, error)
+                throw .invalidDownloadPath(subject: self.path.with(key: key).description, error)
             }
             switch place {
             case .folder(let name):
-                try await PartialDownload.makeFolders(
+                try await PartialDownload.createFolders(
                     PartialDownload.folders(of: name + "/"), in: self.directory,
                     self.client.environment)
             case .file(let name):
@@ -142,7 +144,7 @@ struct ArchiveDownload {
                 do throws(FileClientError) {
                     guard try await self.fill(partial, link: link, from: body, &left) else {
                         await partial.abandon()
-                        self.progress.leftOut(bytes: bytes)
+                        self.progress.excluded(bytes: bytes)
                         return false
                     }
                 } catch {
@@ -153,27 +155,27 @@ struct ArchiveDownload {
             if entry.kind != .folder { self.progress.finished() }
         } catch {
             if body.isBroken {
-                self.progress.leftOut(bytes: bytes)
+                self.progress.excluded(bytes: bytes)
                 throw .broken
             }
             if entry.kind != .folder { self.progress.failed(bytes: bytes) }
-            guard !error.befallsAll else { throw .file(error) }
+            guard !error.isFatal else { throw .file(error) }
             self.report(.failed(error))
             try await body.skip(left)
         }
         return true
     }
 
-    /// Reads the bytes that are left of a file, and finishes it. Returns false if they don't have its checksum.
+    /// Writes and finalizes a file. Returns `false` after a checksum mismatch.
     private func fill(
         _ partial: PartialDownload, link: [UInt8]?, from body: ArchiveBody, _ left: inout UInt64
     ) async throws(FileClientError) -> Bool {
         if let link { return try await partial.finish(whole: link) }
-        let isSmall = left <= TransferBounds.pieceBytes
+        let isSmall = left <= TransferLimits.pieceBytes
         repeat {
             let piece: [UInt8]
             do throws(ArchiveBody.Failure) {
-                piece = try await body.read(Int(min(left, UInt64(TransferBounds.pieceBytes))))
+                piece = try await body.read(Int(min(left, UInt64(TransferLimits.pieceBytes))))
             } catch { throw .changedWhileRead(self.path) }
             left -= UInt64(piece.count)
             if isSmall { return try await partial.finish(whole: piece) }
@@ -186,16 +188,16 @@ struct ArchiveDownload {
 }
 
 extension RemotePath {
-    /// The names of the key.
+    /// The components of the key.
     var names: [String] { self.key.utf8.split(separator: .slash).map { String(Substring($0)) } }
 }
 
-/// The body of a response, of which exact numbers of bytes are read.
+/// Reads exact byte counts from a response body.
 private final class ArchiveBody {
     enum Failure: Error {
-        /// The archive broke off, or is none.
+        /// The archive is truncated or malformed.
         case broken
-        /// No file can be written any more.
+        /// An error that prevents writing any more files.
         case file(FileClientError)
     }
 
@@ -206,11 +208,11 @@ private final class ArchiveBody {
 
     init(_ response: HTTPClientResponse) { self.response = response }
 
-    /// At least one byte, and at most `limit`.
+    /// Returns between 1 and `limit` bytes.
     private func next(upTo limit: Int) async throws(Failure) -> ArraySlice<UInt8> {
         if self.start == self.buffer.count {
             do throws(HTTPClientError) {
-                self.buffer = try await self.response.read(upTo: TransferBounds.readBytes)
+                self.buffer = try await self.response.read(upTo: TransferLimits.readBytes)
             } catch { self.buffer = [] }
             self.start = 0
             guard !self.buffer.isEmpty else {

@@ -4,29 +4,29 @@ import HTTPTransport
 import IORuntime
 import Primitives
 
-/// Puts many small files into a drive by one request, as a tar archive.
+/// Uploads many small files to a drive as one tar archive.
 package struct ArchiveUpload {
-    /// Larger files have a request of their own.
-    package static let largestFileBytes: UInt64 = 1 << 20
-    /// The bytes of an archive are in memory until an edge has confirmed it.
+    /// Larger files are uploaded individually.
+    package static let maxFileBytes: UInt64 = 1 << 20
+    /// The size limit of an archive, which stays in memory until an edge acknowledges it.
     private static let maxBytes: UInt64 = 8 << 20
     private static let maxFiles = 1_000
-    /// Fewer files are sent one by one, which states a checksum for each.
+    /// Fewer files are uploaded individually, which gives each its own checksum.
     private static let minFiles = 4
 
-    /// A drive, or a folder by its id.
+    /// The drive, or a folder by ID.
     let drive: RemotePath
     let client: FileClient
 
-    /// Splits a plan into archives, and files that have a request of their own.
+    /// Splits uploads into archives and files to upload individually.
     package static func split(
         _ uploads: [PlannedUpload]
     ) -> (archives: [[PlannedUpload]], others: [PlannedUpload]) {
-        var others = uploads.filter { $0.sizeBytes > Self.largestFileBytes }
+        var others = uploads.filter { $0.sizeBytes > Self.maxFileBytes }
         var archives: [[PlannedUpload]] = []
         var archive: [PlannedUpload] = []
         var bytes: UInt64 = 0
-        for upload in uploads where upload.sizeBytes <= Self.largestFileBytes {
+        for upload in uploads where upload.sizeBytes <= Self.maxFileBytes {
             if archive.count == Self.maxFiles || bytes + upload.sizeBytes > Self.maxBytes {
                 archives.append(archive)
                 (archive, bytes) = ([], 0)
@@ -42,29 +42,29 @@ package struct ArchiveUpload {
         return (archives, others)
     }
 
-    /// Returns the files that were not stored, as far as an edge has said so. Each of them has its reason, which
-    /// a request of its own tells.
+    /// Sends one archive, and returns the files that were not confirmed as stored. Uploading them
+    /// individually reveals why.
     func send(
         _ uploads: [PlannedUpload], _ progress: TransferProgress
     ) async throws(FileClientError) -> [PlannedUpload] {
         let files = self.client.environment.files
         let archive = await self.client.environment.blocking(.disk) { Archive(of: uploads, files) }
         let (body, sent) = (archive.bytes, archive.files)
-        var left = archive.leftOut
+        var left = archive.excluded
         guard !sent.isEmpty else { return left }
         var request = EdgeRequest(
             .put, filesAPI: ["archive", self.drive.bucket], subject: self.drive.description)
         request.headers = [("content-type", "application/x-tar")]
-        let answer: EdgeAnswer
+        let response: EdgeResponse
         do throws(FileClientError) {
-            answer = try await self.client.objects.edges.fetch(
+            response = try await self.client.objects.edges.fetch(
                 request, bodyBytes: UInt64(body.count)
             ) { .bytes(body) }
         } catch {
-            guard case .refused = error, !error.befallsAll else { throw error }
+            guard case .refused = error, !error.isFatal else { throw error }
             return uploads
         }
-        guard let report = ArchiveReport(answer.body), report.isWhole(of: sent.count) else {
+        guard let report = ArchiveReport(response.body), report.isWhole(of: sent.count) else {
             return uploads
         }
         for (upload, size) in sent {
@@ -78,24 +78,26 @@ package struct ArchiveUpload {
         return left
     }
 
-    /// Making one blocks.
+    /// A tar archive in memory. Building one blocks on file I/O.
     private struct Archive: Sendable {
         private(set) var bytes: [UInt8] = []
         private(set) var files: [(upload: PlannedUpload, sizeBytes: UInt64)] = []
-        /// These cannot be read, or have become large.
-        private(set) var leftOut: [PlannedUpload] = []
+        /// The files that were unreadable or have grown too large.
+        private(set) var excluded: [PlannedUpload] = []
 
         init(of uploads: [PlannedUpload], _ system: any FileSystem) {
-            // A header, one with details, these, and padding.
+            // A header, an extended header, its data, and padding.
             let extraBytes = 4 * TarWriter.blockBytes
             self.bytes.reserveCapacity(
                 uploads.reduce(TarWriter.end.count) { $0 + Int($1.sizeBytes) + extraBytes })
-            for upload in uploads where !self.append(upload, system) { self.leftOut.append(upload) }
+            for upload in uploads where !self.append(upload, system) {
+                self.excluded.append(upload)
+            }
             self.bytes += TarWriter.end
         }
 
         private mutating func append(_ upload: PlannedUpload, _ system: any FileSystem) -> Bool {
-            let limit = ArchiveUpload.largestFileBytes
+            let limit = ArchiveUpload.maxFileBytes
             do throws(FileError) {
                 guard let status = try system.status(upload.path), !status.isDirectory,
                     status.sizeBytes <= limit
@@ -104,7 +106,7 @@ package struct ArchiveUpload {
                 var entry = ArchiveEntry(
                     upload.key, .file, sizeBytes: UInt64(content.count),
                     modifiedNanoseconds: status.modified.nanoseconds)
-                entry.isExecutable = FileDetails(status, keepsTime: false).isExecutable
+                entry.isExecutable = UploadAttributes(status, keepsTime: false).isExecutable
                 self.bytes += TarWriter.header(of: entry)
                 self.bytes += content
                 self.bytes += TarWriter.padding(after: entry.sizeBytes)
@@ -115,11 +117,11 @@ package struct ArchiveUpload {
     }
 }
 
-/// What an edge says of an archive that it was sent.
+/// An edge's response to an uploaded archive.
 package struct ArchiveReport: Equatable, Sendable {
     package let storedFiles: Int
     package let failedCount: Int
-    /// Paths in the archive.
+    /// The failed paths, as named in the archive.
     package let failedPaths: Set<String>
 
     package init?(_ body: [UInt8]) {
@@ -132,7 +134,7 @@ package struct ArchiveReport: Equatable, Sendable {
         self.failedPaths = Set(failures.compactMap { $0["path"]?.text })
     }
 
-    /// Whether it says of each file what became of it.
+    /// Returns whether the report accounts for every file.
     package func isWhole(of fileCount: Int) -> Bool {
         self.storedFiles + self.failedCount == fileCount
             && self.failedPaths.count == self.failedCount

@@ -3,21 +3,21 @@ import HTTPSyntax
 import IORuntime
 import Primitives
 
-/// Compares an object's bytes with its checksum. Takes the bytes in pieces, in their order.
+/// Incrementally verifies an object's content against its checksum.
 package enum ContentCheck: Sendable {
     case sha256(SHA256Digest, expected: String)
-    /// S3's `COMPOSITE` SHA-256, of an object that was uploaded in parts of one size.
+    /// The S3 `COMPOSITE` SHA-256 of an object that was uploaded in equal-sized parts.
     case sha256OfParts(PartsDigest<SHA256>, expected: String)
     case md5(MD5Digest, expected: String)
-    /// The entity tag of an object that was copied in parts of one size.
+    /// The ETag of an object that was copied in equal-sized parts.
     case md5OfParts(PartsDigest<MD5>, expected: String)
-    /// The edge stated no checksum.
+    /// The edge sent no usable checksum.
     case none
 
-    /// Chooses the strongest checksum in a response's head.
+    /// Chooses the strongest checksum in the response headers.
     package init(announcedBy headers: Headers) {
         let etag = (headers.text("etag") ?? "").filter { $0 != "\"" }.lowercased()
-        let partBytes = headers.text(PartPlan.metadataField).flatMap { UInt64($0) }
+        let partBytes = headers.text(PartPlan.partSizeHeader).flatMap { UInt64($0) }
         if let expected = headers.text("x-holdfast-sha256")?.lowercased() {
             self = .sha256(SHA256Digest(), expected: expected)
         } else if let expected = Self.md5(inETag: etag) {
@@ -35,10 +35,11 @@ package enum ContentCheck: Sendable {
         }
     }
 
-    /// The bytes of a file in a drive that one digest of its content hash covers.
+    /// The block size of a drive file's content hash.
     static let driveBlockBytes: UInt64 = 4 << 20
 
-    /// The content hash of a file in a drive: the SHA-256 of the SHA-256s of each 4 MiB. Nil if the text is none.
+    /// Creates a check for a drive file's content hash, the SHA-256 of the SHA-256s of all 4 MiB
+    /// blocks. Returns `nil` if the hash is malformed.
     package init?(_ contentHash: String, sizeBytes: UInt64) {
         guard let hash = Hex.decode(contentHash), hash.count == 32 else { return nil }
         let count = PartPlan(sizeBytes: sizeBytes, partBytes: Self.driveBlockBytes).partCount
@@ -47,7 +48,7 @@ package enum ContentCheck: Sendable {
             expected: "\(Base64.encode(hash))-\(count)")
     }
 
-    /// The MD5 in the ETag of an object that was put in one request; nil for any other ETag.
+    /// Returns the MD5 in a single-part ETag, or `nil` for any other ETag.
     static func md5(inETag etag: String) -> String? {
         let digits = etag.utf8.filter { $0 != UInt8(ascii: "\"") }
         let text = String(decoding: digits, as: UTF8.self).lowercased()
@@ -58,7 +59,7 @@ package enum ContentCheck: Sendable {
         if case .none = self { true } else { false }
     }
 
-    /// The expected and the computed checksum; nil if they agree, or if there is none to compare.
+    /// The expected and actual checksums if they differ, or `nil` if they match or there is none.
     package var mismatch: (expected: String, received: String)? {
         switch self {
         case .sha256(let digest, let expected):
@@ -98,7 +99,7 @@ package enum ContentCheck: Sendable {
 }
 
 extension ContentCheck {
-    /// Compares a file's bytes with the checksum; nil if they agree.
+    /// Verifies an open file, and returns `nil` if it matches.
     func mismatch(
         in file: any File, sizeBytes: UInt64, _ environment: any Environment
     ) async throws(FileClientError) -> (expected: String, received: String)? {
@@ -107,7 +108,7 @@ extension ContentCheck {
         var position: UInt64 = 0
         while position < sizeBytes {
             let (offset, before) = (position, check)
-            let count = Int(min(UInt64(TransferBounds.pieceBytes), sizeBytes - position))
+            let count = Int(min(UInt64(TransferLimits.pieceBytes), sizeBytes - position))
             do throws(FileError) {
                 let (read, after) = try await environment.blocking(.disk) {
                     () throws(FileError) -> (Int, ContentCheck) in
@@ -123,8 +124,8 @@ extension ContentCheck {
     }
 }
 
-extension ObjectFacts {
-    /// Whether the file has the object's content, by the edge's checksum.
+extension ObjectMetadata {
+    /// Returns whether a local file matches the object's size and checksum.
     func isContent(
         ofFile path: String, _ environment: any Environment
     ) async throws(FileClientError) -> Bool {
@@ -133,7 +134,7 @@ extension ObjectFacts {
 }
 
 extension ContentCheck {
-    /// Whether a file has the size and the checksum. False if there is no checksum.
+    /// Returns whether a local file matches the size and checksum, or `false` without a checksum.
     func isContent(
         ofFile path: String, sizeBytes: UInt64, _ environment: any Environment
     ) async throws(FileClientError) -> Bool {
@@ -155,7 +156,7 @@ extension ContentCheck {
     }
 }
 
-/// The digest of the digests of parts (Amazon S3, "Checking object integrity").
+/// A composite checksum: the digest of the parts' digests (Amazon S3, "Checking object integrity").
 package struct PartsDigest<Algorithm: DigestAlgorithm>: Sendable {
     private let partBytes: UInt64
     private var part = Digest<Algorithm>()
@@ -164,7 +165,7 @@ package struct PartsDigest<Algorithm: DigestAlgorithm>: Sendable {
     private var partCount = 0
 
     package init(partBytes: UInt64) {
-        invariant(partBytes > 0, "a part has bytes")
+        invariant(partBytes > 0, "the part size is positive")
         self.partBytes = partBytes
     }
 
@@ -179,7 +180,7 @@ package struct PartsDigest<Algorithm: DigestAlgorithm>: Sendable {
         }
     }
 
-    /// The digest, a hyphen and the number of parts.
+    /// Returns the encoded digest, a hyphen and the number of parts.
     package func finish(_ encode: ([UInt8]) -> String) -> String {
         var ended = self
         if ended.partFilledBytes > 0 { ended.endPart() }
@@ -193,7 +194,7 @@ package struct PartsDigest<Algorithm: DigestAlgorithm>: Sendable {
         self.partCount += 1
     }
 
-    /// The same from known digests, in the order of their parts.
+    /// Returns the composite checksum of known part digests, given in order.
     package static func joined(_ digests: [[UInt8]], _ encode: ([UInt8]) -> String) -> String {
         "\(encode(Algorithm.hash(Array(digests.joined()))))-\(digests.count)"
     }

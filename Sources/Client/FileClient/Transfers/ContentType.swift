@@ -1,7 +1,7 @@
 import IORuntime
 
 enum ContentType {
-    /// The field for an object with this key; none if the name does not say.
+    /// Returns the Content-Type header for an object's name, or none if the type is unknown.
     static func headers(for object: RemotePath) -> [(name: String, value: String)] {
         let name = UploadPlan.lastComponent(of: object.key)
         return MediaTypes.system.type(ofFileNamed: name).map { [("content-type", $0)] } ?? []

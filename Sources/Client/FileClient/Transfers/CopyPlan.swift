@@ -1,6 +1,6 @@
 import Primitives
 
-/// The new keys when an object, and the folder of its name, are copied.
+/// Maps the keys of an object, and of the folder with its name, to their destinations.
 package struct CopyPlan: Equatable, Sendable {
     package let source: RemotePath
     package let destination: RemotePath
@@ -10,15 +10,16 @@ package struct CopyPlan: Equatable, Sendable {
         self.destination = destination
     }
 
-    /// Whether the folder's copy would contain itself.
+    /// Whether the destination is inside the source folder.
     package var isIntoItself: Bool {
         self.source.bucket == self.destination.bucket
             && self.destination.folderPrefix.utf8.starts(with: self.source.folderPrefix.utf8)
     }
 
-    /// The object with the source's own key keeps its last name if the destination is a bucket or
-    /// ends in `/`. Otherwise it gets the destination's key. Objects in the folder keep their path
-    /// in the folder. Nil for other keys.
+    /// Returns the destination of a key, or `nil` if the key is not part of the source.
+    ///
+    /// The source object keeps its last component if the destination is a bucket or ends in `/`,
+    /// and otherwise takes the destination's key. Objects in the folder keep their relative paths.
     package func place(of key: String) -> RemotePath? {
         if key.utf8.elementsEqual(self.source.key.utf8), !self.source.isFolder {
             guard self.destination.isBucket || self.destination.isFolder else {
@@ -33,7 +34,7 @@ package struct CopyPlan: Equatable, Sendable {
         return self.destination.with(key: self.destination.folderPrefix + rest)
     }
 
-    /// The path that filters match: the name of the object itself, or its path in the folder.
+    /// Returns the path that filters see: the object's own name, or its path within the folder.
     package static func filteredName(of key: String, below path: RemotePath) -> String {
         let folder = path.folderPrefix.utf8
         if key.utf8.starts(with: folder) {

@@ -1,33 +1,34 @@
 import Primitives
 
-/// The path of an object below the directory of a download.
+/// Maps object keys to paths below a download directory.
 package enum DownloadName {
-    /// Why an object's key cannot be a path below a directory. A client that may write to the
-    /// bucket can choose any key, which must not lead outside the directory.
+    /// The reason why a key is not a safe relative path. Keys are chosen by whoever can write to
+    /// the bucket, and must never escape the directory.
     package enum Refusal: Error, Equatable, Sendable {
         case outsideFolder
-        /// `//`, or a slash at the beginning: the file system would drop it, and another key could
-        /// mean the same file.
+        /// A leading or doubled slash. The file system would ignore it, so two keys could map to
+        /// one file.
         case emptySegment
-        /// `.` or `..`.
+        /// A `.` or `..` component.
         case dotSegment
         case nulByte
-        /// Longer than a file's name may be (255 bytes on Linux).
+        /// A component longer than a file name can be (255 bytes on Linux).
         case segmentTooLong(sizeBytes: Int)
     }
 
     package enum Place: Equatable, Sendable {
         case file(String)
-        /// A key that ends in `/`: how other tools mark a folder.
+        /// A key that ends in `/`, which S3 tools use as a folder marker.
         case folder(String)
     }
 
     package static let segmentLimitBytes = 255
 
-    /// - Parameters:
-    ///   - key: the object's key.
-    ///   - path: the source of the download. The object with exactly that key keeps its last name.
-    ///     Objects in the folder of that name keep their path in the folder.
+    /// Returns the relative path for an object.
+    ///
+    /// - Parameter path: The source of the download. The object with exactly that key keeps its
+    ///   last component. Objects in the folder of that name keep their relative paths.
+    /// - Throws: `Refusal` if the key is outside `path` or is not a safe path.
     package static func place(of key: String, askedFor path: RemotePath) throws(Refusal) -> Place {
         let key = key.utf8
         if key.elementsEqual(path.key.utf8), key.last != .slash {

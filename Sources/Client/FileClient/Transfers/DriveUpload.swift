@@ -6,17 +6,17 @@ import Primitives
 import Signing
 import Synchronization
 
-/// Puts a large file into a drive in chunks, several at once and through several edges.
+/// Uploads a large file to a drive in chunks, in parallel and across edges.
 ///
-/// The cluster knows an unfinished upload by the hashes of its chunks. So a later run continues with it
-/// without a record on this machine, and an edge refuses a chunk that has changed since.
+/// The cluster identifies an unfinished upload by its chunk hashes. A later run can therefore
+/// resume it without local state, and an edge refuses any chunk that has changed since.
 package final class DriveUpload: Sendable {
     private let client: FileClient
     private let target: RemotePath
     private let path: String
     private let file: any File
     private let status: FileStatus
-    private let details: FileDetails
+    private let details: UploadAttributes
     private let plan: PartPlan
     private let progress: TransferProgress
     private let state = Mutex(State())
@@ -24,14 +24,14 @@ package final class DriveUpload: Sendable {
     private struct State {
         var hashes: [Int: [UInt8]] = [:]
         var counts = PartCounts()
-        /// Whether the cluster has made a file of the chunks.
+        /// Whether the cluster has assembled the chunks into a file.
         var isComplete = false
     }
 
-    /// - Parameter status: of the file as it was when it was opened.
+    /// - Parameter status: The file's status when it was opened.
     init(
         _ client: FileClient, _ target: RemotePath, path: String, _ file: any File,
-        _ status: FileStatus, _ details: FileDetails, _ progress: TransferProgress
+        _ status: FileStatus, _ details: UploadAttributes, _ progress: TransferProgress
     ) {
         self.client = client
         self.target = target
@@ -43,9 +43,11 @@ package final class DriveUpload: Sendable {
         self.progress = progress
     }
 
-    /// Chunks are whole blocks of 4 MiB. Files in chunks of one block have a hash of their whole content.
+    /// Chooses a chunk size that is a multiple of 4 MiB. Only files uploaded in 4 MiB chunks get a
+    /// content hash.
     ///
-    /// - Parameter wanted: rounded up to whole blocks; nil: the smallest size that is possible.
+    /// - Parameter wanted: The preferred size, which is rounded up, or `nil` for the smallest
+    ///   possible.
     package static func plan(sizeBytes: UInt64, wanted: UInt64?) -> PartPlan {
         let block = ContentCheck.driveBlockBytes
         var blocks = max(1, ((wanted ?? block) + block - 1) / block)
@@ -66,25 +68,25 @@ package final class DriveUpload: Sendable {
                 self.state.withLock { $0.hashes[index] = hash }
             } catch { throw .file(error) }
         }
-        // The hashes may be those of a mixture of two contents.
-        guard try await self.isUnchanged() else { throw .changedWhileSent(path: self.path) }
+        // If the file changed, the hashes may mix two versions of it.
+        try await self.client.environment.checkUnchanged(self.path, since: self.status)
         let upload = try await self.open()
         do throws(FileClientError) {
             try await self.inParallel(upload.missing) { (index) async throws(FileClientError) in
                 try await self.send(index, of: upload)
             }
             if !self.state.withLock({ $0.isComplete }) {
-                _ = try await self.client.objects.drives.ask(
+                _ = try await self.client.objects.drives.send(
                     .post, ["uploads", upload.id, "complete"], about: self.path)
             }
         } catch {
-            let waits = !error.endsUpload
+            let isResumable = !error.endsUpload
             self.progress.ended(
-                self.state.withLock { $0.counts }, isWhole: false, waits: waits)
-            if !waits { await self.cancel(upload) }
+                self.state.withLock { $0.counts }, isWhole: false, isResumable: isResumable)
+            if !isResumable { await self.cancel(upload) }
             throw error
         }
-        self.progress.ended(self.state.withLock { $0.counts }, isWhole: true, waits: false)
+        self.progress.ended(self.state.withLock { $0.counts }, isWhole: true, isResumable: false)
     }
 
     private func inParallel(
@@ -107,7 +109,7 @@ package final class DriveUpload: Sendable {
 
     // MARK: - Requests
 
-    /// Announces the file, or finds the upload of an earlier run.
+    /// Starts the upload, or finds the one from an earlier run.
     private func open() async throws(FileClientError) -> OpenedUpload {
         let hashes = self.state.withLock { $0.hashes }
         let chunks = (0..<self.plan.partCount).map { JSONValue.text(Hex.encode(hashes[$0] ?? [])) }
@@ -120,15 +122,15 @@ package final class DriveUpload: Sendable {
         if let time = self.details.modified {
             members.append(.init("modified_at", .text(ISOTime.text(time))))
         }
-        let answer = try await self.client.objects.drives.ask(
+        let response = try await self.client.objects.drives.send(
             .post, ["uploads"], .object(members), about: self.path)
-        guard let document = JSONValue(answer.body), let upload = OpenedUpload(document),
-            upload.isThere.count == self.plan.partCount
-        else { throw .malformedAnswer(subject: self.path) }
-        for (index, isThere) in upload.isThere.enumerated() where isThere {
+        guard let document = JSONValue(response.body), let upload = OpenedUpload(document),
+            upload.isPresent.count == self.plan.partCount
+        else { throw .malformedResponse(subject: self.path) }
+        for (index, isPresent) in upload.isPresent.enumerated() where isPresent {
             let range = self.plan.range(index)
             self.progress.kept(range.upperBound - range.lowerBound)
-            self.stands(range.upperBound - range.lowerBound, isKept: true)
+            self.recordPart(range.upperBound - range.lowerBound, isKept: true)
         }
         return upload
     }
@@ -142,21 +144,21 @@ package final class DriveUpload: Sendable {
         request.payload = .hash(hash)
         let isComplete: Bool
         do throws(FileClientError) {
-            let answer = try await self.client.objects.edges.fetch(
+            let response = try await self.client.objects.edges.fetch(
                 request, bodyBytes: slice.sizeBytes
             ) { slice.body() }
-            isComplete = JSONValue(answer.body)?["file"].map { $0 != .null } ?? false
+            isComplete = JSONValue(response.body)?["file"].map { $0 != .null } ?? false
         } catch {
-            if case .refused(let refusal, _) = error, refusal.code == "upload-ended",
+            if case .refused(let refusal, _) = error, refusal.code == "upload-completed",
                 try await self.isComplete(upload)
             {
-                // The answer to an earlier attempt, or to another chunk, was lost.
-                slice.takeBack()
+                // The upload completed, but the response to this or another chunk was lost.
+                slice.rollBack()
                 self.progress.kept(slice.sizeBytes)
-                self.stands(slice.sizeBytes, isKept: true)
+                self.recordPart(slice.sizeBytes, isKept: true)
                 return self.state.withLock { $0.isComplete = true }
             } else {
-                slice.takeBack()
+                slice.rollBack()
                 if let failure = slice.error { throw .file(failure) }
                 if case .refused(let refusal, _) = error, refusal.code == "wrong-digest" {
                     throw .changedWhileSent(path: self.path)
@@ -165,18 +167,18 @@ package final class DriveUpload: Sendable {
             }
         }
         if isComplete { self.state.withLock { $0.isComplete = true } }
-        self.stands(slice.sizeBytes, isKept: false)
+        self.recordPart(slice.sizeBytes, isKept: false)
     }
 
     private func isComplete(_ upload: OpenedUpload) async throws(FileClientError) -> Bool {
-        let answer = try await self.client.objects.drives.ask(
+        let response = try await self.client.objects.drives.send(
             .get, ["uploads", upload.id], about: self.path)
-        return JSONValue(answer.body)?["status"]?.text == "uploaded"
+        return JSONValue(response.body)?["status"]?.text == "uploaded"
     }
 
     private func cancel(_ upload: OpenedUpload) async {
         do throws(FileClientError) {
-            _ = try await self.client.objects.drives.ask(
+            _ = try await self.client.objects.drives.send(
                 .delete, ["uploads", upload.id], about: self.path)
         } catch {
             // The cluster deletes uploads that receive no chunk for a week.
@@ -185,51 +187,41 @@ package final class DriveUpload: Sendable {
 
     // MARK: - Counts
 
-    private func stands(_ bytes: UInt64, isKept: Bool) {
+    private func recordPart(_ bytes: UInt64, isKept: Bool) {
         self.state.withLock { state in
             if isKept {
                 state.counts.keptBytes += bytes
             } else {
                 state.counts.movedBytes += bytes
             }
-            state.counts.standingBytes += bytes
+            state.counts.resumableBytes += bytes
         }
-        self.progress.stands(bytes)
-    }
-
-    private func isUnchanged() async throws(FileClientError) -> Bool {
-        let (files, path) = (self.client.environment.files, self.path)
-        do throws(FileError) {
-            let now = try await self.client.environment.blocking(.disk) {
-                () throws(FileError) in try files.status(path)
-            }
-            return now?.sizeBytes == self.status.sizeBytes && now?.modified == self.status.modified
-        } catch { throw .file(error) }
+        self.progress.addResumable(bytes)
     }
 }
 
 extension FileClientError {
-    /// Whether a later run cannot use the chunks so far.
+    /// Whether the error makes the uploaded chunks useless to a later run.
     fileprivate var endsUpload: Bool {
-        if case .refused(let refusal, _) = self { return refusal.code == "upload-ended" }
+        if case .refused(let refusal, _) = self { return refusal.code == "upload-completed" }
         if case .changedWhileSent = self { return true }
         return false
     }
 }
 
-/// An upload in chunks as the files API describes it.
+/// A chunked upload as described by the files API.
 package struct OpenedUpload: Equatable, Sendable {
     package let id: String
-    /// For each chunk whether the cluster has it.
-    package let isThere: [Bool]
+    /// Whether the cluster has each chunk.
+    package let isPresent: [Bool]
 
-    package var missing: [Int] { self.isThere.indices.filter { !self.isThere[$0] } }
+    package var missing: [Int] { self.isPresent.indices.filter { !self.isPresent[$0] } }
 
     package init?(_ document: JSONValue) {
         guard let id = document["id"]?.text, case .array(let chunks)? = document["chunks"] else {
             return nil
         }
         self.id = id
-        self.isThere = chunks.map { $0["status"]?.text == "uploaded" }
+        self.isPresent = chunks.map { $0["status"]?.text == "uploaded" }
     }
 }

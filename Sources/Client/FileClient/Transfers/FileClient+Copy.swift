@@ -1,11 +1,11 @@
 import Primitives
 
 extension FileClient {
-    /// Copies the object with the key `source.key`, and all objects in the folder of that name,
-    /// inside the cluster. With `removing`, removes each source after its copy, if it is still the
-    /// version that was copied.
+    /// Copies the source object, and every object in the folder of that name, on the server. A
+    /// failure of one object is reported and counted, and the others continue.
     ///
-    /// Reports and counts an object that cannot be copied, and continues with the others.
+    /// - Parameter removing: Whether to remove each source after copying it, if it is unchanged.
+    /// - Throws: `.noSuchObject`, `.copyIntoItself`, or an error that would affect all objects.
     package func copy(
         _ plan: CopyPlan, removing: Bool, filter: PathFilter = .all, progress: TransferProgress,
         report: @escaping @Sendable (TransferEvent) -> Void
@@ -25,10 +25,10 @@ extension FileClient {
     }
 
     private func copy(
-        _ object: ListedObject, by plan: CopyPlan, removing: Bool
+        _ object: RemoteObject, by plan: CopyPlan, removing: Bool
     ) async throws(FileClientError) {
         let source = plan.source.with(key: object.key)
-        guard let target = plan.place(of: object.key) else { throw .nothingThere(source) }
+        guard let target = plan.place(of: object.key) else { throw .noSuchObject(source) }
         guard target.key.utf8.count <= RemotePath.keyLimitBytes else { throw .keyTooLong(target) }
         guard target != source else { throw .copyOntoItself(source) }
         try await self.objects.copy(

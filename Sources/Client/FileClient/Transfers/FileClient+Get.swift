@@ -2,11 +2,12 @@ import IORuntime
 import Primitives
 
 extension FileClient {
-    /// Gets the object with the key `path.key`, and all objects in the folder of that name, into
-    /// `directory`, several at once. Never writes outside the directory.
+    /// Downloads the object `path.key`, and every object in the folder of that name, into
+    /// `directory`. Never writes outside the directory.
     ///
-    /// Reports an object that cannot be fetched, counts it in `progress.filesFailed` and continues.
-    /// Throws a fault that would affect all objects.
+    /// A failure of one object is reported and counted in `progress`, and the others continue.
+    ///
+    /// - Throws: `.noSuchObject`, or an error that would affect all objects.
     package func get(
         _ path: RemotePath, into directory: String, options: TransferOptions = TransferOptions(),
         progress: TransferProgress, report: @escaping @Sendable (TransferEvent) -> Void
@@ -26,28 +27,29 @@ extension FileClient {
             }
         }
         let there = done
-        let choose: @Sendable ([ListedObject]) async -> [ListedObject] = { objects in
+        let choose: @Sendable ([RemoteObject]) async -> [RemoteObject] = { objects in
             guard options.trustsTimes, there.isEmpty else { return objects }
             return await self.changed(among: objects, askedFor: path, in: directory, progress)
         }
         try await self.forEachObject(
-            at: path, options.filter, progress, report: report, needsHashes: options.skipsSame,
+            at: path, options.filter, progress, report: report, needsHashes: options.skipsUnchanged,
             choosing: choose
         ) { object async throws(FileClientError) in
             guard !there.contains(object.key) else {
-                return progress.leftOut(bytes: object.sizeBytes)
+                return progress.excluded(bytes: object.sizeBytes)
             }
-            let isBrought = try await self.get(
+            let wasTransferred = try await self.get(
                 object, askedFor: path, into: directory, options, progress)
-            if isBrought { progress.finished() }
+            if wasTransferred { progress.finished() }
         }
     }
 
-    /// Counts the objects whose files have their size and time in `progress`, and returns the others.
+    /// Returns the objects whose local files differ in size or time, and counts the rest as
+    /// unchanged.
     private func changed(
-        among objects: [ListedObject], askedFor path: RemotePath, in directory: String,
+        among objects: [RemoteObject], askedFor path: RemotePath, in directory: String,
         _ progress: TransferProgress
-    ) async -> [ListedObject] {
+    ) async -> [RemoteObject] {
         let files = self.environment.files
         return await self.environment.blocking(.disk) {
             objects.filter { object in
@@ -58,16 +60,16 @@ extension FileClient {
                         stamp.matches(try files.status("\(directory)/\(name)"))
                     else { return true }
                 } catch {
-                    // The transfer reports what is wrong with the name or the file.
+                    // The download itself reports the problem with the name or the file.
                     return true
                 }
-                progress.foundSame(bytes: object.sizeBytes)
+                progress.foundUnchanged(bytes: object.sizeBytes)
                 return false
             }
         }
     }
 
-    /// Gets a file that is shared by itself, whose path is its id.
+    /// Downloads an individually shared file, whose path is its ID.
     private func get(
         _ file: DriveFile, at path: RemotePath, into directory: String,
         _ options: TransferOptions, _ progress: TransferProgress
@@ -79,32 +81,30 @@ extension FileClient {
             guard case .file(let place) = try DownloadName.place(of: file.name, askedFor: path)
             else { throw .emptySegment }
             name = place
-        } catch { throw .noDownloadPlace(subject: file.path, error) }
+        } catch { throw .invalidDownloadPath(subject: file.path, error) }
         do throws(FileClientError) {
-            let isBrought = try await self.get(
+            let wasTransferred = try await self.get(
                 path, sizeBytes: file.sizeBytes, as: name, in: directory, options, progress)
-            if isBrought { progress.finished() }
+            if wasTransferred { progress.finished() }
         } catch {
             progress.failed(bytes: file.sizeBytes)
             throw error
         }
     }
 
-    /// Whether a directory has nothing, or does not exist.
+    /// Returns whether a directory is empty or doesn't exist.
     private func isFree(_ directory: String) async throws(FileClientError) -> Bool {
         let files = self.environment.files
-        do throws(FileError) {
-            return try await self.environment.blocking(.disk) { () throws(FileError) in
-                guard let status = try files.status(directory) else { return true }
-                guard status.isDirectory else { return false }
-                return try files.list(directory).isEmpty
-            }
-        } catch { throw .file(error) }
+        return try await self.environment.onDisk { () throws(FileError) in
+            guard let status = try files.status(directory) else { return true }
+            guard status.isDirectory else { return false }
+            return try files.list(directory).isEmpty
+        }
     }
 
-    /// Returns false if the file exists already with the same content, and shall stay.
+    /// Downloads one listed object. Returns `false` if it was skipped as unchanged.
     func get(
-        _ object: ListedObject, askedFor path: RemotePath, into directory: String,
+        _ object: RemoteObject, askedFor path: RemotePath, into directory: String,
         _ options: TransferOptions, _ progress: TransferProgress
     ) async throws(FileClientError) -> Bool {
         let remote = path.with(key: object.key)
@@ -112,12 +112,12 @@ extension FileClient {
         do throws(DownloadName.Refusal) {
             place = try DownloadName.place(of: object.key, askedFor: path)
         } catch {
-            throw .noDownloadPlace(subject: remote.description, error)
+            throw .invalidDownloadPath(subject: remote.description, error)
         }
         switch place {
         case .file(let name):
-            // Without this, each file needs a request that tells its checksum.
-            if options.skipsSame, let hash = object.contentHash,
+            // The hash from the listing saves one HEAD request per file.
+            if options.skipsUnchanged, let hash = object.contentHash,
                 let check = ContentCheck(hash, sizeBytes: object.sizeBytes),
                 try await check.isContent(
                     ofFile: "\(directory)/\(name)", sizeBytes: object.sizeBytes, self.environment)
@@ -125,13 +125,13 @@ extension FileClient {
                 if options.keepsTimes {
                     try await self.setModified("\(directory)/\(name)", to: object.modified)
                 }
-                progress.foundSame(bytes: object.sizeBytes)
+                progress.foundUnchanged(bytes: object.sizeBytes)
                 return false
             }
             return try await self.get(
                 remote, sizeBytes: object.sizeBytes, as: name, in: directory, options, progress)
         case .folder(let name):
-            try await PartialDownload.makeFolders(
+            try await PartialDownload.createFolders(
                 PartialDownload.folders(of: name + "/"), in: directory, self.environment)
             return true
         }
@@ -142,23 +142,25 @@ extension FileClient {
         _ options: TransferOptions, _ progress: TransferProgress
     ) async throws(FileClientError) -> Bool {
         let isLarge = sizeBytes > self.options.partBytes ?? PartPlan.wholeLimitBytes
-        guard isLarge || options.verifies || options.skipsSame || options.keepsTimes else {
+        guard isLarge || options.verifies || options.skipsUnchanged || options.keepsTimes else {
             try await self.slots.holding { () async throws(FileClientError) in
                 try await self.get(
                     remote, as: name, in: directory, sync: options.syncs, progress: progress)
             }
             return true
         }
-        guard let facts = try await self.objects.facts(remote) else { throw .nothingThere(remote) }
+        guard let metadata = try await self.objects.metadata(remote) else {
+            throw .noSuchObject(remote)
+        }
         let path = "\(directory)/\(name)"
-        if options.skipsSame, try await self.isSame(path, as: facts, options) {
-            if options.keepsTimes { try await self.setModified(path, to: facts.modified) }
-            progress.foundSame(bytes: facts.sizeBytes)
+        if options.skipsUnchanged, try await self.isSame(path, as: metadata, options) {
+            if options.keepsTimes { try await self.setModified(path, to: metadata.modified) }
+            progress.foundUnchanged(bytes: metadata.sizeBytes)
             return false
         }
-        if options.verifies, facts.check.isNone { throw .uncheckable(remote) }
+        if options.verifies, metadata.check.isNone { throw .noChecksum(remote) }
         if isLarge {
-            try await PartDownload(self, facts, as: name, in: directory, progress)
+            try await PartDownload(self, metadata, as: name, in: directory, progress)
                 .run(sync: options.syncs)
         } else {
             try await self.slots.holding { () async throws(FileClientError) in
@@ -166,27 +168,27 @@ extension FileClient {
                     remote, as: name, in: directory, sync: options.syncs, progress: progress)
             }
         }
-        if options.verifies, try await !facts.isContent(ofFile: path, self.environment) {
-            throw .differs(path: path, remote)
+        if options.verifies, try await !metadata.isContent(ofFile: path, self.environment) {
+            throw .verificationFailed(path: path, remote)
         }
-        if options.keepsTimes { try await self.setModified(path, to: facts.modified) }
+        if options.keepsTimes { try await self.setModified(path, to: metadata.modified) }
         return true
     }
 
-    /// Whether a file has the object's content. An object without a checksum is taken for the same if a transfer that
-    /// keeps times has left its size and time.
+    /// Returns whether a local file has the object's content. If times are preserved, an object
+    /// without a checksum is compared by size and modification time.
     private func isSame(
-        _ path: String, as object: ObjectFacts, _ options: TransferOptions
+        _ path: String, as object: ObjectMetadata, _ options: TransferOptions
     ) async throws(FileClientError) -> Bool {
         if options.trustsTimes, let stamp = object.stamp,
-            stamp.matches(try await self.status(of: path))
+            stamp.matches(try await self.environment.status(of: path))
         {
             return true
         }
         guard object.check.isNone, options.keepsTimes else {
             return try await object.isContent(ofFile: path, self.environment)
         }
-        let status = try await self.status(of: path)
+        let status = try await self.environment.status(of: path)
         return status?.isDirectory == false && status?.sizeBytes == object.sizeBytes
             && status?.modified == object.modified
     }
@@ -194,30 +196,21 @@ extension FileClient {
     private func setModified(
         _ path: String, to time: Timestamp?
     ) async throws(FileClientError) {
-        guard let time, try await self.status(of: path)?.modified != time else {
+        guard let time, try await self.environment.status(of: path)?.modified != time else {
             return
         }
         let files = self.environment.files
-        do throws(FileError) {
-            try await self.environment.blocking(.disk) { () throws(FileError) in
-                try files.setModified(path, to: time)
-            }
-        } catch { throw .file(error) }
+        try await self.environment.onDisk { () throws(FileError) in
+            try files.setModified(path, to: time)
+        }
     }
 
-    private func status(of path: String) async throws(FileClientError) -> FileStatus? {
-        let files = self.environment.files
-        do throws(FileError) {
-            return try await self.environment.blocking(.disk) { () throws(FileError) in
-                try files.status(path)
-            }
-        } catch { throw .file(error) }
-    }
-
-    /// Gets one object in constant memory and compares it with the checksum that the edge states.
-    /// If an edge fails in the middle, the next one continues where it stopped.
+    /// Downloads one object in constant memory and verifies its checksum. If an edge fails midway,
+    /// the next one resumes.
     ///
-    /// - Parameter name: the path below `directory`; must have been checked by `DownloadName`.
+    /// - Parameter name: The path below `directory`, which `DownloadName` must have validated.
+    /// - Throws: `.corrupted` after repeated checksum mismatches; `.file` or `.blockedByEntry` if
+    ///   the file can't be written.
     package func get(
         _ object: RemotePath, as name: String, in directory: String, sync: Bool = false,
         progress: TransferProgress = TransferProgress()
@@ -233,13 +226,13 @@ extension FileClient {
         }
     }
 
-    /// Removes the temporary files of current downloads, before the program ends.
+    /// Removes the temporary files of downloads in progress. Call it before exiting.
     package func removePartialFiles() async {
         let (files, paths) = (self.environment.files, self.partialFiles.paths)
         await self.environment.blocking(.disk) {
             for path in paths {
                 do throws(FileError) { try files.remove(path) } catch {
-                    // The download has just finished, or had no file yet.
+                    // The download has just finished, or hasn't created its file yet.
                 }
             }
         }

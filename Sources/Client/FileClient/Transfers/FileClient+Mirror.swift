@@ -2,56 +2,57 @@ import IORuntime
 import Primitives
 
 extension FileClient {
-    /// Makes a directory a copy of a whole bucket: with the same files, folders and modification times, and nothing else.
-    /// Fetches only files whose content differs from what is there.
+    /// Makes a directory an exact copy of a bucket, including folders and modification times.
+    /// Downloads only files whose content differs.
     ///
-    /// First moves what the bucket no longer has to `former`. Reports failures of single files as `get` does. Returns
-    /// what the caller deletes when the copy is complete and durable.
+    /// Files that are no longer in the bucket are first moved to `former`. Failures of single files
+    /// are reported as in `get`.
     ///
-    /// - Parameter former: a directory of the caller's on the same file system.
+    /// - Parameter former: A scratch directory on the same file system.
+    /// - Returns: The paths for the caller to delete once the copy is complete and durable.
     package func mirror(
         _ bucket: RemotePath, into directory: String, former: String, progress: TransferProgress,
         report: @escaping @Sendable (TransferEvent) -> Void
     ) async throws(FileClientError) -> [String] {
-        try await PartialDownload.makeFolders([], in: directory, self.environment)
-        // Earlier runs may have left the same paths there.
+        try await PartialDownload.createFolders([], in: directory, self.environment)
+        // Use a fresh subdirectory, since earlier runs may have left the same paths.
         let aside = "\(former)/\(Hex.encode(self.environment.randomBytes(4)))"
-        var formerFiles = FormerFiles(self, of: bucket, in: directory, aside: aside)
-        try await formerFiles.moveAside()
+        var extraneousFiles = ExtraneousFiles(self, of: bucket, in: directory, aside: aside)
+        try await extraneousFiles.moveAside()
 
         var options = TransferOptions()
-        options.skipsSame = true
+        options.skipsUnchanged = true
         options.keepsTimes = true
         let chosen = options
         try await self.forEachObject(at: bucket, .all, progress, report: report) {
             object async throws(FileClientError) in
             do throws(FileClientError) {
-                let isBrought = try await self.get(
+                let wasTransferred = try await self.get(
                     object, askedFor: bucket, into: directory, chosen, progress)
                 if object.isFolder {
-                    progress.leftOut(bytes: 0)
-                } else if isBrought {
+                    progress.excluded(bytes: 0)
+                } else if wasTransferred {
                     progress.finished()
                 }
             } catch {
                 guard error.meansDeleted else { throw error }
-                progress.leftOut(bytes: object.sizeBytes)
+                progress.excluded(bytes: object.sizeBytes)
             }
         }
-        return formerFiles.partialFiles + [former]
+        return extraneousFiles.partialFiles + [former]
     }
 }
 
-extension ListedObject {
-    /// Whether it marks an empty folder.
+extension RemoteObject {
+    /// Whether the object is a folder marker.
     fileprivate var isFolder: Bool { self.key.utf8.last == .slash }
 }
 
 extension FileClientError {
-    /// Whether the object has been deleted since it was listed.
+    /// Whether the object was deleted after it was listed.
     fileprivate var meansDeleted: Bool {
         if case .refused(let refusal, _) = self { return refusal.code == "NoSuchKey" }
-        if case .nothingThere = self { return true }
+        if case .noSuchObject = self { return true }
         return false
     }
 }

@@ -3,12 +3,13 @@ import Primitives
 import Synchronization
 
 extension FileClient {
-    /// Puts files and the content of folders below `destination`, several at once. Creates the
-    /// bucket if it does not exist.
+    /// Uploads files and the contents of folders below `destination`, in parallel. Creates the
+    /// bucket if it doesn't exist.
     ///
-    /// Reports a file that cannot be stored, counts it in `progress.filesFailed` and continues.
-    /// Throws a fault that would affect all files. Sends nothing if two files would become one
-    /// object.
+    /// A failure of one file is reported and counted in `progress`, and the others continue.
+    ///
+    /// - Throws: `.noSuchFile`, `.notUploadable` or `.invalidUploadKey` before anything is sent, or
+    ///   an error that would affect all files.
     package func put(
         _ sources: [String], to destination: RemotePath,
         options: TransferOptions = TransferOptions(), progress: TransferProgress,
@@ -20,51 +21,51 @@ extension FileClient {
         let plan = try await walk.plan(sources, to: destination)
         var uploads = plan.uploads
         if destination.home != .bucket {
-            let namesakes = plan.namesakes
-            for (first, second) in namesakes {
+            let nameConflicts = plan.nameConflicts
+            for (first, second) in nameConflicts {
                 progress.failed(bytes: second.sizeBytes)
                 report(.failed(.sameName(first: first.path, second: second.path)))
             }
-            // As bytes: Swift takes two ways to write an accent for the same.
-            let refused = Set(namesakes.map { Array($0.second.key.utf8) })
+            // Compare bytes, because `String` equality ignores Unicode normalization.
+            let refused = Set(nameConflicts.map { Array($0.second.key.utf8) })
             uploads.removeAll { !refused.isEmpty && refused.contains(Array($0.key.utf8)) }
         }
         try await self.objects.ensureBucket(of: destination)
         let stop = TransferStop()
         await self.inParallel(plan.folders, until: stop) { key in
             do throws(FileClientError) {
-                try await self.objects.makeFolder(destination.with(key: key))
+                try await self.objects.createFolder(destination.with(key: key))
             } catch {
                 progress.failed(bytes: 0)
-                if error.befallsAll { stop.end(with: error) } else { report(.failed(error)) }
+                if error.isFatal { stop.end(with: error) } else { report(.failed(error)) }
             }
         }
         var unknown: [PlannedUpload] = []
-        if destination.home != .bucket, options.skipsSame {
-            let verdict = await SameFiles(
+        if destination.home != .bucket, options.skipsUnchanged {
+            let verdict = await UnchangedFiles(
                 client: self, destination: destination, trustsTimes: options.trustsTimes
             )
             .leavingOut(uploads, progress, until: stop)
             (uploads, unknown) = (verdict.new, verdict.unknown)
         }
         if destination.home != .bucket, options.keepsTimes, !options.verifies, stop.error == nil {
-            uploads = await self.putTogether(uploads, in: destination, progress, until: stop)
+            uploads = await self.putAsArchives(uploads, in: destination, progress, until: stop)
         }
         await self.inParallel(uploads + unknown, until: stop) { upload in
             do throws(FileClientError) {
-                let isBrought = try await self.put(
+                let wasTransferred = try await self.put(
                     upload, as: destination.with(key: upload.key), options, progress)
-                if isBrought { progress.finished() }
+                if wasTransferred { progress.finished() }
             } catch {
                 progress.failed(bytes: upload.sizeBytes)
-                if error.befallsAll { stop.end(with: error) } else { report(.failed(error)) }
+                if error.isFatal { stop.end(with: error) } else { report(.failed(error)) }
             }
         }
         if let failure = stop.error { throw failure }
     }
 
-    /// Puts the small files of a plan into a drive, many by one request. Returns the others.
-    private func putTogether(
+    /// Uploads small files to a drive in archives, and returns the remaining files.
+    private func putAsArchives(
         _ uploads: [PlannedUpload], in destination: RemotePath, _ progress: TransferProgress,
         until stop: TransferStop
     ) async -> [PlannedUpload] {
@@ -85,16 +86,18 @@ extension FileClient {
         return left.withLock { $0 }
     }
 
-    /// Returns false if the object exists already with the same content, and shall stay.
+    /// Uploads one planned file. Returns `false` if it was skipped as unchanged.
     private func put(
         _ upload: PlannedUpload, as object: RemotePath, _ options: TransferOptions,
         _ progress: TransferProgress
     ) async throws(FileClientError) -> Bool {
-        if options.skipsSame, let facts = try await self.objects.facts(object) {
-            var isSame = options.trustsTimes && facts.stamp?.matches(upload) == true
-            if !isSame { isSame = try await facts.isContent(ofFile: upload.path, self.environment) }
+        if options.skipsUnchanged, let metadata = try await self.objects.metadata(object) {
+            var isSame = options.trustsTimes && metadata.stamp?.matches(upload) == true
+            if !isSame {
+                isSame = try await metadata.isContent(ofFile: upload.path, self.environment)
+            }
             if isSame {
-                progress.foundSame(bytes: facts.sizeBytes)
+                progress.foundUnchanged(bytes: metadata.sizeBytes)
                 return false
             }
         }
@@ -104,25 +107,29 @@ extension FileClient {
         return true
     }
 
-    /// Reads an object back through an edge, and compares it and the file with its checksum.
+    /// Reads an object back, and verifies both it and the local file against its checksum.
     private func verify(_ path: String, as object: RemotePath) async throws(FileClientError) {
-        guard let facts = try await self.objects.facts(object) else { throw .nothingThere(object) }
-        guard !facts.check.isNone else { throw .uncheckable(object) }
-        var check = facts.check
+        guard let metadata = try await self.objects.metadata(object) else {
+            throw .noSuchObject(object)
+        }
+        guard !metadata.check.isNone else { throw .noChecksum(object) }
+        var check = metadata.check
         try await self.slots.holding { () async throws(FileClientError) in
-            try await self.objects.read(0..<facts.sizeBytes, of: facts) {
+            try await self.objects.read(0..<metadata.sizeBytes, of: metadata) {
                 (bytes, _) async throws(FileClientError) -> Bool in
                 check = check.updated(with: bytes)
                 return true
             }
         }
-        let isSame = try await facts.isContent(ofFile: path, self.environment)
-        guard check.mismatch == nil, isSame else { throw .differs(path: path, object) }
+        let isSame = try await metadata.isContent(ofFile: path, self.environment)
+        guard check.mismatch == nil, isSame else { throw .verificationFailed(path: path, object) }
     }
 
-    /// Uploads one file of any size in constant memory. Returns when an edge has confirmed it.
+    /// Uploads one file of any size in constant memory, and returns once an edge has acknowledged
+    /// it.
     ///
-    /// - Parameter keepsTime: see `TransferOptions.keepsTimes`.
+    /// - Parameter keepsTime: See `TransferOptions.keepsTimes`.
+    /// - Throws: `.file` if it can't be read, `.changedWhileSent`, or `.uploadChecksumMismatch`.
     package func put(
         _ path: String, as object: RemotePath, keepsTime: Bool = false,
         progress: TransferProgress = TransferProgress()
@@ -133,7 +140,7 @@ extension FileClient {
         } catch {
             throw .file(error)
         }
-        let details = FileDetails(source.status, keepsTime: keepsTime)
+        let details = UploadAttributes(source.status, keepsTime: keepsTime)
         if case .file(let file) = source.content,
             source.sizeBytes > self.options.partBytes ?? PartPlan.wholeLimitBytes
         {

@@ -1,17 +1,17 @@
 import Primitives
 
 extension FileClient {
-    /// As many as a path in a drive has folders, at least.
+    /// At least the maximum folder depth of a drive.
     private static let maxPasses = 256
 
-    /// Removes the object with the key `path.key` and all objects in the folder of that name. For a
-    /// bucket alone, removes all its objects and then the bucket.
+    /// Removes the object `path.key` and every object in the folder of that name. If `path` is a
+    /// bucket, also removes the bucket.
     ///
-    /// Reports and counts an object that cannot be removed, and continues with the others. Then the
-    /// bucket stays.
+    /// A failure of one object is reported and counted, and the others continue. The bucket is then
+    /// kept.
     ///
-    /// A user who is signed in moves a folder of a drive to the trash as one item, and can
-    /// restore it as one.
+    /// With a session, a drive folder moves to the trash as one item, and can be restored as
+    /// one.
     package func removeFolder(
         _ path: RemotePath, progress: TransferProgress,
         report: @escaping @Sendable (TransferEvent) -> Void
@@ -33,7 +33,7 @@ extension FileClient {
                 for _ in 0..<(keys.count - left.count) { progress.finished() }
             } catch {
                 for _ in keys { progress.failed(bytes: 0) }
-                if error.befallsAll { stop.end(with: error) } else { report(.failed(error)) }
+                if error.isFatal { stop.end(with: error) } else { report(.failed(error)) }
             }
         }
         if !path.isBucket, !path.isFolder, try await self.objects.head(path) != nil {
@@ -54,7 +54,8 @@ extension FileClient {
                 await self.inParallel(ObjectClient.removals(keys), until: stop, remove)
                 if let failure = stop.error { throw failure }
             } while token != nil
-            // In a drive, the folder above an empty folder is empty now, and has a key as well.
+            // In a drive, removing an empty folder may leave its parent empty, which then has a key
+            // too.
             guard hasFolders, progress.counts.filesFailed == failedBefore else { break }
         }
         if path.isBucket, progress.counts.filesFailed == failedBefore {
@@ -62,20 +63,20 @@ extension FileClient {
         }
     }
 
-    /// Returns false if the path is not one of a drive.
+    /// Moves a drive item to the trash. Returns `false` if the path is not in a drive.
     private func removeItem(
         at path: RemotePath, of drives: DriveClient, progress: TransferProgress
     ) async throws(FileClientError) -> Bool {
         do throws(FileClientError) {
             guard let file = try await drives.find(path.description) else { return false }
-            // A folder without files is something, too.
+            // An empty folder counts as one item.
             let count = max(1, file.fileCount)
             progress.found(files: count, bytes: 0)
             progress.foundAll()
             try await drives.delete(file)
             progress.finished(files: count)
         } catch .refused(let refusal, _) where refusal.code == "no-such-file" {
-            // As in buckets, it need not be there.
+            // As in buckets, a missing path is not an error.
             progress.foundAll()
         }
         return true

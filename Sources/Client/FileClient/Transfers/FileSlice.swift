@@ -3,8 +3,8 @@ import HTTPTransport
 import IORuntime
 import Primitives
 
-/// A range of a file as the body of a request, for any number of attempts. One piece is in memory
-/// at a time. Only one task may use it.
+/// A byte range of a file as a replayable request body, with one buffer in memory at a time. It
+/// must be used by a single task.
 final class FileSlice {
     private let file: any File
     private let range: Range<UInt64>
@@ -12,7 +12,7 @@ final class FileSlice {
     private let progress: TransferProgress
     private var offset: UInt64
 
-    /// Why the file ended the last attempt's body early; nil if it did not.
+    /// The read error that ended the last attempt, if any.
     private(set) var error: FileError?
 
     init(
@@ -28,7 +28,7 @@ final class FileSlice {
 
     var sizeBytes: UInt64 { self.range.upperBound - self.range.lowerBound }
 
-    /// The SHA-256 of the bytes as they are now; reads all of them.
+    /// Reads the whole range and returns its SHA-256.
     func hash() async throws(FileError) -> [UInt8] {
         var digest = SHA256Digest()
         var position = self.range.lowerBound
@@ -42,7 +42,7 @@ final class FileSlice {
                 digest.update(piece)
                 return (piece.count, digest)
             }
-            // The file is shorter than when it was opened. Sending it will report that.
+            // The file has shrunk since it was opened. Sending it will report that.
             guard read > 0 else { break }
             position += UInt64(read)
             digest = after
@@ -50,16 +50,16 @@ final class FileSlice {
         return digest.finish()
     }
 
-    /// The body for a new attempt.
+    /// Returns the body for a new attempt.
     func body() -> RequestBody {
-        self.takeBack()
+        self.rollBack()
         self.error = nil
         return .stream(length: self.sizeBytes) { try await self.next() }
     }
 
     /// Subtracts the bytes of a failed attempt from the progress.
-    func takeBack() {
-        self.progress.takenBack(self.offset - self.range.lowerBound)
+    func rollBack() {
+        self.progress.rolledBack(self.offset - self.range.lowerBound)
         self.offset = self.range.lowerBound
     }
 
@@ -80,6 +80,6 @@ final class FileSlice {
     }
 
     private func pieceBytes(at position: UInt64) -> Int {
-        Int(min(UInt64(TransferBounds.pieceBytes), self.range.upperBound - position))
+        Int(min(UInt64(TransferLimits.pieceBytes), self.range.upperBound - position))
     }
 }

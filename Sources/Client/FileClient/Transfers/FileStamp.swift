@@ -1,13 +1,15 @@
 import IORuntime
 import Primitives
 
-/// The size and the modification time of an object. Few programs change a file and keep both, so rsync(1) compares nothing else.
+/// An object's size and modification time. Few programs change a file while preserving both, which
+/// is why rsync(1) compares nothing else by default.
 struct FileStamp: Hashable, Sendable {
     private let sizeBytes: UInt64
     private let modified: Timestamp
 
-    /// Nil unless the file was modified in an earlier second than it was stored. Otherwise a second write could have the same
-    /// time (git calls such a file racily clean). This includes all objects whose writer stated no time.
+    /// Returns `nil` unless the file was modified in an earlier second than it was stored.
+    /// Otherwise a second write could have the same time (git calls such a file "racily clean").
+    /// This excludes all objects that were uploaded without a time.
     init?(sizeBytes: UInt64, modified: Timestamp?, stored: Timestamp?) {
         guard let modified, let stored, modified.seconds < stored.seconds else { return nil }
         self.sizeBytes = sizeBytes
@@ -23,7 +25,7 @@ struct FileStamp: Hashable, Sendable {
         return self.matches(sizeBytes: status.sizeBytes, modified: status.modified)
     }
 
-    /// WebDAV clients state only whole seconds.
+    /// Compares at a precision of seconds if the stamp has no fraction, as from WebDAV clients.
     private func matches(sizeBytes: UInt64, modified: Timestamp) -> Bool {
         guard sizeBytes == self.sizeBytes else { return false }
         return self.modified.milliseconds.isMultiple(of: 1_000)

@@ -1,25 +1,25 @@
 import IORuntime
 import Primitives
 
-/// Finds the files in the folders that a user named, in the order of their names.
+/// Walks local files and folders in name order to build an upload plan.
 struct FolderWalk {
     let environment: any Environment
     let filter: PathFilter
-    /// Whether the plan has the folders themselves.
+    /// Whether to include the folders themselves in the plan.
     let findsFolders: Bool
     let progress: TransferProgress
     let report: @Sendable (TransferEvent) -> Void
 
     private struct Entry: Sendable {
         let name: String
-        /// Nil if the name is not UTF-8, so that the file cannot be opened by it.
+        /// The kind, or `nil` if the name is not valid UTF-8 and so can't be opened.
         let kind: FileKind?
         let sizeBytes: UInt64
         var modified: Timestamp?
     }
 
-    /// The plan for all sources. Throws if a source is neither a file nor a folder. Reports and
-    /// leaves out such an entry inside a folder.
+    /// Returns the plan for all sources. Throws if a source is neither a file nor a folder. Such
+    /// entries inside a folder are reported and skipped.
     func plan(
         _ sources: [String], to destination: RemotePath
     ) async throws(FileClientError) -> UploadPlan {
@@ -63,7 +63,7 @@ struct FolderWalk {
                     guard self.filter.wants(relative) else { continue }
                     self.progress.found(files: 1, bytes: 0)
                     self.progress.failed(bytes: 0)
-                    self.report(.failed(.noUploadPlace(.unusableName(path: base + relative))))
+                    self.report(.failed(.invalidUploadKey(.unusableName(path: base + relative))))
                 case .directory where self.filter.leavesOut(folder: relative + "/"): break
                 case .directory: inner.append(relative + "/")
                 case .file where !self.filter.wants(relative): break
@@ -79,7 +79,7 @@ struct FolderWalk {
                     self.report(.skipped(path: base + relative, kind))
                 }
             }
-            // Those above it are made with it.
+            // Only leaf folders are needed, since their parents are created with them.
             if self.findsFolders, inner.isEmpty, !folder.isEmpty { plan.add(folder: folder) }
             folders += inner.reversed()
         }
@@ -88,24 +88,24 @@ struct FolderWalk {
     private static func planned(
         _ add: () throws(UploadPlan.Refusal) -> Void
     ) throws(FileClientError) {
-        do throws(UploadPlan.Refusal) { try add() } catch { throw .noUploadPlace(error) }
+        do throws(UploadPlan.Refusal) { try add() } catch { throw .invalidUploadKey(error) }
     }
 
     private func kind(of path: String) async throws(FileClientError) -> FileKind? {
         let files = self.environment.files
-        return try await self.blocking { () throws(FileError) in try files.kind(path) }
+        return try await self.environment.onDisk { () throws(FileError) in try files.kind(path) }
     }
 
     private func entry(at path: String) async throws(FileClientError) -> Entry? {
         let files = self.environment.files
-        return try await self.blocking { () throws(FileError) in
+        return try await self.environment.onDisk { () throws(FileError) in
             try Self.entry(path, named: path, in: files)
         }
     }
 
     private func entries(of folder: String) async throws(FileClientError) -> [Entry] {
         let files = self.environment.files
-        return try await self.blocking { () throws(FileError) in
+        return try await self.environment.onDisk { () throws(FileError) in
             var entries: [Entry] = []
             for name in try files.list(folder) {
                 if let entry = try Self.entry(folder + name, named: name, in: files) {
@@ -126,15 +126,5 @@ struct FolderWalk {
         guard kind == .file else { return Entry(name: name, kind: kind, sizeBytes: 0) }
         guard let status = try files.status(path) else { return nil }
         return Entry(name: name, kind: kind, sizeBytes: status.sizeBytes, modified: status.modified)
-    }
-
-    private func blocking<Value: Sendable>(
-        _ work: @escaping @Sendable () throws(FileError) -> Value
-    ) async throws(FileClientError) -> Value {
-        do throws(FileError) {
-            return try await self.environment.blocking(.disk, throwing: work)
-        } catch {
-            throw .file(error)
-        }
     }
 }

@@ -3,12 +3,12 @@ import IORuntime
 import Primitives
 import Synchronization
 
-/// Gets a large object in parts, several at once and through several edges, into a temporary file.
-/// The file gets its name when it has all bytes and the right checksum. Until then it stays, and
-/// the next run continues with it.
+/// Downloads a large object in parts, in parallel and across edges, into a temporary file. The file
+/// is renamed once it is complete and verified. If the download is interrupted, the next run
+/// resumes it.
 final class PartDownload: Sendable {
     private let client: FileClient
-    private let object: ObjectFacts
+    private let object: ObjectMetadata
     private let directory: String
     private let name: String
     private let temporary: String
@@ -20,9 +20,9 @@ final class PartDownload: Sendable {
         let record: PartialRecord
     }
 
-    /// - Parameter name: the path below `directory`; must have been checked by `DownloadName`.
+    /// - Parameter name: The path below `directory`, which `DownloadName` must have validated.
     init(
-        _ client: FileClient, _ object: ObjectFacts, as name: String, in directory: String,
+        _ client: FileClient, _ object: ObjectMetadata, as name: String, in directory: String,
         _ progress: TransferProgress
     ) {
         self.client = client
@@ -31,32 +31,33 @@ final class PartDownload: Sendable {
         self.name = name
         self.progress = progress
         let folder = PartialDownload.folders(of: name).last.map { "\(directory)/\($0)" }
-        // The same name in each run, so that the next one finds the file.
+        // The name is deterministic, so that the next run finds the file.
         let digits = Hex.encode(SHA256.hash(Array(name.utf8))).prefix(16)
         self.temporary = "\(folder ?? directory)/\(PartialFiles.name(digits: digits))"
     }
 
     func run(sync: Bool) async throws(FileClientError) {
-        try await PartialDownload.makeFolders(
+        try await PartialDownload.createFolders(
             PartialDownload.folders(of: self.name), in: self.directory, self.client.environment)
         for round in 1... {
             let opened = try await self.open()
             defer { opened.file.close() }
             do throws(FileClientError) { try await self.fetchParts(into: opened) } catch {
                 let isOver = error.endsDownload
-                self.progress.ended(self.state.withLock { $0 }, isWhole: false, waits: !isOver)
+                self.progress.ended(
+                    self.state.withLock { $0 }, isWhole: false, isResumable: !isOver)
                 if isOver { try await self.remove() }
                 throw error
             }
             guard let mismatch = try await self.mismatch(of: opened.file) else {
                 try await self.finish(opened.file, sync: sync)
                 return self.progress.ended(
-                    self.state.withLock { $0 }, isWhole: true, waits: false)
+                    self.state.withLock { $0 }, isWhole: true, isResumable: false)
             }
-            self.progress.ended(self.state.withLock { $0 }, isWhole: false, waits: false)
+            self.progress.ended(self.state.withLock { $0 }, isWhole: false, isResumable: false)
             self.state.withLock { $0 = PartCounts() }
             try await self.remove()
-            guard round < TransferBounds.maxCorruptedAnswers else {
+            guard round < TransferLimits.maxCorruptResponses else {
                 throw .corrupted(
                     subject: self.object.path.description, expected: mismatch.expected,
                     received: mismatch.received)
@@ -64,7 +65,7 @@ final class PartDownload: Sendable {
         }
     }
 
-    /// Opens the file of an earlier run, or makes one.
+    /// Opens the temporary file from an earlier run, or creates one.
     private func open() async throws(FileClientError) -> Opened {
         let (files, path) = (self.client.environment.files, self.temporary)
         let size = self.object.sizeBytes
@@ -73,12 +74,12 @@ final class PartDownload: Sendable {
             plan: PartPlan(sizeBytes: size, wanted: self.client.options.partBytes))
         enum Opening: Sendable {
             case opened(Opened)
-            case inTheWay(FileKind)
+            case obstacle(FileKind)
             case busy
         }
-        let opening = try await self.blocking { () throws(FileError) -> Opening in
+        let opening = try await self.client.environment.onDisk { () throws(FileError) -> Opening in
             let kind = try files.kind(path)
-            guard kind == nil || kind == .file else { return .inTheWay(kind ?? .special) }
+            guard kind == nil || kind == .file else { return .obstacle(kind ?? .special) }
             let file = try files.open(path, .openOrCreate)
             do throws(FileError) {
                 guard try file.tryLock() else {
@@ -99,16 +100,16 @@ final class PartDownload: Sendable {
         }
         switch opening {
         case .opened(let opened): return opened
-        case .inTheWay(let kind): throw .blockedByEntry(path: path, kind)
+        case .obstacle(let kind): throw .blockedByEntry(path: path, kind)
         case .busy: throw .busy(path: "\(self.directory)/\(self.name)")
         }
     }
 
     private func fetchParts(into opened: Opened) async throws(FileClientError) {
         let record = opened.record
-        for part in record.isThere.indices where record.isThere[part] {
+        for part in record.isPresent.indices where record.isPresent[part] {
             let range = record.plan.range(part)
-            self.stands(range.upperBound - range.lowerBound, isKept: true)
+            self.recordPart(range.upperBound - range.lowerBound, isKept: true)
         }
         let stop = TransferStop()
         await self.client.inParallel(record.missing, until: stop) { part in
@@ -129,7 +130,7 @@ final class PartDownload: Sendable {
         do throws(FileClientError) {
             try await self.client.objects.read(range, of: self.object) {
                 (bytes, offset) async throws(FileClientError) -> Bool in
-                try await self.blocking { () throws(FileError) in
+                try await self.client.environment.onDisk { () throws(FileError) in
                     try file.write(bytes, at: offset)
                 }
                 movedBytes += bytes.count
@@ -137,21 +138,23 @@ final class PartDownload: Sendable {
                 return true
             }
             let mark = opened.record.markOffset(part)
-            try await self.blocking { () throws(FileError) in try file.write([1], at: mark) }
+            try await self.client.environment.onDisk { () throws(FileError) in
+                try file.write([1], at: mark)
+            }
         } catch {
-            self.progress.takenBack(UInt64(movedBytes))
+            self.progress.rolledBack(UInt64(movedBytes))
             throw error
         }
-        self.stands(UInt64(movedBytes), isKept: false)
+        self.recordPart(UInt64(movedBytes), isKept: false)
     }
 
-    private func stands(_ bytes: UInt64, isKept: Bool) {
+    private func recordPart(_ bytes: UInt64, isKept: Bool) {
         self.state.withLock { counts in
             if isKept { counts.keptBytes += bytes } else { counts.movedBytes += bytes }
-            counts.standingBytes += bytes
+            counts.resumableBytes += bytes
         }
         if isKept { self.progress.kept(bytes) }
-        self.progress.stands(bytes)
+        self.progress.addResumable(bytes)
     }
 
     private func mismatch(
@@ -165,7 +168,8 @@ final class PartDownload: Sendable {
         let (files, temporary) = (self.client.environment.files, self.temporary)
         let (path, size) = ("\(self.directory)/\(self.name)", self.object.sizeBytes)
         let isExecutable = self.object.isExecutable
-        let inTheWay = try await self.blocking { () throws(FileError) -> FileKind? in
+        let obstacle = try await self.client.environment.onDisk {
+            () throws(FileError) -> FileKind? in
             if try files.kind(path) == .directory { return .directory }
             try file.truncate(to: size)
             if isExecutable { try files.makeExecutable(temporary) }
@@ -174,27 +178,19 @@ final class PartDownload: Sendable {
             if sync { try files.syncDirectory(PartialDownload.parent(of: path)) }
             return nil
         }
-        if let inTheWay { throw .blockedByEntry(path: path, inTheWay) }
+        if let obstacle { throw .blockedByEntry(path: path, obstacle) }
     }
 
     private func remove() async throws(FileClientError) {
         let (files, temporary) = (self.client.environment.files, self.temporary)
-        try await self.blocking { () throws(FileError) in try files.remove(temporary) }
-    }
-
-    private func blocking<Value: Sendable>(
-        _ work: @escaping @Sendable () throws(FileError) -> Value
-    ) async throws(FileClientError) -> Value {
-        do throws(FileError) {
-            return try await self.client.environment.blocking(.disk, throwing: work)
-        } catch {
-            throw .file(error)
+        try await self.client.environment.onDisk { () throws(FileError) in
+            try files.remove(temporary)
         }
     }
 }
 
 extension FileClientError {
-    /// Whether a later run cannot use the parts so far.
+    /// Whether the error makes the downloaded parts useless to a later run.
     fileprivate var endsDownload: Bool {
         if case .changedWhileRead = self { true } else { false }
     }

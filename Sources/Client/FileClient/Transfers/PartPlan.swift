@@ -1,30 +1,29 @@
 import Primitives
 
-/// The parts of a large object: all but the last have the same size.
+/// The division of a large object into parts, all but the last of equal size.
 package struct PartPlan: Equatable, Sendable {
-    /// Objects up to this size are transferred in one request.
+    /// The maximum size of an object that is transferred in a single request.
     package static let wholeLimitBytes: UInt64 = 32 << 20
-    /// S3's limits for the size of any part but the last.
+    /// The S3 limits on the size of every part but the last.
     package static let partBytesRange: ClosedRange<UInt64> = 5 << 20...5 << 30
     package static let maxParts: UInt64 = 10_000
-    /// Two chunks of the store: large enough that the cost of a request is small, and small enough
-    /// that a lost connection costs little.
+    /// Two chunks: large enough to amortize a request, and small enough to retry cheaply.
     static let defaultPartBytes: UInt64 = 16 << 20
-    /// The field of an uploaded object that has the size of its parts, which is needed to compute
-    /// its checksum.
-    package static let metadataField: StaticString = "x-amz-meta-holdfast-part-bytes"
+    /// The header that stores an object's part size, which is needed to verify its composite
+    /// checksum.
+    package static let partSizeHeader: StaticString = "x-amz-meta-holdfast-part-bytes"
 
     package let sizeBytes: UInt64
     package let partBytes: UInt64
 
-    /// Parts of the usual size, doubled until their number is allowed.
+    /// Uses the default part size, doubled until there are at most `maxParts`.
     package init(sizeBytes: UInt64) {
         var partBytes = Self.defaultPartBytes
         while Self.count(sizeBytes, partBytes) > Self.maxParts { partBytes *= 2 }
         self.init(sizeBytes: sizeBytes, partBytes: partBytes)
     }
 
-    /// Parts of the wanted size, or of a larger one if there would be too many.
+    /// Uses the requested part size, unless it is `nil` or would need too many parts.
     package init(sizeBytes: UInt64, wanted: UInt64?) {
         guard let wanted, Self.count(sizeBytes, wanted) <= Self.maxParts else {
             self.init(sizeBytes: sizeBytes)
@@ -34,14 +33,14 @@ package struct PartPlan: Equatable, Sendable {
     }
 
     package init(sizeBytes: UInt64, partBytes: UInt64) {
-        invariant(partBytes > 0, "a part has bytes")
+        invariant(partBytes > 0, "the part size is positive")
         self.sizeBytes = sizeBytes
         self.partBytes = partBytes
     }
 
     package var partCount: Int { Int(Self.count(self.sizeBytes, self.partBytes)) }
 
-    /// The bytes of the part `index`, counted from 0.
+    /// Returns the byte range of the part with this zero-based index.
     package func range(_ index: Int) -> Range<UInt64> {
         let start = UInt64(index) * self.partBytes
         return start..<min(start + self.partBytes, self.sizeBytes)

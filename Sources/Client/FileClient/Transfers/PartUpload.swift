@@ -3,8 +3,8 @@ import IORuntime
 import Primitives
 import Synchronization
 
-/// Puts a file in parts, several at once and through several edges. Uses the parts of an
-/// interrupted run if the file's bytes still have their checksums.
+/// Uploads a file in parts, in parallel and across edges. Parts from an interrupted run are reused
+/// if their checksums still match the file.
 final class PartUpload: Sendable {
     private let client: FileClient
     private let object: RemotePath
@@ -13,12 +13,12 @@ final class PartUpload: Sendable {
     private let status: FileStatus
     private let headers: [(name: String, value: String)]
     private let progress: TransferProgress
-    /// Nil if no later run shall continue this upload.
+    /// The resume record, or `nil` if this upload can't be resumed.
     private let recordFile: UploadRecordFile?
     private let state = Mutex(State())
 
     private struct State {
-        /// With their hashes, in the order in which they were done.
+        /// The finished parts and their hashes, in completion order.
         var parts: [(part: UploadedPart, hash: [UInt8])] = []
         var counts = PartCounts()
     }
@@ -30,8 +30,8 @@ final class PartUpload: Sendable {
     }
 
     /// - Parameters:
-    ///   - status: of the file as it was when it was opened.
-    ///   - headers: of the object.
+    ///   - status: The file's status when it was opened.
+    ///   - headers: The object's headers.
     init(
         _ client: FileClient, _ object: RemotePath, path: String, _ file: any File,
         _ status: FileStatus, headers: [(name: String, value: String)],
@@ -59,33 +59,33 @@ final class PartUpload: Sendable {
             try await self.complete(opened.upload)
         } catch {
             let isOver = self.recordFile == nil || error.endsUpload
-            self.progress.ended(self.counts, isWhole: false, waits: !isOver)
+            self.progress.ended(self.counts, isWhole: false, isResumable: !isOver)
             if isOver {
                 await opened.upload.abandon()
                 await self.recordFile?.remove()
             }
             throw error
         }
-        self.progress.ended(self.counts, isWhole: true, waits: false)
+        self.progress.ended(self.counts, isWhole: true, isResumable: false)
         await self.recordFile?.remove()
     }
 
     private var counts: PartCounts { self.state.withLock { $0.counts } }
 
-    /// Finds the upload of an earlier run, or opens one and records it.
+    /// Resumes the upload of an earlier run, or starts and records a new one.
     private func open() async throws(FileClientError) -> Opened {
         let resumption = UploadResumption.decide(
             await self.recordFile?.read(), object: self.object, sizeBytes: self.status.sizeBytes,
             modified: self.status.modified)
         switch resumption {
         case .begin: break
-        case .goOn(let record):
+        case .resume(let record):
             let plan = PartPlan(sizeBytes: record.sizeBytes, partBytes: record.partBytes)
             let upload = self.client.objects.upload(record.uploadID, of: self.object)
             if let there = try await upload.parts() {
                 return Opened(upload: upload, plan: plan, there: there)
             }
-        case .beginAnew(let old):
+        case .restart(let old):
             try await self.client.objects.upload(old.uploadID, of: self.object).abort()
         }
         let plan = PartPlan(
@@ -116,7 +116,7 @@ final class PartUpload: Sendable {
         if let failure = stop.error { throw failure }
     }
 
-    /// Sends one part, unless the edge has exactly its bytes already.
+    /// Uploads one part, unless an identical one is already there.
     private func send(_ index: Int, of opened: Opened) async throws(FileClientError) {
         let slice = FileSlice(
             self.file, opened.plan.range(index), self.client.environment, self.progress)
@@ -128,7 +128,7 @@ final class PartUpload: Sendable {
             there.sizeBytes == slice.sizeBytes
         {
             self.progress.kept(slice.sizeBytes)
-            return self.stands(there, hash, isKept: true)
+            return self.recordPart(there, hash, isKept: true)
         }
         let etag: String
         do throws(FileClientError) {
@@ -136,19 +136,19 @@ final class PartUpload: Sendable {
                 part: number, hash, sizeBytes: slice.sizeBytes, subject: self.path
             ) { slice.body() }
         } catch {
-            slice.takeBack()
+            slice.rollBack()
             if let failure = slice.error { throw .file(failure) }
-            if case .refused(let refusal, _) = error, refusal.meansOtherBytes {
+            if case .refused(let refusal, _) = error, refusal.isDigestMismatch {
                 throw .changedWhileSent(path: self.path)
             }
             throw error
         }
         let part = UploadedPart(
             number: number, etag: etag, sizeBytes: slice.sizeBytes, sha256: sha256)
-        self.stands(part, hash, isKept: false)
+        self.recordPart(part, hash, isKept: false)
     }
 
-    private func stands(_ part: UploadedPart, _ hash: [UInt8], isKept: Bool) {
+    private func recordPart(_ part: UploadedPart, _ hash: [UInt8], isKept: Bool) {
         self.state.withLock { state in
             state.parts.append((part, hash))
             if isKept {
@@ -156,39 +156,29 @@ final class PartUpload: Sendable {
             } else {
                 state.counts.movedBytes += part.sizeBytes
             }
-            if self.recordFile != nil { state.counts.standingBytes += part.sizeBytes }
+            if self.recordFile != nil { state.counts.resumableBytes += part.sizeBytes }
         }
-        if self.recordFile != nil { self.progress.stands(part.sizeBytes) }
+        if self.recordFile != nil { self.progress.addResumable(part.sizeBytes) }
     }
 
     private func complete(_ upload: MultipartUpload) async throws(FileClientError) {
-        // If the file changed between the parts, they are a mixture of two contents.
-        guard try await self.isUnchanged() else { throw .changedWhileSent(path: self.path) }
+        // If the file changed, the parts may mix two versions of it.
+        try await self.client.environment.checkUnchanged(self.path, since: self.status)
         let done = self.state.withLock { $0.parts }.sorted { $0.part.number < $1.part.number }
         try await upload.complete(
             done.map(\.part), checksum: PartsDigest<SHA256>.joined(done.map(\.hash), Base64.encode))
     }
-
-    private func isUnchanged() async throws(FileClientError) -> Bool {
-        let (files, path) = (self.client.environment.files, self.path)
-        do throws(FileError) {
-            let now = try await self.client.environment.blocking(.disk) {
-                () throws(FileError) in try files.status(path)
-            }
-            return now?.sizeBytes == self.status.sizeBytes && now?.modified == self.status.modified
-        } catch { throw .file(error) }
-    }
 }
 
 extension EdgeRefusal {
-    /// The bytes do not have the hash that was stated.
-    var meansOtherBytes: Bool {
+    /// Whether the body didn't match its stated hash or length.
+    var isDigestMismatch: Bool {
         ["XAmzContentSHA256Mismatch", "BadDigest", "IncompleteBody"].contains(self.code)
     }
 }
 
 extension FileClientError {
-    /// Whether a later run cannot use the parts so far.
+    /// Whether the error makes the uploaded parts useless to a later run.
     fileprivate var endsUpload: Bool {
         if case .refused(let refusal, _) = self { return refusal.code == "NoSuchUpload" }
         if case .changedWhileSent = self { return true }

@@ -2,16 +2,15 @@ import IORuntime
 import Primitives
 import Synchronization
 
-/// Writes a download to a temporary file, which gets its name when it has all bytes and the right
-/// checksum. Only one task may use it.
+/// Writes a download to a temporary file, and renames it once it is complete and verified. It must
+/// be used by a single task.
 final class PartialDownload {
-    /// How many bytes are in the temporary file.
+    /// The number of bytes written so far.
     private(set) var offset: UInt64 = 0
-    /// The entity tag of the version that is being read.
+    /// The ETag of the version being downloaded.
     private(set) var etag: String?
-    /// Whether somebody may run the file.
     var isExecutable = false
-    /// The modification time that the file gets; nil: the time of the download.
+    /// The modification time to set, or `nil` to leave the time of the download.
     var modified: Timestamp?
 
     private let directory: String
@@ -24,8 +23,8 @@ final class PartialDownload {
     private var check = ContentCheck.none
 
     /// - Parameters:
-    ///   - directory: created if it does not exist. Its own path may have symbolic links.
-    ///   - name: the path below it, checked by `DownloadName`.
+    ///   - name: The path below `directory`, which `DownloadName` must have validated.
+    ///   - directory: The target, created if necessary. Its own path may contain symbolic links.
     init(
         _ name: String, in directory: String, _ environment: any Environment,
         _ progress: TransferProgress, _ files: PartialFiles
@@ -42,19 +41,18 @@ final class PartialDownload {
 
     private var path: String { "\(self.directory)/\(self.name)" }
 
-    /// Drops all bytes, before a response that starts at the beginning.
+    /// Discards all bytes, before a response that starts from the beginning.
     func restart(etag: String?, check: ContentCheck) {
-        self.progress.takenBack(self.offset)
+        self.progress.rolledBack(self.offset)
         self.offset = 0
         self.etag = etag
         self.check = check
     }
 
-    /// Appends bytes.
     func append(_ bytes: [UInt8]) async throws(FileClientError) {
         let file = try await self.opened()
         let (offset, before) = (self.offset, self.check)
-        self.check = try await self.blocking { () throws(FileError) -> ContentCheck in
+        self.check = try await self.environment.onDisk { () throws(FileError) -> ContentCheck in
             try file.write(bytes, at: offset)
             return before.updated(with: bytes)
         }
@@ -65,43 +63,43 @@ final class PartialDownload {
     /// See `ContentCheck.mismatch`.
     var mismatch: (expected: String, received: String)? { self.check.mismatch }
 
-    /// Gives the file its name. With `sync`, the file survives a power cut after this returns.
+    /// Renames the file into place. With `sync`, it survives a power failure once this returns.
     func finish(sync: Bool) async throws(FileClientError) {
-        let (file, ending, size) = (try await self.opened(), self.ending, self.offset)
+        let (file, finalizer, size) = (try await self.opened(), self.finalizer, self.offset)
         try await self.environment.blocking(.disk) { () throws(FileClientError) in
-            try ending.finish(file, sizeBytes: size, sync: sync)
+            try finalizer.finish(file, sizeBytes: size, sync: sync)
         }
-        self.files.gone(self.temporary)
+        self.files.remove(self.temporary)
         file.close()
         self.file = nil
     }
 
-    /// Appends all bytes of a small file and finishes it, in one turn of the disk's threads instead of four. Returns false,
-    /// and writes nothing, if they don't have the checksum.
+    /// Writes and finalizes a small file in one trip to the disk threads instead of four. Returns
+    /// `false`, and writes nothing, after a checksum mismatch.
     func finish(whole bytes: [UInt8]) async throws(FileClientError) -> Bool {
-        let (ending, check, directory) = (self.ending, self.check, self.directory)
+        let (finalizer, check, directory) = (self.finalizer, self.check, self.directory)
         let folders = Self.folders(of: self.name)
-        self.files.made(self.temporary)
-        defer { self.files.gone(self.temporary) }
+        self.files.add(self.temporary)
+        defer { self.files.remove(self.temporary) }
         let isWritten = try await self.environment.blocking(.disk) {
             () throws(FileClientError) -> Bool in
             guard check.updated(with: bytes).mismatch == nil else { return false }
-            try Self.makeFolders(folders, in: directory, ending.files)
-            try ending.write(bytes)
+            try Self.createFolders(folders, in: directory, finalizer.files)
+            try finalizer.write(bytes)
             return true
         }
         if isWritten { self.progress.moved(bytes.count) }
         return isWritten
     }
 
-    private var ending: Ending {
-        Ending(
+    private var finalizer: Finalizer {
+        Finalizer(
             files: self.environment.files, temporary: self.temporary, path: self.path,
             isExecutable: self.isExecutable, modified: self.modified)
     }
 
-    /// The calls that turn the temporary file into the download. They block.
-    private struct Ending: Sendable {
+    /// The blocking calls that turn the temporary file into the final one.
+    private struct Finalizer: Sendable {
         let files: any FileSystem
         let temporary: String
         let path: String
@@ -139,50 +137,50 @@ final class PartialDownload {
 
         func removeTemporary() {
             do throws(FileError) { try self.files.remove(self.temporary) } catch {
-                // The transfer has failed already, and reports that fault.
+                // The transfer has already failed, and reports that error instead.
             }
         }
     }
 
     /// Removes the temporary file.
     func abandon() async {
-        self.progress.takenBack(self.offset)
+        self.progress.rolledBack(self.offset)
         self.offset = 0
         guard let file = self.file else { return }
         self.file = nil
-        self.files.gone(self.temporary)
-        let ending = self.ending
+        self.files.remove(self.temporary)
+        let finalizer = self.finalizer
         await self.environment.blocking(.disk) {
             file.close()
-            ending.removeTemporary()
+            finalizer.removeTemporary()
         }
     }
 
     private func opened() async throws(FileClientError) -> any File {
         if let file = self.file { return file }
         let (files, temporary) = (self.environment.files, self.temporary)
-        try await Self.makeFolders(
+        try await Self.createFolders(
             Self.folders(of: self.name), in: self.directory, self.environment)
-        self.files.made(temporary)
-        let file = try await self.blocking { () throws(FileError) -> any File in
+        self.files.add(temporary)
+        let file = try await self.environment.onDisk { () throws(FileError) -> any File in
             try files.open(temporary, .create)
         }
         self.file = file
         return file
     }
 
-    /// Creates the folders below `directory`, outermost first. Throws if an entry is not a folder,
-    /// since a link could lead out of the directory.
-    static func makeFolders(
+    /// Creates folders below `directory`, outermost first. Throws if an existing entry is not a
+    /// folder, since a symbolic link could lead outside the directory.
+    static func createFolders(
         _ folders: [String], in directory: String, _ environment: any Environment
     ) async throws(FileClientError) {
         let files = environment.files
         try await environment.blocking(.disk) { () throws(FileClientError) in
-            try Self.makeFolders(folders, in: directory, files)
+            try Self.createFolders(folders, in: directory, files)
         }
     }
 
-    private static func makeFolders(
+    private static func createFolders(
         _ folders: [String], in directory: String, _ files: any FileSystem
     ) throws(FileClientError) {
         let blocked = try Self.calling { () throws(FileError) -> (path: String, kind: FileKind)? in
@@ -206,7 +204,7 @@ final class PartialDownload {
         do throws(FileError) { return try calls() } catch { throw .file(error) }
     }
 
-    /// The folders of `a/b/c`: `a` and `a/b`.
+    /// Returns a path's ancestors: `a` and `a/b` for `a/b/c`.
     static func folders(of name: String) -> [String] {
         let bytes = name.utf8
         return bytes.indices.filter { bytes[$0] == .slash }.map { String(name[..<$0]) }
@@ -215,23 +213,13 @@ final class PartialDownload {
     static func parent(of path: String) -> String {
         path.utf8.lastIndex(of: .slash).map { String(path[..<$0]) } ?? "."
     }
-
-    private func blocking<Value: Sendable>(
-        _ work: @escaping @Sendable () throws(FileError) -> Value
-    ) async throws(FileClientError) -> Value {
-        do throws(FileError) {
-            return try await self.environment.blocking(.disk, throwing: work)
-        } catch {
-            throw .file(error)
-        }
-    }
 }
 
-/// The temporary files of a client, which an interrupted program removes.
+/// Tracks a client's temporary files, so that an interrupted program can remove them.
 final class PartialFiles: Sendable {
     private let state = Mutex<[String]>([])
 
-    /// The name of a temporary file beside its target.
+    /// Returns the name of a temporary file, which is created next to its target.
     static func name(digits: some StringProtocol) -> String { ".holdfast-\(digits).part" }
 
     static func isName(_ name: String) -> Bool {
@@ -240,8 +228,8 @@ final class PartialFiles: Sendable {
 
     var paths: [String] { self.state.withLock { $0 } }
 
-    func made(_ path: String) { self.state.withLock { $0.append(path) } }
-    func gone(_ path: String) {
+    func add(_ path: String) { self.state.withLock { $0.append(path) } }
+    func remove(_ path: String) {
         self.state.withLock { paths in
             if let place = paths.firstIndex(of: path) { paths.remove(at: place) }
         }

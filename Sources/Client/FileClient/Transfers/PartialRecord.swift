@@ -1,23 +1,23 @@
 import Cryptography
 import Primitives
 
-/// The parts that a download has, with which the next run continues. The record is in the partial
-/// file, after the place of the object's last byte, and is removed when the file gets its name.
+/// The state with which a later run resumes a download. It is stored in the temporary file, after
+/// the object's last byte, and is truncated away before the file is renamed.
 ///
-/// | bytes | content                                            |
-/// |-------|----------------------------------------------------|
-/// | 1     | version                                            |
-/// | 32    | SHA-256 of the entity tag                          |
-/// | 8, 8  | bytes of the object, and of its parts              |
-/// | 4     | CRC32C of all before                               |
-/// | 1 …   | for each part, 1 when all its bytes are there      |
+/// | bytes | content                                |
+/// |-------|----------------------------------------|
+/// | 1     | format version                         |
+/// | 32    | SHA-256 of the ETag                    |
+/// | 8, 8  | object size and part size in bytes     |
+/// | 4     | CRC-32C of the preceding bytes         |
+/// | 1 …   | one flag per part: 1 if it is complete |
 ///
-/// A part's mark is written after its bytes. After a power cut the mark may be there without them.
-/// The checksum of the whole file detects that, and the download starts again.
+/// A part's flag is written after its data, but a power failure can persist only the flag. The
+/// checksum of the whole file detects that, and the download starts over.
 package struct PartialRecord: Equatable, Sendable {
     package let etag: String
     package let plan: PartPlan
-    package private(set) var isThere: [Bool]
+    package private(set) var isPresent: [Bool]
 
     private static let version: UInt8 = 1
     static let headBytes = 53
@@ -26,11 +26,11 @@ package struct PartialRecord: Equatable, Sendable {
     package init(etag: String, plan: PartPlan) {
         self.etag = etag
         self.plan = plan
-        self.isThere = Array(repeating: false, count: plan.partCount)
+        self.isPresent = Array(repeating: false, count: plan.partCount)
     }
 
-    /// Reads the record, if it belongs to this version of the object. Nil for anything else: then
-    /// the download starts again.
+    /// Decodes the record. Returns `nil` if it is invalid or belongs to another version of the
+    /// object, and the download then starts over.
     package init?(_ bytes: [UInt8], etag: String, sizeBytes: UInt64) {
         guard bytes.count >= Self.headBytes else { return nil }
         let head = Array(bytes.prefix(Self.headBytes))
@@ -49,7 +49,7 @@ package struct PartialRecord: Equatable, Sendable {
         } catch { return nil }
         let marks = bytes.dropFirst(Self.headBytes)
         guard marks.count == self.plan.partCount, marks.allSatisfy({ $0 <= 1 }) else { return nil }
-        self.isThere = marks.map { $0 == 1 }
+        self.isPresent = marks.map { $0 == 1 }
     }
 
     package var bytes: [UInt8] {
@@ -59,15 +59,15 @@ package struct PartialRecord: Equatable, Sendable {
         writer.write(self.plan.sizeBytes)
         writer.write(self.plan.partBytes)
         writer.write(CRC32C.of(writer.bytes))
-        return writer.bytes + self.isThere.map { $0 ? 1 : 0 }
+        return writer.bytes + self.isPresent.map { $0 ? 1 : 0 }
     }
 
-    /// The place of a part's mark in the file.
+    /// Returns the file offset of a part's completion flag.
     package func markOffset(_ part: Int) -> UInt64 {
         self.plan.sizeBytes + UInt64(Self.headBytes + part)
     }
 
-    package mutating func arrived(_ part: Int) { self.isThere[part] = true }
+    package mutating func arrived(_ part: Int) { self.isPresent[part] = true }
 
-    package var missing: [Int] { self.isThere.indices.filter { !self.isThere[$0] } }
+    package var missing: [Int] { self.isPresent.indices.filter { !self.isPresent[$0] } }
 }

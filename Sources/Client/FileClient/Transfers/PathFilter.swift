@@ -1,5 +1,5 @@
-/// Chooses paths. The first rule that matches a path decides. If none matches, the path is chosen,
-/// unless there is a rule that includes.
+/// Selects paths by include and exclude rules. The first matching rule wins. A path that matches no
+/// rule is selected only if there are no include rules.
 package struct PathFilter: Sendable {
     package struct Rule: Sendable {
         package let pattern: PathPattern
@@ -11,7 +11,7 @@ package struct PathFilter: Sendable {
         }
     }
 
-    /// Chooses every path.
+    /// The filter that selects every path.
     package static let all = PathFilter([])
 
     private let rules: [Rule]
@@ -24,12 +24,14 @@ package struct PathFilter: Sendable {
 
     var choosesAll: Bool { self.rules.isEmpty }
 
-    /// - Parameter path: relative to the folder that was named. The path of a folder ends in `/`.
+    /// Returns whether a path is selected.
+    ///
+    /// - Parameter path: The path relative to the source folder, with a trailing `/` for a folder.
     package func wants(_ path: String) -> Bool {
         self.rules.first { $0.pattern.matches(path) }?.includes ?? !self.hasInclude
     }
 
-    /// Whether the filter chooses nothing in the folder, so that it need not be read.
+    /// Returns whether nothing in the folder can be selected, so that it need not be read.
     package func leavesOut(folder: String) -> Bool {
         !self.hasInclude && !self.wants(folder)
     }

@@ -1,26 +1,26 @@
-/// A pattern over paths with `/` between their parts, as `--include` and `--exclude` take it.
+/// A glob pattern for `--include` and `--exclude`, matched against slash-separated paths.
 ///
-/// | in the pattern   | stands for                                                      |
-/// |------------------|-----------------------------------------------------------------|
-/// | `?`, `[a-z]`     | one character but `/`; `[!a-z]` any but those                   |
-/// | `*`              | any number of characters but `/`                                |
-/// | `**`             | any number of characters; `**/` any number of folders, or none  |
-/// | `{jpg,png}`      | one of these                                                    |
-/// | `\`              | takes the next character as it is                               |
-/// | `/` at the start | the top; without it a pattern may begin behind any `/`          |
-/// | `/` at the end   | folders only                                                    |
+/// | syntax       | meaning                                                            |
+/// |--------------|--------------------------------------------------------------------|
+/// | `?`, `[a-z]` | one character except `/`; `[!a-z]` negates the class               |
+/// | `*`          | any run of characters except `/`                                   |
+/// | `**`         | any run of characters; `**/` matches zero or more folders          |
+/// | `{jpg,png}`  | one of the alternatives                                            |
+/// | `\`          | escapes the next character                                         |
+/// | leading `/`  | anchors the pattern at the root; otherwise it may follow any slash |
+/// | trailing `/` | matches only folders                                               |
 ///
-/// A pattern that matches a folder matches all that is in it.
+/// A pattern that matches a folder also matches everything in it.
 package struct PathPattern: Sendable {
     package enum Failure: Error, Equatable, Sendable {
         case empty
         case tooLong(limitCharacters: Int)
-        /// `[` without `]`, `{` without `}`, or `\` at the end.
+        /// An unmatched `[` or `{`, or a trailing backslash.
         case unfinished(String)
         case tooManyAlternatives(limit: Int)
     }
 
-    /// Matching takes time in proportion to the path's length times the pattern's.
+    /// The maximum pattern length. Matching time is proportional to it times the path length.
     package static let limitCharacters = 1024
     package static let maxAlternatives = 64
 
@@ -28,11 +28,11 @@ package struct PathPattern: Sendable {
         case one(Unicode.Scalar)
         case anyInPart
         case set([ClosedRange<Unicode.Scalar>], isNegated: Bool)
-        /// `*`: stays for anything but a slash.
+        /// Matches any run of characters except `/`, for `*`.
         case runInPart
-        /// `**`: stays for anything.
+        /// Matches any run of characters, for `**`.
         case run
-        /// The next so many steps may be left out.
+        /// Makes this many of the following steps optional.
         case mayLeaveOut(Int)
     }
 
@@ -58,7 +58,8 @@ package struct PathPattern: Sendable {
         self.alternatives = alternatives
     }
 
-    /// Whether the path, or a folder that it lies in, is matched. A path of a folder ends in `/`.
+    /// Returns whether the pattern matches the path or one of its ancestors. A folder's path ends
+    /// in `/`.
     package func matches(_ path: String) -> Bool {
         let scalars = Array(path.unicodeScalars)
         return self.alternatives.contains { Self.matches($0, scalars) }
@@ -66,14 +67,14 @@ package struct PathPattern: Sendable {
 
     // MARK: Matching
 
-    /// Walks all ways through the steps at once (Thompson, "Regular Expression Search Algorithm",
-    /// 1968), so that no pattern makes it slow.
+    /// Simulates the NFA on all states at once (Thompson, "Regular Expression Search Algorithm",
+    /// 1968), so that no pattern causes backtracking.
     private static func matches(_ alternative: Alternative, _ path: [Unicode.Scalar]) -> Bool {
         let steps = alternative.steps
         var here = [Bool](repeating: false, count: steps.count + 1)
         Self.reach(0, steps, &here)
         for scalar in path {
-            // A folder's name ends here, and all that follows is in the folder.
+            // An ancestor folder matches, and so does everything in it.
             if scalar == "/", here[steps.count] { return true }
             var next = [Bool](repeating: false, count: steps.count + 1)
             for index in steps.indices where here[index] {
@@ -93,7 +94,7 @@ package struct PathPattern: Sendable {
         return here[steps.count] && !alternative.isFolderOnly
     }
 
-    /// Marks a place and those that need no further character.
+    /// Adds a state and its epsilon closure to the set.
     private static func reach(_ place: Int, _ steps: [Step], _ places: inout [Bool]) {
         guard !places[place] else { return }
         places[place] = true
@@ -107,7 +108,7 @@ package struct PathPattern: Sendable {
         }
     }
 
-    // MARK: Reading
+    // MARK: Parsing
 
     private static let anyFolders: [Step] = [.mayLeaveOut(2), .run, .one("/")]
 
@@ -148,7 +149,7 @@ package struct PathPattern: Sendable {
         return alternative
     }
 
-    /// What follows a `[`; a `]` that comes first is one of the characters.
+    /// Parses a character class after its `[`. A leading `]` is a literal.
     private static func set(
         _ rest: inout ArraySlice<Unicode.Scalar>, _ text: String
     ) throws(Failure) -> Step {
@@ -175,7 +176,7 @@ package struct PathPattern: Sendable {
         throw .unfinished(text)
     }
 
-    /// The patterns that braces stand for, the first brace first.
+    /// Expands braces from left to right.
     private static func expanded(
         _ scalars: [Unicode.Scalar], _ text: String
     ) throws(Failure) -> [[Unicode.Scalar]] {
@@ -195,7 +196,7 @@ package struct PathPattern: Sendable {
         return done
     }
 
-    /// The first `{…}` that is not escaped and in no set, with what its commas divide.
+    /// Finds the first `{…}` that is neither escaped nor in a class, and splits it at its commas.
     private static func firstBraces(
         _ pattern: [Unicode.Scalar], _ text: String
     ) throws(Failure) -> (start: Int, end: Int, choices: [[Unicode.Scalar]])? {
@@ -234,12 +235,12 @@ package struct PathPattern: Sendable {
 extension PathPattern.Failure: CustomStringConvertible {
     package var description: String {
         switch self {
-        case .empty: "an empty pattern matches nothing"
-        case .tooLong(let limit): "a pattern has at most \(limit) characters"
+        case .empty: "empty pattern"
+        case .tooLong(let limit): "pattern is longer than \(limit) characters"
         case .unfinished(let text):
-            "\(text): a [ without its ], a { without its }, or a \\ at the end"
+            "\(text): unmatched '[' or '{', or trailing backslash"
         case .tooManyAlternatives(let limit):
-            "the braces stand for more than \(limit) patterns"
+            "braces expand to more than \(limit) patterns"
         }
     }
 }

@@ -4,11 +4,11 @@ import Primitives
 import Synchronization
 
 extension FileClient {
-    /// Puts the content of a pipe, whose length is unknown before its end. Keeps a part in memory
-    /// for each of `options.jobs`, to send it again after a failure. A later run cannot read the
-    /// pipe again, so the object is stored whole or not at all.
+    /// Uploads a stream of unknown length, such as a pipe. Buffers one part per job for retries. A
+    /// stream can't be resumed, so the object is stored completely or not at all.
     ///
-    /// - Parameter read: returns this number of bytes; fewer only at the end, and none after it.
+    /// - Parameter read: Returns `count` bytes, fewer only at the end, and none after that.
+    /// - Throws: `.streamTooLong` if the stream needs too many parts, or the error of `read`.
     package func put(
         readingFrom read:
             @escaping @Sendable (_ count: Int) async throws(FileClientError) -> [UInt8],
@@ -22,7 +22,7 @@ extension FileClient {
             try await self.objects.put(bytes: first, as: object)
             progress.moved(first.count)
         } else if object.home == .sharedDrive {
-            // The files API must know the size first.
+            // The files API needs the size in advance.
             throw .streamTooLong(object, limitBytes: partBytes)
         } else {
             let upload = StreamUpload(self, object, progress)
@@ -31,16 +31,16 @@ extension FileClient {
         progress.finished()
     }
 
-    /// Aborts the uploads of pipes before the program ends, since no later run can continue them.
-    /// The cluster deletes others after a week.
-    package func abandonStreams() async {
+    /// Aborts the stream uploads in progress, which can't be resumed. Call it before exiting;
+    /// otherwise the cluster deletes them after a week.
+    package func abortStreams() async {
         for upload in self.streamedUploads.withLock({ $0 }).values.sorted(by: { $0.id < $1.id }) {
             await upload.abandon()
         }
     }
 }
 
-/// An upload in parts that are read as they are sent.
+/// A multipart upload whose parts are read as they are sent.
 private final class StreamUpload: Sendable {
     private let client: FileClient
     private let object: RemotePath
@@ -84,8 +84,8 @@ private final class StreamUpload: Sendable {
             while !piece.isEmpty, stop.error == nil {
                 number += 1
                 guard number <= PartPlan.maxParts else {
-                    let most = UInt64(partBytes) * PartPlan.maxParts
-                    return stop.end(with: .streamTooLong(self.object, limitBytes: most))
+                    let limit = UInt64(partBytes) * PartPlan.maxParts
+                    return stop.end(with: .streamTooLong(self.object, limitBytes: limit))
                 }
                 if number > self.client.options.jobs { await group.next() }
                 let (bytes, part) = (piece, number)

@@ -1,19 +1,20 @@
-/// The options of a transfer of many files.
+/// The options for transferring many files.
 package struct TransferOptions: Sendable {
-    /// Chooses the files.
+    /// Selects the files to transfer.
     package var filter = PathFilter.all
-    /// Skips files that the other side has with the same content.
-    package var skipsSame = false
-    /// With `skipsSame`: a file that has the object's `FileStamp` counts as the same, and is not read.
+    /// Whether to skip files that the destination already has with the same content.
+    package var skipsUnchanged = false
+    /// Whether `skipsUnchanged` trusts a matching `FileStamp` instead of reading the file.
     package var trustsTimes = false
-    /// Reads every file back after its transfer, and compares it with its checksum.
+    /// Whether to read every file back after its transfer and verify its checksum.
     package var verifies = false
-    /// Syncs each downloaded file before the next begins, so that it survives a power cut.
+    /// Whether to sync each downloaded file to disk, so that it survives a power failure.
     package var syncs = false
-    /// Keeps the time when a file was modified, to the millisecond. Objects have it in `x-amz-meta-mtime`.
+    /// Whether to preserve modification times, to the millisecond. Objects store them in
+    /// `x-amz-meta-mtime`.
     package var keepsTimes = false
-    /// Uploads folders as keys that end in a slash, so that the other side has empty ones as well. Downloads always
-    /// make them.
+    /// Whether to upload folder markers, which preserves empty folders. Downloads always create
+    /// them.
     package var keepsFolders = false
 
     package init() {}

@@ -2,30 +2,30 @@ import IORuntime
 import Primitives
 import Synchronization
 
-/// The progress of a transfer. The transfer writes it, and others may read it at any time.
+/// The progress of a transfer, which other tasks may read at any time.
 package final class TransferProgress: Sendable {
     package struct Counts: Equatable, Sendable {
-        /// Found so far.
+        /// The number of files found so far.
         package var files = 0
         package var bytes: UInt64 = 0
-        /// Whether more may be found.
+        /// Whether all files have been found.
         package var isTotalKnown = false
-        /// Searches that may still find files.
+        /// The number of sources that are still being listed.
         fileprivate var searchesLeft = 1
         package var filesDone = 0
         package var filesFailed = 0
         package var filesSkipped = 0
-        /// Bytes that were transferred, without those of a file that had to start again.
+        /// The bytes transferred, excluding those of attempts that had to start over.
         package var bytesDone: UInt64 = 0
-        /// Bytes that an earlier run transferred, and whose checksums are right.
+        /// The bytes that an earlier run transferred, and whose checksums still match.
         package var bytesKept: UInt64 = 0
-        /// Bytes of files that are not finished, which the next run would find.
-        package var bytesStanding: UInt64 = 0
-        /// Files that were skipped because the other side has the same content.
-        package var filesSame = 0
-        /// Their bytes, which count as kept.
-        package var bytesSame: UInt64 = 0
-        /// The bytes of files that failed, which are also in `bytes`.
+        /// The bytes of unfinished files that the next run can resume from.
+        package var bytesResumable: UInt64 = 0
+        /// The number of files skipped because the destination has the same content.
+        package var filesUnchanged = 0
+        /// The bytes of those files, which are included in `bytesKept`.
+        package var bytesUnchanged: UInt64 = 0
+        /// The bytes of failed files, which are included in `bytes`.
         package var bytesFailed: UInt64 = 0
 
         package init() {}
@@ -33,7 +33,7 @@ package final class TransferProgress: Sendable {
 
     private let state: Mutex<Counts>
 
-    /// - Parameter searches: the number of paths that are searched one after the other.
+    /// - Parameter searches: The number of source paths that will be listed.
     package init(searches: Int = 1) {
         var counts = Counts()
         counts.searchesLeft = searches
@@ -49,7 +49,7 @@ package final class TransferProgress: Sendable {
         }
     }
 
-    /// Ends the search of one path.
+    /// Records that one source has been listed completely.
     func foundAll() {
         self.state.withLock {
             $0.searchesLeft -= 1
@@ -57,10 +57,10 @@ package final class TransferProgress: Sendable {
         }
     }
     func moved(_ bytes: Int) { self.state.withLock { $0.bytesDone += UInt64(bytes) } }
-    func takenBack(_ bytes: UInt64) { self.state.withLock { $0.bytesDone -= bytes } }
+    func rolledBack(_ bytes: UInt64) { self.state.withLock { $0.bytesDone -= bytes } }
 
-    /// Takes an object out of the counts: it is no file, or was deleted after it was listed.
-    func leftOut(bytes: UInt64) {
+    /// Removes an object from the totals, for example a folder marker or one deleted after listing.
+    func excluded(bytes: UInt64) {
         self.state.withLock {
             $0.files -= 1
             $0.bytes -= bytes
@@ -72,31 +72,31 @@ package final class TransferProgress: Sendable {
 
     func kept(_ bytes: UInt64) { self.state.withLock { $0.bytesKept += bytes } }
 
-    /// Skips a file that the other side has.
-    func foundSame(bytes: UInt64) {
+    /// Records a file that was skipped as unchanged.
+    func foundUnchanged(bytes: UInt64) {
         self.state.withLock {
-            $0.filesSame += 1
-            $0.bytesSame += bytes
+            $0.filesUnchanged += 1
+            $0.bytesUnchanged += bytes
             $0.bytesKept += bytes
         }
     }
 
-    /// Ends a file that was transferred in parts.
+    /// Records the end of a multipart transfer.
     ///
     /// - Parameters:
-    ///   - isWhole: the file is complete. Otherwise its parts no longer count as done.
-    ///   - waits: the next run can continue with the parts.
-    func ended(_ parts: PartCounts, isWhole: Bool, waits: Bool) {
+    ///   - isWhole: Whether the file is complete. If not, its parts no longer count as done.
+    ///   - isResumable: Whether the next run can reuse the parts.
+    func ended(_ parts: PartCounts, isWhole: Bool, isResumable: Bool) {
         self.state.withLock {
             if !isWhole {
                 $0.bytesDone -= parts.movedBytes
                 $0.bytesKept -= parts.keptBytes
             }
-            if !waits { $0.bytesStanding -= parts.standingBytes }
+            if !isResumable { $0.bytesResumable -= parts.resumableBytes }
         }
     }
 
-    func stands(_ bytes: UInt64) { self.state.withLock { $0.bytesStanding += bytes } }
+    func addResumable(_ bytes: UInt64) { self.state.withLock { $0.bytesResumable += bytes } }
 
     func failed(bytes: UInt64) {
         self.state.withLock {
@@ -106,16 +106,16 @@ package final class TransferProgress: Sendable {
     }
 }
 
-/// What the parts of one file have added to the counts of a transfer.
+/// The contribution of one file's parts to the progress.
 struct PartCounts: Sendable {
     var movedBytes: UInt64 = 0
     var keptBytes: UInt64 = 0
-    var standingBytes: UInt64 = 0
+    var resumableBytes: UInt64 = 0
 }
 
-/// What a transfer reports about single files while it continues with others.
+/// A per-file event that doesn't stop the transfer.
 package enum TransferEvent: Equatable, Sendable {
     case failed(FileClientError)
-    /// Found in a folder, and neither a file nor a folder.
+    /// An entry in a source folder that is neither a file nor a folder.
     case skipped(path: String, FileKind)
 }

@@ -1,8 +1,7 @@
 import Primitives
 import Synchronization
 
-/// Bounds how many small files and parts of large files are transferred at once. First come, first
-/// served.
+/// A FIFO semaphore that limits how many files and parts are transferred concurrently.
 final class TransferSlots: Sendable {
     private struct State {
         var free: Int
@@ -12,11 +11,11 @@ final class TransferSlots: Sendable {
     private let state: Mutex<State>
 
     init(count: Int) {
-        invariant(count > 0, "something can travel")
+        invariant(count > 0, "there is at least one slot")
         self.state = Mutex(State(free: count))
     }
 
-    /// Does `work` as soon as there is a slot. `work` must not ask for another slot.
+    /// Runs `work` once a slot is free. `work` must not acquire another slot.
     func holding<Value: Sendable, Failure: Error>(
         _ work: () async throws(Failure) -> Value
     ) async throws(Failure) -> Value {

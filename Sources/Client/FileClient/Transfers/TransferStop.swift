@@ -1,33 +1,35 @@
 import IORuntime
 import Synchronization
 
-/// Ends a transfer of many files for a reason that all of them share.
+/// Stops a parallel transfer after an error that affects all of its files.
 final class TransferStop: Sendable {
     private let state = Mutex<FileClientError?>(nil)
 
     var error: FileClientError? { self.state.withLock { $0 } }
 
-    /// Only the first reason is kept.
+    /// Records an error. Only the first is kept.
     func end(with error: FileClientError) { self.state.withLock { $0 = $0 ?? error } }
 }
 
 extension FileClientError {
-    /// Whether other files would fail for the same reason.
-    var befallsAll: Bool {
+    /// Whether the remaining files would fail for the same reason.
+    var isFatal: Bool {
         switch self {
-        case .noEdgeAnswered, .noSecurity, .cancelled, .sessionEnded, .file(.full): true
+        case .retriesExhausted, .noSecurity, .cancelled, .sessionExpired, .file(.full): true
         case .refused(let refusal, _):
             [
                 "InvalidAccessKeyId", "SignatureDoesNotMatch", "RequestTimeTooSkewed",
                 "NoSuchBucket", "quota-exceeded",
             ].contains(refusal.code)
-        case .file, .notUploadable, .noSuchFile, .noUploadPlace, .changedWhileSent,
-            .storedDifferently, .corrupted, .noDownloadPlace, .blockedByEntry, .nothingThere,
-            .noSuchVersion, .nothingKept, .notDeleted, .keepsNoVersions, .noSuchDrive, .notInTrash,
-            .changedWhileRead, .sameName, .uncheckable, .differs, .busy, .copyOntoItself,
+        case .file, .notUploadable, .noSuchFile, .invalidUploadKey, .changedWhileSent,
+            .uploadChecksumMismatch, .corrupted, .invalidDownloadPath, .blockedByEntry,
+            .noSuchObject,
+            .noSuchVersion, .noVersionToRestore, .notDeleted, .versioningDisabled, .noSuchDrive,
+            .notInTrash,
+            .changedWhileRead, .sameName, .noChecksum, .verificationFailed, .busy, .copyOntoItself,
             .copyIntoItself,
-            .keyTooLong, .streamTooLong, .unreadableInput, .isFolder, .malformedAnswer,
-            .answerTooLarge, .unsendable:
+            .keyTooLong, .streamTooLong, .unreadableInput, .isFolder, .malformedResponse,
+            .responseTooLarge, .unsendable:
             false
         }
     }

@@ -1,18 +1,18 @@
 import Primitives
 
-/// The text about a transfer, while it runs and at its end.
+/// Formats the progress and the summary of a transfer.
 package struct TransferText: Sendable {
     private let verb: String
     private let start: Instant
-    /// The work done at each time in the last `rateWindow`, oldest first.
+    /// The progress samples of the last `rateWindow`, oldest first.
     private var samples: [(at: Instant, bytes: UInt64)] = []
 
-    /// The time over which the rate is computed.
+    /// The period over which the rate is averaged.
     package static let rateWindow: Duration = .seconds(10)
     private static let maxSamples = 128
     private static let barColumns = 24
 
-    /// - Parameter verb: what is done, as a past participle: `stored`.
+    /// - Parameter verb: The action as a past participle, such as `uploaded`.
     package init(_ verb: String, start: Instant) {
         self.verb = verb
         self.start = start
@@ -26,7 +26,7 @@ package struct TransferText: Sendable {
         { self.samples.removeFirst() }
     }
 
-    /// The recent rate; nil while too little is known.
+    /// The recent transfer rate, or `nil` if there are too few samples.
     package var bytesPerSecond: UInt64? {
         guard let first = self.samples.first, let last = self.samples.last else { return nil }
         let span = (last.at - first.at).wholeNanoseconds
@@ -34,16 +34,15 @@ package struct TransferText: Sendable {
         return UInt64(Double(last.bytes - first.bytes) / Double(span) * 1e9)
     }
 
-    /// One line for a log.
+    /// Returns a progress line for a log.
     package func line(_ counts: TransferProgress.Counts) -> String {
         let open = counts.isTotalKnown ? "" : "+"
         var parts = [
-            "\(self.verb) \(counts.filesDone + counts.filesSame)/\(counts.files)\(open) files"
+            "\(self.verb) \(counts.filesDone + counts.filesUnchanged)/\(counts.files)\(open) files"
         ]
         if counts.bytes > 0 {
-            parts.append(
-                "\(Self.size(counts.bytesDone + counts.bytesKept)) of \(Self.size(counts.bytes))\(open)"
-            )
+            let done = Self.size(counts.bytesDone + counts.bytesKept)
+            parts.append("\(done) of \(Self.size(counts.bytes))\(open)")
         }
         if counts.bytes > 0, let rate = self.bytesPerSecond {
             parts.append("\(Self.size(rate))/s")
@@ -55,15 +54,15 @@ package struct TransferText: Sendable {
         return parts.joined(separator: ", ")
     }
 
-    /// One line for a terminal with this number of columns.
+    /// Returns a progress bar for a terminal of the given width.
     package func bar(_ counts: TransferProgress.Counts, columns: Int) -> String {
         let line = self.line(counts)
         guard counts.isTotalKnown, columns > line.count + Self.barColumns + 4 else {
             return String(line.prefix(max(0, columns - 1)))
         }
-        // Each file counts as a kilobyte, since many empty files are work too.
+        // Each file counts as an extra kilobyte, so that empty files also advance the bar.
         let whole = counts.bytes + UInt64(counts.files) * 1000
-        let gone = UInt64(counts.filesDone + counts.filesSame + counts.filesFailed) * 1000
+        let gone = UInt64(counts.filesDone + counts.filesUnchanged + counts.filesFailed) * 1000
         let done = counts.bytesDone + counts.bytesKept + counts.bytesFailed + gone
         let share = whole == 0 ? 1 : min(1, Double(done) / Double(whole))
         let filled = Int(share * Double(Self.barColumns))
@@ -71,7 +70,7 @@ package struct TransferText: Sendable {
             + String(repeating: ".", count: Self.barColumns - filled) + "] " + line
     }
 
-    /// The text at the end.
+    /// Returns the final summary.
     package func summary(_ counts: TransferProgress.Counts, at now: Instant) -> String {
         let seconds = Double((now - self.start).wholeNanoseconds) / 1e9
         let tenths = Int((seconds * 10).rounded())
@@ -79,19 +78,19 @@ package struct TransferText: Sendable {
         // A removal transfers no bytes.
         if counts.bytes > 0 { text += ", \(Self.size(counts.bytesDone))" }
         text += " in \(tenths / 10).\(tenths % 10) s"
-        let keptInParts = counts.bytesKept - counts.bytesSame
-        if keptInParts > 0 { text += "; \(Self.size(keptInParts)) were there from an earlier run" }
-        if counts.filesSame > 0 { text += "; \(counts.filesSame) were the same already" }
+        let keptInParts = counts.bytesKept - counts.bytesUnchanged
+        if keptInParts > 0 { text += "; \(Self.size(keptInParts)) resumed from an earlier run" }
+        if counts.filesUnchanged > 0 { text += "; \(counts.filesUnchanged) unchanged" }
         if counts.filesFailed > 0 { text += "; \(counts.filesFailed) failed" }
         if counts.filesSkipped > 0 { text += "; \(counts.filesSkipped) skipped" }
         return text
     }
 
-    /// What the next run can continue; nil if there is nothing.
-    package static func standing(_ counts: TransferProgress.Counts) -> String? {
-        guard counts.bytesStanding > 0 else { return nil }
-        return "\(Self.size(counts.bytesStanding)) of what is unfinished are kept: "
-            + "the same command goes on from there"
+    /// Returns a hint on how to resume, or `nil` if nothing is resumable.
+    package static func resumeHint(_ counts: TransferProgress.Counts) -> String? {
+        guard counts.bytesResumable > 0 else { return nil }
+        return "\(Self.size(counts.bytesResumable)) of partial transfers kept; "
+            + "run the same command again to resume"
     }
 
     private func bytesLeft(_ counts: TransferProgress.Counts) -> UInt64 {
@@ -99,12 +98,12 @@ package struct TransferText: Sendable {
         return counts.bytes > gone ? counts.bytes - gone : 0
     }
 
-    /// - Parameter nouns: for more than one; nil: with an s.
+    /// Returns a count with its noun. `nouns` is the plural, if that isn't formed by adding "s".
     package static func counted(_ count: Int, _ noun: String, _ nouns: String? = nil) -> String {
         "\(count) \(count == 1 ? noun : nouns ?? noun + "s")"
     }
 
-    /// `999 B`, `1.2 MB`: powers of ten, cut after one digit.
+    /// Formats a size in decimal units, truncated to one decimal place: `999 B`, `1.2 MB`.
     package static func size(_ bytes: UInt64) -> String {
         guard bytes >= 1000 else { return "\(bytes) B" }
         var unit: UInt64 = 1000
@@ -117,7 +116,7 @@ package struct TransferText: Sendable {
         return "\(tenths / 10).\(tenths % 10) \(names.first ?? "")"
     }
 
-    /// `45 s`, `3 min`, `2 h 5 min`.
+    /// Formats a duration: `45 s`, `3 min`, `2 h 5 min`.
     package static func span(seconds: UInt64) -> String {
         switch seconds {
         case ..<100: "\(seconds) s"
@@ -127,8 +126,8 @@ package struct TransferText: Sendable {
         }
     }
 
-    /// Makes text from others safe for a terminal, by escaping control characters. They could move
-    /// the cursor or change other text.
+    /// Escapes control characters in untrusted text, which could otherwise move the cursor or
+    /// overwrite other output.
     package static func printable(_ text: String) -> String {
         var shown = ""
         for scalar in text.unicodeScalars {

@@ -4,9 +4,9 @@ import Primitives
 package struct PlannedUpload: Hashable, Sendable {
     package let path: String
     package let key: String
-    /// When the plan was made.
+    /// The size when the plan was made.
     package let sizeBytes: UInt64
-    /// When the plan was made; nil if the plan doesn't say.
+    /// The modification time when the plan was made, if known.
     package let modified: Timestamp?
 
     package init(path: String, key: String, sizeBytes: UInt64, modified: Timestamp? = nil) {
@@ -17,19 +17,19 @@ package struct PlannedUpload: Hashable, Sendable {
     }
 }
 
-/// The key for each file. Refuses two files with the same key.
+/// Assigns a key to each file, and rejects duplicate keys.
 package struct UploadPlan: Sendable {
-    /// Why a file cannot be uploaded.
+    /// The reason why a file has no valid key.
     package enum Refusal: Error, Equatable, Sendable {
         /// Two files would have the same key, and the second would replace the first.
         case sameKey(String, first: String, second: String)
         case keyTooLong(path: String, sizeBytes: Int)
-        /// The name is not UTF-8, or empty.
+        /// The name is empty or not valid UTF-8.
         case unusableName(path: String)
     }
 
     private let destination: RemotePath
-    /// Whether the only source is one file, so that the destination may be its key.
+    /// Whether the only source is a single file, so that the destination can be its key.
     private let isSingleFile: Bool
     private var pathsByKeyBytes: [[UInt8]: String] = [:]
     package private(set) var uploads: [PlannedUpload] = []
@@ -42,8 +42,8 @@ package struct UploadPlan: Sendable {
         self.isSingleFile = isSingleFile
     }
 
-    /// Adds a file that the user named. It keeps its name below the destination. If it is the only
-    /// source and the destination does not end in `/`, the destination is its key.
+    /// Adds a file given as a source, which keeps its name below the destination. If it is the only
+    /// source and the destination doesn't end in `/`, the destination is its key.
     package mutating func add(file path: String, sizeBytes: UInt64, modified: Timestamp? = nil)
         throws(Refusal)
     {
@@ -55,9 +55,9 @@ package struct UploadPlan: Sendable {
         try self.add(PlannedUpload(path: path, key: key, sizeBytes: sizeBytes, modified: modified))
     }
 
-    /// Adds a file from a folder that the user named. The folder's own name is not in the key.
+    /// Adds a file from a source folder. The folder's own name is not part of the key.
     ///
-    /// - Parameter relative: the file's path in the folder.
+    /// - Parameter relative: The file's path within the folder.
     package mutating func add(
         fileInFolder relative: String, path: String, sizeBytes: UInt64, modified: Timestamp? = nil
     ) throws(Refusal) {
@@ -65,7 +65,7 @@ package struct UploadPlan: Sendable {
         try self.add(PlannedUpload(path: path, key: key, sizeBytes: sizeBytes, modified: modified))
     }
 
-    /// - Parameter relative: the folder's path in the folder that the user named, with a slash at its end.
+    /// - Parameter relative: The path within the source folder, with a trailing slash.
     mutating func add(folder relative: String) {
         self.folders.append(self.destination.folderPrefix + relative)
     }
@@ -76,7 +76,7 @@ package struct UploadPlan: Sendable {
         guard key.utf8.count <= RemotePath.keyLimitBytes else {
             throw .keyTooLong(path: path, sizeBytes: key.utf8.count)
         }
-        // Compares bytes: Swift treats strings that look the same as equal, file systems do not.
+        // Compare bytes: `String` equality ignores Unicode normalization, but file systems don't.
         let bytes = Array(key.utf8)
         if let first = self.pathsByKeyBytes[bytes] {
             throw .sameKey(key, first: first, second: path)
@@ -86,8 +86,9 @@ package struct UploadPlan: Sendable {
         self.totalBytes += upload.sizeBytes
     }
 
-    /// Pairs of files whose keys are one name in a drive: they differ only in case, or in how accents are written.
-    package var namesakes: [(first: PlannedUpload, second: PlannedUpload)] {
+    /// The pairs of files whose keys collide in a drive, because they differ only in case or
+    /// Unicode normalization.
+    package var nameConflicts: [(first: PlannedUpload, second: PlannedUpload)] {
         var firsts: [[UInt8]: PlannedUpload] = [:]
         var pairs: [(PlannedUpload, PlannedUpload)] = []
         for upload in self.uploads {

@@ -2,8 +2,8 @@ import Cryptography
 import IORuntime
 import Primitives
 
-/// The record of an upload in parts, with which the next run continues. It uses only parts whose
-/// hashes the file's bytes still have.
+/// The state with which a later run resumes a multipart upload. Only parts whose hashes still match
+/// the file are reused.
 package struct UploadRecord: Equatable, Sendable {
     package let object: RemotePath
     package let uploadID: String
@@ -23,25 +23,25 @@ package struct UploadRecord: Equatable, Sendable {
     }
 }
 
-/// What to do with the upload of an earlier run.
+/// The decision on an upload left by an earlier run.
 package enum UploadResumption: Equatable, Sendable {
     case begin
-    case goOn(UploadRecord)
-    /// The file has changed, so the parts are useless.
-    case beginAnew(aborting: UploadRecord)
+    case resume(UploadRecord)
+    /// The file has changed, so the old upload must be aborted.
+    case restart(aborting: UploadRecord)
 
     package static func decide(
         _ record: UploadRecord?, object: RemotePath, sizeBytes: UInt64, modified: Timestamp
     ) -> Self {
-        // The record's name is a hash of the object's, and hashes can be equal.
+        // Records are named by a hash of the path, which can collide.
         guard let record, record.object == object else { return .begin }
         let isSameFile = record.sizeBytes == sizeBytes && record.modified == modified
-        return isSameFile ? .goOn(record) : .beginAnew(aborting: record)
+        return isSameFile ? .resume(record) : .restart(aborting: record)
     }
 }
 
-/// How the record of an upload lies in its file: version, the fields in the order of the structure,
-/// CRC32C of all before it.
+/// The on-disk format of an `UploadRecord`: a version, the fields in declaration order, and a
+/// CRC-32C of all preceding bytes.
 package enum UploadRecordFormat {
     private static let version: UInt8 = 1
     static let limitBytes = 8192
@@ -60,7 +60,7 @@ package enum UploadRecordFormat {
         return writer.bytes
     }
 
-    /// Returns nil if the bytes are no complete record. The upload then starts again.
+    /// Returns `nil` if the record is incomplete or invalid. The upload then starts over.
     package static func decode(_ bytes: [UInt8]) -> UploadRecord? {
         guard bytes.count > 4, bytes.count <= Self.limitBytes else { return nil }
         let body = bytes.dropLast(4)
@@ -82,14 +82,14 @@ package enum UploadRecordFormat {
     }
 }
 
-/// The file of one object's upload, held by one process at a time.
+/// The file that holds one object's upload record, locked by one process at a time.
 final class UploadRecordFile: Sendable {
     private let file: any File
     private let path: String
     private let environment: any Environment
 
-    /// Nil if another process has it, or if it cannot be written. Then the upload has no record,
-    /// and no later run can continue it.
+    /// Opens and locks the file. Returns `nil` if it is locked or not writable, and the upload then
+    /// can't be resumed.
     static func open(
         for object: RemotePath, in directory: String, _ environment: any Environment
     ) async -> UploadRecordFile? {
@@ -127,7 +127,7 @@ final class UploadRecordFile: Sendable {
         }
     }
 
-    /// Written in place. If a record is torn, the upload starts again.
+    /// Overwrites the record in place. A torn write only makes the upload start over.
     func write(_ record: UploadRecord) async throws(FileError) {
         let (file, bytes) = (self.file, UploadRecordFormat.encode(record))
         try await self.environment.blocking(.disk) { () throws(FileError) in
@@ -141,7 +141,7 @@ final class UploadRecordFile: Sendable {
         let (files, path) = (self.environment.files, self.path)
         await self.environment.blocking(.disk) {
             do throws(FileError) { try files.remove(path) } catch {
-                // The next run detects the record of an upload that has ended.
+                // The next run detects that the recorded upload no longer exists.
             }
         }
     }

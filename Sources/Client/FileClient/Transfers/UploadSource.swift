@@ -3,27 +3,27 @@ import HTTPTransport
 import IORuntime
 import Primitives
 
-/// The bytes of one file as a request's body, for any number of attempts. Only one task may use it.
+/// A file as a replayable request body. It must be used by a single task.
 final class UploadSource {
     let sizeBytes: UInt64
     let content: Content
-    /// Of the file when it was opened.
+    /// The file's status when it was opened.
     let status: FileStatus
     private let environment: any Environment
     private let progress: TransferProgress
     private var offset: UInt64 = 0
-    /// Of the current attempt, if the hash was not known before.
+    /// The running hash of the current attempt, if the hash wasn't known in advance.
     private var digest: SHA256Digest?
 
-    /// Why the file ended the last attempt's body early; nil if it did not.
+    /// The read error that ended the last attempt, if any.
     private(set) var error: FileError?
-    /// The SHA-256 of the content; nil if the file is large and `hash` was not called.
+    /// The SHA-256 of the content, or `nil` for a large file until `hash` is called.
     private var knownHash: [UInt8]?
 
     enum Content: Sendable {
-        /// A file of up to one piece, which was closed as soon as it was read.
+        /// The content of a file that fits in one buffer. The file is already closed.
         case whole([UInt8])
-        /// Closes when its last reader has released it.
+        /// A larger file, which closes when its last reference is released.
         case file(any File)
     }
 
@@ -43,7 +43,7 @@ final class UploadSource {
             let file = try files.open(path, .read)
             let size = try file.sizeBytes()
             guard let status = try files.status(path) else { throw .notFound(path: path) }
-            guard size <= UInt64(TransferBounds.pieceBytes) else {
+            guard size <= UInt64(TransferLimits.pieceBytes) else {
                 return Opened(
                     content: .file(file), status: status, sizeBytes: size, sha256: nil)
             }
@@ -61,7 +61,7 @@ final class UploadSource {
         self.progress = progress
     }
 
-    /// The SHA-256 of the content. Reads the whole file if it is large.
+    /// Returns the SHA-256 of the content, reading the whole file if necessary.
     func hash() async throws(FileError) -> [UInt8] {
         if let hash = self.knownHash { return hash }
         let file: any File
@@ -75,12 +75,12 @@ final class UploadSource {
             let (offset, before) = (position, digest)
             let (count, after) = try await self.environment.blocking(.disk) {
                 () throws(FileError) -> (Int, SHA256Digest) in
-                let piece = try file.read(TransferBounds.pieceBytes, at: offset)
+                let piece = try file.read(TransferLimits.pieceBytes, at: offset)
                 var digest = before
                 digest.update(piece)
                 return (piece.count, digest)
             }
-            // The file is shorter than when it was opened. Sending it will report that.
+            // The file has shrunk since it was opened. Sending it will report that.
             guard count > 0 else { break }
             position += UInt64(count)
             digest = after
@@ -90,9 +90,9 @@ final class UploadSource {
         return hash
     }
 
-    /// The body for a new attempt.
+    /// Returns the body for a new attempt.
     func body() -> RequestBody {
-        self.progress.takenBack(self.offset)
+        self.progress.rolledBack(self.offset)
         self.offset = 0
         self.error = nil
         if case .whole(let whole) = self.content {
@@ -107,20 +107,20 @@ final class UploadSource {
     /// The SHA-256 of the bytes that the last attempt sent.
     var sentHash: [UInt8]? { self.knownHash ?? self.digest?.finish() }
 
-    /// Their MD5, if it was computed.
+    /// The MD5 of the content, for small files only.
     var sentMD5: [UInt8]? {
         if case .whole(let whole) = self.content { MD5.hash(whole) } else { nil }
     }
 
-    /// Subtracts the file's bytes from the progress, because it was not stored.
+    /// Subtracts the file's bytes from the progress after a failed upload.
     func abandon() {
-        self.progress.takenBack(self.offset)
+        self.progress.rolledBack(self.offset)
         self.offset = 0
     }
 
     private func next() async throws(FileError) -> ArraySlice<UInt8>? {
         guard case .file(let file) = self.content, self.offset < self.sizeBytes else { return nil }
-        let count = Int(min(UInt64(TransferBounds.pieceBytes), self.sizeBytes - self.offset))
+        let count = Int(min(UInt64(TransferLimits.pieceBytes), self.sizeBytes - self.offset))
         let (offset, before) = (self.offset, self.digest)
         do throws(FileError) {
             let (piece, after) = try await self.environment.blocking(.disk) {

@@ -1,15 +1,15 @@
 import Formats
 import HTTPSyntax
 
-/// Users who share drives.
-package struct Team: Equatable, Sendable {
+/// A team and its members.
+package struct TeamDetails: Equatable, Sendable {
     package struct Member: Equatable, Sendable {
         package let user: String
         package let role: String
     }
 
     package let name: String
-    /// As the edge wrote it.
+    /// The creation time, as formatted by the edge.
     package let created: String
     package let members: [Member]
 
@@ -30,37 +30,37 @@ package struct Team: Equatable, Sendable {
 }
 
 extension DriveClient {
-    /// All teams for an administrator; for other users those that they belong to.
-    package func teams() async throws(FileClientError) -> [Team] {
+    /// Returns the user's teams, or all teams for an administrator.
+    package func teams() async throws(FileClientError) -> [TeamDetails] {
         let subject = "the list of teams"
-        let answer = try await self.ask(.get, ["teams"], about: subject)
-        return try Self.list("teams", in: answer, about: subject, Team.init)
+        let response = try await self.send(.get, ["teams"], about: subject)
+        return try Self.list("teams", in: response, about: subject, TeamDetails.init)
     }
 
-    package func team(_ name: String) async throws(FileClientError) -> Team {
+    package func team(_ name: String) async throws(FileClientError) -> TeamDetails {
         let subject = "the team \(name)"
-        let answer = try await self.ask(.get, ["teams", name], about: subject)
-        guard let team = JSONValue(answer.body).flatMap(Team.init) else {
-            throw .malformedAnswer(subject: subject)
+        let response = try await self.send(.get, ["teams", name], about: subject)
+        guard let team = JSONValue(response.body).flatMap(TeamDetails.init) else {
+            throw .malformedResponse(subject: subject)
         }
         return team
     }
 
     /// Creates a team and a drive of the same name.
     ///
-    /// - Parameter quotaBytes: of the drive; nil: no limit.
+    /// - Parameter quotaBytes: The drive's quota, or `nil` if it is unlimited.
     package func createTeam(
         _ name: String, quotaBytes: UInt64?
     ) async throws(FileClientError) {
-        _ = try await self.ask(
+        _ = try await self.send(
             .post, ["teams"], Self.document(name, quotaBytes), about: "the team \(name)")
     }
 
-    /// Gives a team another drive.
+    /// Creates an additional drive for a team.
     package func createDrive(
         _ name: String, ofTeam team: String, quotaBytes: UInt64?
     ) async throws(FileClientError) {
-        _ = try await self.ask(
+        _ = try await self.send(
             .post, ["teams", team, "drives"], Self.document(name, quotaBytes),
             about: "the drive \(name)")
     }
@@ -71,11 +71,11 @@ extension DriveClient {
         return .object(members)
     }
 
-    /// Gives a user a role in a team, in place of the one that they had.
+    /// Adds a user to a team, or changes their role.
     package func setRole(
         _ role: ShareRole, of user: String, inTeam team: String
     ) async throws(FileClientError) {
-        _ = try await self.ask(
+        _ = try await self.send(
             .put, ["teams", team, "members", user], ["role": .text(role.rawValue)],
             about: "\(user) in the team \(team)")
     }
@@ -83,15 +83,15 @@ extension DriveClient {
     package func removeMember(
         _ user: String, ofTeam team: String
     ) async throws(FileClientError) {
-        _ = try await self.ask(
+        _ = try await self.send(
             .delete, ["teams", team, "members", user], about: "\(user) in the team \(team)")
     }
 
-    /// Removes a team for good.
+    /// Permanently deletes a team.
     ///
-    /// - Parameter heir: who gets its drives; nil: they are deleted.
+    /// - Parameter heir: The new owner of its drives, or `nil` to delete them.
     package func removeTeam(_ name: String, heir: String?) async throws(FileClientError) {
-        _ = try await self.ask(
+        _ = try await self.send(
             .delete, ["teams", name], query: [("heir", heir ?? "nobody")],
             about: "the team \(name)")
     }

@@ -4,22 +4,23 @@ import HTTPSyntax
 import IORuntime
 import Primitives
 
-/// Signs a user in at an edge.
+/// Signs a user in.
 package enum SignIn {
     private struct Request: Encodable {
         let username: String
         let password: String
         let label: String
-        /// Left out without a second factor.
+        /// The two-factor code, omitted if there is none.
         let code: String?
     }
 
-    /// Returns the token of the new session.
+    /// Creates a session and returns its token.
     ///
     /// - Parameters:
-    ///   - code: of the second factor; nil if the user has none, or is not asked yet.
-    ///   - label: what the user knows this device by.
-    ///   - edges: tried in turn; never empty.
+    ///   - code: The two-factor code, or `nil` if the user has none or hasn't been asked yet.
+    ///   - label: The name of this device in the user's list of sessions.
+    ///   - edges: The edges to try. There must be at least one.
+    /// - Throws: `.refused` if the password or code is wrong or missing; see `asksForCode`.
     package static func token(
         for username: String, password: String, code: String? = nil, label: String,
         at edges: [EdgeAddress], _ environment: any Environment, loop: any EventLoop,
@@ -41,14 +42,14 @@ package enum SignIn {
                     username: username, password: password, label: label, code: code)
             ).bytes
         } catch { throw .unsendable(subject: request.subject) }
-        let answer = try await client.fetch(request, body: body)
-        guard let token = JSONValue(answer.body)?["token"]?.text else {
-            throw .malformedAnswer(subject: request.subject)
+        let response = try await client.fetch(request, body: body)
+        guard let token = JSONValue(response.body)?["token"]?.text else {
+            throw .malformedResponse(subject: request.subject)
         }
         return token
     }
 
-    /// Whether a refusal asks for the code of a second factor, or for another one.
+    /// Returns whether the error asks for a two-factor code, or for a different one.
     package static func asksForCode(_ error: FileClientError) -> Bool {
         if case .refused(let refusal, _) = error { refusal.code == "code-needed" } else { false }
     }

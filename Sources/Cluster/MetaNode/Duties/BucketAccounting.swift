@@ -5,14 +5,14 @@ import OrderedStorage
 import Primitives
 import Telemetry
 
-/// Charges the group's buckets to their owners' drives, and renews their limits from the owners'
-/// quotas. It proposes nothing while nothing changes. See `BucketUsage`.
+/// Charges the group's buckets to their owners' drives, and updates their limits from the owners'
+/// quotas. It proposes nothing unless something changed. See `BucketUsage`.
 struct BucketAccounting: LeaderDuty {
     static let name = "bucket accounting"
-    private let lead: Leadership
-    /// Buckets of earlier releases have no usage row, so a new leader looks for them once.
+    private let lead: LeaderContext
+    /// Buckets from earlier releases have no usage row, so each new leader counts them once.
     private var hasCountedOldBuckets = false
-    /// Where the next step goes on, or `nil` between two rounds.
+    /// The cursor for the next step, or `nil` between rounds.
     private var last: BucketUsage?
 
     private static let period: Duration = .seconds(5)
@@ -20,7 +20,7 @@ struct BucketAccounting: LeaderDuty {
     private static let bucketsPerStep = 500
     private static let timeout: Duration = .seconds(2)
 
-    init(_ lead: Leadership) { self.lead = lead }
+    init(_ lead: LeaderContext) { self.lead = lead }
 
     mutating func defaultPause() -> Duration { Self.period }
 
@@ -33,27 +33,26 @@ struct BucketAccounting: LeaderDuty {
             try await self.lead.read { (view) throws(StoreError) in
                 try view.usages(after: last, limit: Self.bucketsPerStep)
             } ?? []
-        // It may have come from a group that hadn't counted it yet.
+        // The bucket may have moved here before its old group counted it.
         for usage in usages where !usage.isCounted { _ = try await self.count(usage) }
         for owner in Set(usages.map(\.owner)).sorted() {
             guard let user = UserName(owner.text) else { continue }
             do throws(ClusterError) {
                 try await self.settle(usages.filter { $0.owner == owner }, with: user)
             } catch {
-                // The limits stay as they are, and the next round tries again.
+                // Keep the limits; the next round retries.
             }
         }
         self.last = usages.count == Self.bucketsPerStep ? usages.last : nil
         return self.last == nil ? nil : Self.stepPause
     }
 
-    private func settle(_ usages: [BucketUsage], with owner: UserName) async throws(ClusterError)
-    {
+    private func settle(_ usages: [BucketUsage], with owner: UserName) async throws(ClusterError) {
         let cluster = self.lead.cluster
         let drive = try await cluster.ownDrive(of: owner, deadline: self.lead.now + Self.timeout)
         for usage in usages {
             let charged = drive?.buckets.sizeBytes(of: usage.bucket) ?? 0
-            // A bucket is only charged while it has a limit, which keeps its row after a deletion.
+            // Charge a bucket only while it has a limit, which keeps its row after deletion.
             if drive != nil, usage.limitBytes != nil, charged != usage.sizeBytes {
                 _ = try await cluster.submit(
                     ChargeBucket(usage.bucket, sizeBytes: usage.sizeBytes, to: owner),
@@ -66,7 +65,7 @@ struct BucketAccounting: LeaderDuty {
         }
     }
 
-    /// Returns false if it couldn't finish.
+    /// Returns `false` if it could not finish.
     private func countOldBuckets() async throws(StoreError) -> Bool {
         var last: BucketName?
         repeat {
@@ -83,20 +82,20 @@ struct BucketAccounting: LeaderDuty {
             for usage in usages where !usage.isCounted {
                 guard try await self.count(usage) else { return false }
             }
-            guard await self.lead.lasts(after: Self.stepPause) else { return false }
+            guard await self.lead.isLeading(after: Self.stepPause) else { return false }
             last = next
         } while last != nil
         return true
     }
 
-    /// Returns false if the result couldn't be recorded.
+    /// Returns `false` if the result could not be recorded.
     private func count(_ usage: BucketUsage) async throws(StoreError) -> Bool {
         let begun = try await self.lead.read { (view) throws(StoreError) in
             try BucketCount(of: usage.bucket, ownedBy: usage.owner, in: view)
         }
         guard var count = begun else { return false }
         while !count.isDone {
-            guard await self.lead.lasts(after: Self.stepPause) else { return false }
+            guard await self.lead.isLeading(after: Self.stepPause) else { return false }
             count = try await self.lead.blocking { [count] () throws(StoreError) in
                 try count.advanced()
             }

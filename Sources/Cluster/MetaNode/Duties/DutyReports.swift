@@ -5,14 +5,14 @@ import Primitives
 import Synchronization
 import Telemetry
 
-/// The results of the duties in all groups that a node leads, for metrics and for `/status`.
+/// The results of the duties of all groups that a node leads, for metrics and `/status`.
 package final class DutyReports: Sendable {
     package let sweep: SweepCounters
     package let slotMoves: SlotMoveCounters
     package let audit: AuditCounters
     package let repair: RepairGauges
-    private let audits = Mutex<[GroupID: AuditFigures]>([:])
-    private let repairs = Mutex<[GroupID: RepairFigures]>([:])
+    private let audits = Mutex<[GroupID: AuditResult]>([:])
+    private let repairs = Mutex<[GroupID: RepairProgress]>([:])
 
     init(_ registry: MetricsRegistry) {
         self.sweep = SweepCounters(registry)
@@ -21,31 +21,31 @@ package final class DutyReports: Sendable {
         self.repair = RepairGauges(registry)
     }
 
-    /// The results of the last audits by this node, in the order of the groups.
-    package var auditFigures: [(group: GroupID, figures: AuditFigures)] {
+    /// This node's last audit of each group, sorted by group.
+    package var auditResults: [(group: GroupID, result: AuditResult)] {
         self.audits.withLock { $0 }.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
     }
 
-    /// The missing copies in the groups that this node leads, in the order of the groups.
-    package var repairFigures: [(group: GroupID, figures: RepairFigures)] {
+    /// The repair progress of each group that this node leads, sorted by group.
+    package var repairProgress: [(group: GroupID, result: RepairProgress)] {
         self.repairs.withLock { $0 }.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
     }
 
-    func audited(_ group: GroupID, _ figures: AuditFigures) {
+    func audited(_ group: GroupID, _ result: AuditResult) {
         self.audit.audits.add()
-        self.audit.corrected.add(UInt64(figures.corrected))
-        self.audit.lost.add(UInt64(figures.lost))
-        self.audits.withLock { $0[group] = figures }
+        self.audit.corrected.add(UInt64(result.corrected))
+        self.audit.lost.add(UInt64(result.lost))
+        self.audits.withLock { $0[group] = result }
     }
 
-    /// - Parameter figures: nil when this node doesn't lead the group any more.
-    func noteRepairs(_ figures: RepairFigures?, of group: GroupID) {
+    /// Updates a group's progress and the gauges. Pass `nil` when the leadership ends.
+    func noteRepairs(_ result: RepairProgress?, of group: GroupID) {
         let count = self.repairs.withLock { repairs in
-            repairs[group] = figures
+            repairs[group] = result
             return repairs.values.reduce(into: RepairCount()) { $0 += $1.ledger.count }
         }
-        self.repair.copiesOwed.set(Int64(clamping: count.copiesOwed))
-        self.repair.bytesOwed.set(Int64(clamping: count.bytesOwed))
+        self.repair.copiesPending.set(Int64(clamping: count.copiesPending))
+        self.repair.bytesPending.set(Int64(clamping: count.bytesPending))
         self.repair.chunksWithOneCopy.set(Int64(clamping: count.chunksWithOneCopy))
         self.repair.chunksWithoutCopy.set(Int64(clamping: count.chunksWithoutCopy))
     }

@@ -8,26 +8,28 @@ import Primitives
 import Telemetry
 import Wire
 
-/// Work in the background that a node does for a data group, in steps, for as long as it leads the
-/// group in one term.
+/// A background task that runs in steps while a node leads a data group in one term.
 ///
-/// A duty keeps nothing that the next leader needs. A deposed leader goes on until it learns of the
-/// new one, so two nodes may do the same duty for a while. That is harmless, because each proposal
-/// is checked again when it is applied.
+/// A duty keeps no state that the next leader needs. A deposed leader continues until it learns of
+/// its successor, so two nodes may briefly run the same duty. That is safe, because every proposal
+/// is validated again when it is applied.
 protocol LeaderDuty: Sendable {
-    /// The duty's name in the log of the process.
+    /// The duty's name in log lines.
     static var name: String { get }
 
-    init(_ lead: Leadership)
+    init(_ lead: LeaderContext)
 
-    /// How long to wait before the next step, as a rule.
+    /// Returns the normal pause between steps.
     mutating func defaultPause() -> Duration
 
-    /// Does one step. Returns how long to wait before the next one; nil: the usual pause. The
-    /// runner checks the leadership before each step, so a step that finds it ended returns nil.
+    /// Runs one step. A step that finds the leadership ended simply returns.
+    ///
+    /// - Returns: The pause before the next step, or `nil` for the default.
+    /// - Throws: `StoreError` if the state cannot be read. The error is logged and the duty
+    ///   continues.
     mutating func step() async throws(StoreError) -> Duration?
 
-    /// Called once, when the leadership has ended or the node stops.
+    /// Called once when the leadership ends or the node stops.
     func end() async
 }
 
@@ -36,14 +38,14 @@ extension LeaderDuty {
 }
 
 extension LeaderDuty {
-    /// Returns when the leadership has ended, or the node stops.
-    fileprivate static func perform(_ lead: Leadership) async {
+    /// Runs the duty until the leadership ends or the node stops.
+    fileprivate static func perform(_ lead: LeaderContext) async {
         var duty = Self(lead)
         var pause: Duration?
-        while await lead.lasts(after: pause ?? duty.defaultPause()) {
+        while await lead.isLeading(after: pause ?? duty.defaultPause()) {
             do throws(StoreError) { pause = try await duty.step() } catch {
                 lead.logger.warning(
-                    "a duty of the group's leader can't read the group's state",
+                    "background task cannot read the group's state",
                     ["duty": Self.name, "group": "\(lead.group)", "reason": "\(error)"])
                 pause = nil
             }
@@ -52,16 +54,16 @@ extension LeaderDuty {
     }
 }
 
-/// A node's leadership of one group in one term: what a duty sees of its node.
-struct Leadership: Sendable {
+/// A duty's view of its node, bound to the leadership of one group in one term.
+struct LeaderContext: Sendable {
     let group: GroupID
     let term: Term
     private let meta: MetaNode
 
-    /// Everything that the leader of a data group does in the background, one line for each duty.
+    /// The duties of a data group's leader. Add a new one here.
     private static let duties: [any LeaderDuty.Type] = [
         Sweeper.self, Placer.self, Auditor.self, VersionExpiry.self, RowExpiry.self,
-        ShareDelivery.self, JobRevival.self, SlotMover.self, BucketAccounting.self,
+        ShareDelivery.self, JobRecovery.self, SlotMover.self, BucketAccounting.self,
     ]
 
     init(_ meta: MetaNode, _ group: GroupID, _ term: Term) {
@@ -70,7 +72,7 @@ struct Leadership: Sendable {
         self.term = term
     }
 
-    func takeUpDuties() {
+    func startDuties() {
         for duty in Self.duties { self.meta.loop.spawn { await duty.perform(self) } }
     }
 
@@ -78,40 +80,37 @@ struct Leadership: Sendable {
     var settings: MetaSettings { self.meta.settings }
     var reports: DutyReports { self.meta.dutyReports }
     var logger: Logger { self.meta.logger }
-    /// Reaches other groups.
+    /// The client for calls to other groups.
     var cluster: ClusterClient { self.meta.cluster }
 
     var now: Instant { self.environment.now }
-    /// The time that a leader may stamp entries with. Nil while this node doesn't know how far its
-    /// clock is from the others'.
+    /// Cluster time, or `nil` while the clock offset is unknown.
     var time: Timestamp? { self.meta.clock.verdict.boundedTime }
-    /// The latest layout that this process knows. Nil before there is one.
+    /// The latest known layout, if any.
     var layout: Layout? { self.meta.layout() }
-    /// Nil once the group has no state here any more.
+    /// The group's state, or `nil` if the replica was removed.
     var state: GroupState? { self.meta.states[self.group] }
-    /// How long chunks without a reference wait for their deletion at present.
+    /// The current grace period before unreferenced chunks are deleted.
     var deletionGrace: Duration {
-        self.meta.news.deletionGrace(by: self.settings.sweep, at: self.now)
+        self.meta.activity.deletionGrace(by: self.settings.sweep, at: self.now)
     }
-    /// The group table as this node knows it.
     var groupTable: GroupTable? { get async { await self.meta.knownGroupTable() } }
 
-    // MARK: Whether it lasts
+    // MARK: Leadership
 
-    /// Whether the node leads the group now, in any term.
-    var isLedHere: Bool { get async { await self.meta.leads(self.group) } }
+    var leadsInAnyTerm: Bool { get async { await self.meta.leads(self.group) } }
 
-    var lasts: Bool { get async { await self.meta.leads(self.group, in: self.term) } }
+    var isLeading: Bool { get async { await self.meta.leads(self.group, in: self.term) } }
 
-    /// Waits, and returns whether the node still leads the group in this term.
-    func lasts(after pause: Duration) async -> Bool {
+    /// Sleeps, then returns whether the node still leads the group in this term.
+    func isLeading(after pause: Duration) async -> Bool {
         do { try await self.meta.loop.sleep(for: pause) } catch { return false }
-        return await self.lasts
+        return await self.isLeading
     }
 
-    // MARK: Reading and deciding
+    // MARK: Reading and proposing
 
-    /// Reads the group's state as it is now. Nil once the group has no state here any more.
+    /// Reads a snapshot of the group's state. Returns `nil` if the replica was removed.
     func read<Value: Sendable>(
         _ body: @escaping @Sendable (CatalogView) throws(StoreError) -> Value
     ) async throws(StoreError) -> Value? {
@@ -121,14 +120,14 @@ struct Leadership: Sendable {
         }
     }
 
-    /// Runs work that reads the disk in the pool.
+    /// Runs disk reads in the blocking pool.
     func blocking<Value: Sendable>(
         _ work: @escaping @Sendable () throws(StoreError) -> Value
     ) async throws(StoreError) -> Value {
         try await self.environment.blocking(.metadata, throwing: work)
     }
 
-    /// Proposes commands together, and returns their results. Nil when they were refused, or when
+    /// Proposes commands in one entry and returns their results, or `nil` if they were refused or
     /// their outcome is unknown.
     func propose(_ commands: [AnyCommand]) async -> [CommandResult]? {
         let request = ProposeRequest(

@@ -3,24 +3,24 @@ import OrderedStorage
 import Placement
 import Primitives
 
-/// The commands that a group's leader proposes to move chunks to where the layout wants them. It is
-/// a pure function of one view of the state. Each command is checked again when it is applied.
+/// The commands that move a group's chunks to their homes in the layout. A pure function of one
+/// snapshot; each command is validated again when it is applied.
 package struct PlacementPlan: Sendable {
-    /// A walk over all chunks of the group. Every new layout needs one.
-    package struct Walk: Equatable, Sendable {
-        /// The applied index of the state at the beginning of the walk.
+    /// A scan of all the group's chunks, which every new layout requires.
+    package struct Scan: Equatable, Sendable {
+        /// The applied index when the scan began.
         package let begun: LogIndex
-        /// The last chunk that the walk has passed.
+        /// The last chunk scanned.
         package var after: ChunkKey?
     }
 
-    /// The commands to propose together, in this order.
+    /// The commands to propose together, in order.
     package private(set) var operations: [AnyCommand] = []
-    /// The walk once the commands are applied. Nil when none is needed.
-    package private(set) var walk: Walk?
+    /// The scan to continue once the commands are applied, if any.
+    package private(set) var scan: Scan?
     package let ledger: RepairLedger
-    /// The log time since which the oldest missing copy has been owed.
-    package let lackingSince: Timestamp?
+    /// The log time at which the oldest under-replicated chunk lost a copy.
+    package let underReplicatedSince: Timestamp?
 
     private let layout: Layout
     private let applied: AppliedPosition
@@ -28,22 +28,22 @@ package struct PlacementPlan: Sendable {
     private var chunks: [PlacedChunk] = []
     private var uncounted: Set<NodeID> = []
 
-    /// Reads the chunks that wait, and continues the walk by a step. Blocking.
+    /// Examines the unplaced chunks and advances the scan by one step. Blocking.
     ///
     /// - Parameters:
-    ///   - walk: the walk of the last plan, if its commands were applied.
-    ///   - clock: the leader's clock. Log time does not advance in a group without writes.
+    ///   - scan: The previous plan's scan, if its commands were applied.
+    ///   - clock: The leader's clock, since log time stands still in a group without writes.
     package init(
-        of view: CatalogView, by layout: Layout, after walk: Walk?, at clock: Timestamp,
+        of view: CatalogView, by layout: Layout, after scan: Scan?, at clock: Timestamp,
         _ settings: PlacementSettings
     ) throws(StoreError) {
         self.ledger = try view.repairLedger()
-        self.lackingSince = try view.lackingSince()
+        self.underReplicatedSince = try view.underReplicatedSince()
         self.layout = layout
         self.applied = try view.applied() ?? .start
         self.limit = settings.chunksPerCommand
         guard self.ledger.layout == layout.version else {
-            // If the group follows a newer layout, this process will get that layout too.
+            // If the group follows a newer layout, wait until this process has it too.
             if self.ledger.layout < layout.version {
                 self.operations = [AnyCommand(FollowLayout(layout: layout.version))]
             }
@@ -51,9 +51,9 @@ package struct PlacementPlan: Sendable {
         }
         let due = max(clock, self.applied.time) + settings.grace * -1
         for key in try view.oldest(in: .unplaced, through: due, limit: self.limit) {
-            if let row = try view.chunk(key.name, in: key.slot) { self.look(at: row, key) }
+            if let row = try view.chunk(key.name, in: key.slot) { self.examine(at: row, key) }
         }
-        let isWalked = try self.goOn(walk, over: view, rows: settings.rowsPerLook)
+        let scanStart = try self.resume(scan, over: view, rows: settings.rowsPerStep)
         if !self.chunks.isEmpty {
             self.operations.append(
                 AnyCommand(
@@ -61,47 +61,46 @@ package struct PlacementPlan: Sendable {
                         layout: layout.version, uncounted: self.uncounted.sorted(),
                         chunks: self.chunks)))
         }
-        if let isWalked {
+        if let scanStart {
             self.operations.append(
-                AnyCommand(FollowLayout(layout: layout.version, walkedFrom: isWalked)))
+                AnyCommand(FollowLayout(layout: layout.version, scannedFrom: scanStart)))
         }
     }
 
-    /// Whether some chunks were not compared with the layout yet.
+    /// Whether some chunks have not been compared with the layout yet.
     package var isCounting: Bool {
-        self.ledger.layout != self.layout.version || self.ledger.walkWantedFrom != nil
+        self.ledger.layout != self.layout.version || self.ledger.scanNeededFrom != nil
     }
 
-    /// Whether the next step can follow at once.
-    package var isBusy: Bool { !self.operations.isEmpty || self.walk != nil }
+    /// Whether the next step should follow soon.
+    package var isBusy: Bool { !self.operations.isEmpty || self.scan != nil }
 
-    /// Reads the next rows of the walk. When the walk ends here, returns the index at which it
-    /// began.
-    private mutating func goOn(
-        _ before: Walk?, over view: CatalogView, rows: Int
+    /// Scans the next rows. Returns the scan's starting index if this completes it.
+    private mutating func resume(
+        _ before: Scan?, over view: CatalogView, rows: Int
     ) throws(StoreError) -> LogIndex? {
-        guard let wanted = self.ledger.walkWantedFrom else { return nil }
-        var walk = Walk(begun: self.applied.index)
-        if let before, before.begun >= wanted { walk = before }
-        let page = try view.chunkRows(after: walk.after, limit: rows)
+        guard let wanted = self.ledger.scanNeededFrom else { return nil }
+        var scan = Scan(begun: self.applied.index)
+        if let before, before.begun >= wanted { scan = before }
+        let page = try view.chunkRows(after: scan.after, limit: rows)
         for (key, row) in page.rows {
-            // One command takes no more chunks. The next plan begins with this one.
+            // The command is full. The next plan starts with this chunk.
             guard self.chunks.count < self.limit else {
-                self.walk = walk
+                self.scan = scan
                 return nil
             }
-            self.look(at: row, key)
-            walk.after = key
+            self.examine(at: row, key)
+            scan.after = key
         }
-        guard let next = page.next else { return walk.begun }
-        walk.after = next
-        self.walk = walk
+        guard let next = page.next else { return scan.begun }
+        scan.after = next
+        self.scan = scan
         return nil
     }
 
-    /// Adds the chunk if its homes or copies have to change.
-    private mutating func look(at row: ChunkRow, _ key: ChunkKey) {
-        guard row.isLiving else { return }
+    /// Adds a chunk to the command if its homes or copies must change.
+    private mutating func examine(at row: ChunkRow, _ key: ChunkKey) {
+        guard row.isLive else { return }
         let uncounted = row.nodes.filter {
             !(self.layout.descriptor(of: $0)?.state.isCounted ?? false)
         }

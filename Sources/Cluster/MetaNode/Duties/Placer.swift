@@ -9,70 +9,70 @@ import Synchronization
 import Telemetry
 import Wire
 
-/// Moves the copies of a data group's chunks to the stores that the layout wants. It proposes the
-/// steps of `PlacementPlan`, and the stores make the copies.
+/// Keeps a data group's chunks on the stores that the layout assigns. It proposes the steps of
+/// `PlacementPlan`, and the stores create the copies.
 ///
-/// The next leader starts the walk over all chunks again, and finds that the earlier steps are
-/// done.
+/// A new leader restarts the scan, and finds the earlier steps already done.
 struct Placer: LeaderDuty {
     static let name = "placement"
-    private let lead: Leadership
-    private var periods: SpreadPeriods
-    private var walk: PlacementPlan.Walk?
+    private let lead: LeaderContext
+    private var periods: JitteredPeriods
+    private var scan: PlacementPlan.Scan?
     private var pace = RepairPace()
 
     private var settings: PlacementSettings { self.lead.settings.placement }
 
-    init(_ lead: Leadership) {
+    init(_ lead: LeaderContext) {
         self.lead = lead
-        self.periods = SpreadPeriods(lead.environment)
+        self.periods = JitteredPeriods(lead.environment)
     }
 
     mutating func defaultPause() -> Duration { self.periods.next(of: self.settings.period) }
 
     func end() async {
-        // The next leader reports the repairs. If that is this node again, it has reported them
-        // already.
-        if await !self.lead.isLedHere { self.lead.reports.noteRepairs(nil, of: self.lead.group) }
+        // If this node was re-elected, the new duty has already reported its progress.
+        if await !self.lead.leadsInAnyTerm {
+            self.lead.reports.noteRepairs(nil, of: self.lead.group)
+        }
     }
 
     mutating func step() async throws(StoreError) -> Duration? {
         guard let layout = self.lead.layout, let time = self.lead.time else { return nil }
-        let (walk, settings) = (self.walk, self.settings)
+        let (scan, settings) = (self.scan, self.settings)
         let found = try await self.lead.read { (view) throws(StoreError) in
-            try PlacementPlan(of: view, by: layout, after: walk, at: time, settings)
+            try PlacementPlan(of: view, by: layout, after: scan, at: time, settings)
         }
         guard let plan = found else { return nil }
         self.note(plan, at: time)
         guard !plan.operations.isEmpty else {
-            self.walk = plan.walk
+            self.scan = plan.scan
             if plan.isBusy { return self.settings.busyPause }
-            return plan.ledger.count.copiesOwed > 0 ? self.settings.repairPause : nil
+            return plan.ledger.count.copiesPending > 0 ? self.settings.repairPause : nil
         }
         guard await self.lead.propose(plan.operations) != nil else { return nil }
-        self.walk = plan.walk
+        self.scan = plan.scan
         return self.settings.busyPause
     }
 
     private mutating func note(_ plan: PlacementPlan, at time: Timestamp) {
         self.pace.observe(plan.ledger.bytesMade, at: self.lead.now)
         self.lead.reports.noteRepairs(
-            RepairFigures(
+            RepairProgress(
                 ledger: plan.ledger, isCounting: plan.isCounting,
-                oldest: plan.lackingSince.map { max(.zero, time - $0) },
+                oldest: plan.underReplicatedSince.map { max(.zero, time - $0) },
                 bytesPerSecond: self.pace.bytesPerSecond),
             of: self.lead.group)
     }
 }
 
-/// The state of a group's chunks at the leader's last check.
-package struct RepairFigures: Equatable, Sendable {
+/// A group's repair progress at the leader's last check.
+package struct RepairProgress: Equatable, Sendable {
     package let ledger: RepairLedger
-    /// Some chunks were not compared with the latest layout yet, so more copies may be owed.
+    /// Whether the scan for the latest layout is incomplete, so more copies may be pending.
     package let isCounting: Bool
-    /// How long the oldest missing copy has been owed.
+    /// The age of the oldest missing copy.
     package let oldest: Duration?
-    /// The bytes of copies that were made lately, per second.
+    /// The recent repair rate.
     package let bytesPerSecond: UInt64
 
     package init(
@@ -85,12 +85,12 @@ package struct RepairFigures: Equatable, Sendable {
     }
 }
 
-/// Estimates continuously how fast copies are made.
+/// A moving average of the repair rate.
 struct RepairPace {
     private var last: (bytes: UInt64, at: Instant)?
     private(set) var bytesPerSecond: UInt64 = 0
 
-    /// The shortest time over which a rate is measured, because stores confirm many copies at once.
+    /// The minimum sampling interval, since stores confirm copies in batches.
     private static let span: Duration = .seconds(4)
 
     mutating func observe(_ bytes: UInt64, at now: Instant) {

@@ -3,12 +3,12 @@ import OrderedStorage
 import Primitives
 import Synchronization
 
-/// Records which rows of moving slots were written to a state, for the mover that copies them.
+/// Records writes to the rows of moving slots, for `SlotMover`.
 ///
-/// A row is recorded only after it was written. A mover first collects the recorded names and then
-/// reads the state. So a row that it does not see there is recorded for its next read.
+/// A key is recorded after its write, and the mover collects keys before it reads. So any write
+/// that a read misses is recorded for the next one.
 final class SlotWatch: Sendable {
-    /// The most names that wait to be collected. They take some 32 MB.
+    /// The maximum number of uncollected keys, which take about 32 MB.
     private static let maxWritten = 262_144
 
     private struct Watched {
@@ -25,7 +25,7 @@ final class SlotWatch: Sendable {
 
     private let state = Mutex(State())
 
-    /// Identifies the mover that copies now. A later mover replaces it.
+    /// Identifies the current mover. A later mover invalidates it.
     struct Ticket { fileprivate let number: UInt64 }
 
     func begin(_ slots: SlotRange) -> Ticket {
@@ -42,8 +42,8 @@ final class SlotWatch: Sendable {
         }
     }
 
-    /// The names recorded since the last call. Nil when some were dropped, so that the copy is
-    /// useless.
+    /// Returns the keys written since the last call, or `nil` if some were dropped and the copy
+    /// must restart.
     func take(_ ticket: Ticket) -> [SlotRowName]? {
         self.state.withLock { state in
             guard let watched = state.watched, watched.number == ticket.number, !watched.isOverrun

@@ -3,28 +3,28 @@ import OrderedStorage
 import Placement
 import Primitives
 
-/// The rows that wait in a group's queues, in one view of its state. At most as many of each kind
-/// as fit into one command.
+/// The due rows of a group's queues, read from one snapshot. Each list fits into one command.
 package struct SweepPage: Equatable, Sendable {
     /// Uploads without a new part since `abandonedSince`.
     package private(set) var abandoned: [UploadName] = []
     package private(set) var abandonedSince = Timestamp(milliseconds: 0)
-    /// Manifests in parts that nothing refers to any more.
+    /// Multipart manifests without references.
     package private(set) var unreferenced: [UnreferencedManifest] = []
-    /// Chunks to condemn.
-    package private(set) var condemnable: [ChunkKey] = []
-    /// Condemned chunks whose grace is over.
+    /// Chunks to mark for deletion.
+    package private(set) var markable: [ChunkKey] = []
+    /// Marked chunks whose grace period has ended.
     package private(set) var deletable: [ChunkKey] = []
-    /// Deleted chunks whose rows were kept long enough.
+    /// Tombstones that can be purged.
     package private(set) var forgettable: [ChunkKey] = []
     /// Deletions that a removed node will never confirm.
     package private(set) var stranded: [ConfirmDeletions] = []
 }
 
-/// The commands that the leader proposes for a page, in order. It is a pure function. Each command
-/// is checked again when it is applied.
+/// Turns a `SweepPage` into commands. Pure; each command is validated again when it is applied.
 package enum SweepPlan {
-    /// - Parameter homes: the homes of a chunk in the latest layout.
+    /// Returns the commands in order.
+    ///
+    /// - Parameter homes: Returns a chunk's homes in the latest layout.
     package static func steps(
         for page: SweepPage, grace: Duration, homes: (ChunkName) -> [NodeID]
     ) -> [SweepStep] {
@@ -35,11 +35,12 @@ package enum SweepPlan {
         }
         for unreferenced in page.unreferenced {
             steps.append(
-                SweepStep(kind: .releaseManifest, operation: AnyCommand(SweepManifest(unreferenced))))
+                SweepStep(
+                    kind: .releaseManifest, operation: AnyCommand(SweepManifest(unreferenced))))
         }
-        if !page.condemnable.isEmpty {
-            let condemn = CondemnChunks(chunks: page.condemnable)
-            steps.append(SweepStep(kind: .condemn, operation: AnyCommand(condemn)))
+        if !page.markable.isEmpty {
+            let mark = MarkChunksForDeletion(chunks: page.markable)
+            steps.append(SweepStep(kind: .mark, operation: AnyCommand(mark)))
         }
         if !page.deletable.isEmpty {
             let authorise = AuthoriseDeletions(
@@ -62,11 +63,11 @@ package enum SweepPlan {
 package struct SweepStep: Equatable, Sendable {
     package enum Kind: Equatable, Sendable {
         case abortUpload
-        /// Releases a bounded piece of a manifest.
+        /// Releases a bounded batch of a manifest's parts.
         case releaseManifest
-        case condemn
+        case mark
         case authorise
-        /// Confirms deletions in place of a removed node.
+        /// Confirms deletions on behalf of a removed node.
         case confirm
         case forget
     }
@@ -75,17 +76,17 @@ package struct SweepStep: Equatable, Sendable {
     package let operation: AnyCommand
 }
 
-/// Which rows of the queues are due.
-package struct SweepQuestion: Sendable {
-    /// The leader's clock. Log time does not advance in a group without writes, until the entry
-    /// with the proposal advances it.
+/// The criteria that select the due rows.
+package struct SweepCriteria: Sendable {
+    /// The leader's clock. Log time stands still in a group without writes, until the sweep's own
+    /// entry advances it.
     package let clock: Timestamp
     package let grace: Duration
     /// How long an upload may wait for its next part.
     package let uploadTimeout: Duration
-    /// The most chunks of each kind.
+    /// The maximum number of chunks in each list.
     package let limit: Int
-    /// The most uploads, and the most manifests in parts. Each needs a command of its own.
+    /// The maximum number of uploads, and of multipart manifests. Each needs its own command.
     package let manifestLimit: Int
     /// The nodes that were removed from the cluster.
     package let removed: [NodeID]
@@ -105,24 +106,24 @@ package struct SweepQuestion: Sendable {
 
 extension SweepPage {
     /// Reads the queues. Blocking.
-    package init(of view: CatalogView, _ question: SweepQuestion) throws(StoreError) {
-        let now = max(question.clock, try view.applied()?.time ?? question.clock)
-        self.abandonedSince = now + question.uploadTimeout * -1
+    package init(of view: CatalogView, _ criteria: SweepCriteria) throws(StoreError) {
+        let now = max(criteria.clock, try view.applied()?.time ?? criteria.clock)
+        self.abandonedSince = now + criteria.uploadTimeout * -1
         self.abandoned = try view.abandonedUploads(
-            untouchedSince: self.abandonedSince, limit: question.manifestLimit)
-        // A reader that has begun reads the rows of later parts only when it reaches them.
+            untouchedSince: self.abandonedSince, limit: criteria.manifestLimit)
+        // Keep a manifest for a while, since an active reader loads its parts lazily.
         self.unreferenced = try view.unreferencedManifests(
-            before: now + question.grace / -2, limit: question.manifestLimit)
-        self.condemnable = try view.oldest(
-            in: .unreferenced, through: now + question.grace / -2, limit: question.limit)
+            before: now + criteria.grace / -2, limit: criteria.manifestLimit)
+        self.markable = try view.oldest(
+            in: .unreferenced, through: now + criteria.grace / -2, limit: criteria.limit)
         self.deletable = try view.oldest(
-            in: .condemned, through: now + question.grace * -1, limit: question.limit)
+            in: .markedForDeletion, through: now + criteria.grace * -1, limit: criteria.limit)
         self.forgettable = try view.oldest(
             in: .deleted, through: now + CatalogLimits.tombstoneLifetime * -1,
-            limit: question.limit)
-        for node in question.removed {
+            limit: criteria.limit)
+        for node in criteria.removed {
             let list = ListDeletions(
-                node: node, after: nil, limit: question.limit, isDiskFull: false)
+                node: node, after: nil, limit: criteria.limit, isDiskFull: false)
             let found = try view.deletions(list)
             guard !found.chunks.isEmpty else { continue }
             self.stranded.append(ConfirmDeletions(node: node, chunks: found.chunks))

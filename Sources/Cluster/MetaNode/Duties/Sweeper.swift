@@ -9,16 +9,15 @@ import Synchronization
 import Telemetry
 import Wire
 
-/// Deletes from a data group what is not needed any more. It reads the queues and proposes the
-/// steps of `SweepPlan`.
+/// Collects a data group's garbage by proposing the steps of `SweepPlan`.
 struct Sweeper: LeaderDuty {
     static let name = "sweep"
-    private let lead: Leadership
-    private var periods: SpreadPeriods
+    private let lead: LeaderContext
+    private var periods: JitteredPeriods
 
-    init(_ lead: Leadership) {
+    init(_ lead: LeaderContext) {
         self.lead = lead
-        self.periods = SpreadPeriods(lead.environment)
+        self.periods = JitteredPeriods(lead.environment)
     }
 
     private var settings: SweepSettings { self.lead.settings.sweep }
@@ -29,28 +28,28 @@ struct Sweeper: LeaderDuty {
         try await self.sweep() ? self.settings.busyPause : nil
     }
 
-    /// Checks the queues once. Returns whether more waits.
+    /// Sweeps once, and returns whether there is a backlog.
     private func sweep() async throws(StoreError) -> Bool {
         guard let layout = self.lead.layout, let time = self.lead.time else { return false }
-        let question = SweepQuestion(
+        let criteria = SweepCriteria(
             clock: time, grace: self.lead.deletionGrace,
             uploadTimeout: self.settings.uploadTimeout,
             limit: self.settings.chunksPerCommand,
-            manifestLimit: self.settings.manifestsPerLook,
+            manifestLimit: self.settings.manifestsPerStep,
             removed: self.lead.cluster.nodes.filter(\.isRemoved).map(\.id))
         let page = try await self.lead.read { (view) throws(StoreError) in
-            try SweepPage(of: view, question)
+            try SweepPage(of: view, criteria)
         }
         guard let page else { return false }
         let steps = SweepPlan.steps(
-            for: page, grace: question.grace, homes: { layout.homes(of: $0) })
+            for: page, grace: criteria.grace, homes: { layout.homes(of: $0) })
         guard !steps.isEmpty else { return false }
-        let hasProgressed = await self.carryOut(steps)
-        return hasProgressed && page.isFull(question)
+        let hasProgressed = await self.perform(steps)
+        return hasProgressed && page.isFull(criteria)
     }
 
-    /// Returns whether anything was done. What was refused waits for the next period.
-    private func carryOut(_ steps: [SweepStep]) async -> Bool {
+    /// Returns whether there was progress. Refused items wait for the next period.
+    private func perform(_ steps: [SweepStep]) async -> Bool {
         guard let results = await self.lead.propose(steps.map(\.operation)) else { return false }
         var hasProgressed = false
         for (step, result) in zip(steps, results) {
@@ -61,14 +60,14 @@ struct Sweeper: LeaderDuty {
         return hasProgressed
     }
 
-    /// How many chunks or uploads a command has changed, and how many it has refused.
+    /// Returns how many chunks or uploads a command changed, and how many it refused.
     private static func outcome(_ result: CommandResult) -> (done: Int, refused: Int) {
         if let verdicts = result.read(as: ChunkOutcome.self)?.verdicts {
             let done = verdicts.count { $0 == .done }
             return (done, verdicts.count - done)
         }
         if result.read(as: SweepManifest.Outcome.self) != nil { return (1, 0) }
-        // A refused upload got a new part, was completed, or moved with its slot.
+        // A refused upload got a new part, was completed, or moved to another group.
         return result.read(as: AbortUpload.Outcome.self) == .uploadAborted ? (1, 0) : (0, 1)
     }
 
@@ -78,8 +77,8 @@ struct Sweeper: LeaderDuty {
         let counter: Counter? =
             switch kind {
             case .abortUpload: counters.uploadsAborted
-            case .releaseManifest: counters.manifestPieces
-            case .condemn: counters.condemned
+            case .releaseManifest: counters.manifestBatches
+            case .mark: counters.marked
             case .authorise: counters.authorised
             case .confirm: nil
             case .forget: counters.forgotten
@@ -89,12 +88,12 @@ struct Sweeper: LeaderDuty {
 }
 
 extension SweepPage {
-    /// Whether more may wait than is in this page.
-    fileprivate func isFull(_ question: SweepQuestion) -> Bool {
-        // A manifest in parts needs many steps.
-        !self.unreferenced.isEmpty || self.abandoned.count >= question.manifestLimit
-            || max(self.condemnable.count, self.deletable.count, self.forgettable.count)
-                >= question.limit
-            || self.stranded.contains { $0.chunks.count >= question.limit }
+    /// Returns whether more rows may be due than the page holds.
+    fileprivate func isFull(_ criteria: SweepCriteria) -> Bool {
+        // A multipart manifest can take many steps.
+        !self.unreferenced.isEmpty || self.abandoned.count >= criteria.manifestLimit
+            || max(self.markable.count, self.deletable.count, self.forgettable.count)
+                >= criteria.limit
+            || self.stranded.contains { $0.chunks.count >= criteria.limit }
     }
 }

@@ -7,26 +7,25 @@ import Primitives
 import Telemetry
 import Wire
 
-/// Removes older versions that were kept for as long as their bucket's setting says. Buckets with such a setting stand
-/// in the group's queue of endings, each with the time when it is due. Each proposal is checked again when it is
-/// applied.
+/// Deletes noncurrent versions that have outlived their bucket's lifecycle rule. Each such bucket
+/// waits in the group's expiry queue until its next check.
 struct VersionExpiry: LeaderDuty {
     static let name = "version expiry"
-    private let lead: Leadership
-    private var periods: SpreadPeriods
-    /// Release 0.1 queued no buckets. So a new leader looks for theirs once.
+    private let lead: LeaderContext
+    private var periods: JitteredPeriods
+    /// Release 0.1 did not queue buckets, so each new leader looks for unqueued ones once.
     private var hasQueuedFormerBuckets = false
 
-    /// Between two looks at the queue.
+    /// The time between checks of the queue.
     private static let pause: Duration = .seconds(5)
-    /// How many keys one step reads, and the pause between two steps.
+    /// The keys per step and the pause between steps.
     private static let keysPerStep = 512
     private static let stepPause: Duration = .milliseconds(100)
     private static let bucketsPerStep = 100
 
-    init(_ lead: Leadership) {
+    init(_ lead: LeaderContext) {
         self.lead = lead
-        self.periods = SpreadPeriods(lead.environment)
+        self.periods = JitteredPeriods(lead.environment)
     }
 
     mutating func defaultPause() -> Duration {
@@ -53,7 +52,7 @@ struct VersionExpiry: LeaderDuty {
         return nil
     }
 
-    /// False when the leadership has ended, or the node stops.
+    /// Returns `false` if the leadership ended or the node is stopping.
     private func queueFormerBuckets() async throws(StoreError) -> Bool {
         var last: BucketName?
         repeat {
@@ -67,7 +66,7 @@ struct VersionExpiry: LeaderDuty {
                 return (former, buckets.last?.name)
             }
             guard let (former, next) = found, await self.queue(former, after: .zero),
-                await self.lead.lasts(after: Self.stepPause)
+                await self.lead.isLeading(after: Self.stepPause)
             else { return false }
             last = next
         } while last != nil
@@ -82,7 +81,7 @@ struct VersionExpiry: LeaderDuty {
             != nil
     }
 
-    /// False when the leadership has ended, or the node stops.
+    /// Returns `false` if the leadership ended or the node is stopping.
     private func expireVersions(in bucket: Bucket) async throws(StoreError) -> Bool {
         var last: ObjectKey?
         repeat {
@@ -94,14 +93,13 @@ struct VersionExpiry: LeaderDuty {
             }
             guard let found, await self.expire(found.due, in: bucket.name) else { return false }
             last = found.next
-            guard await self.lead.lasts(after: Self.stepPause) else { return false }
+            guard await self.lead.isLeading(after: Self.stepPause) else { return false }
         } while last != nil
         return true
     }
 
-    /// Removes all versions of these keys that are due, a bounded number at a time. It uses at most
-    /// half of the time, so that the group can serve others. False when the group does not take the
-    /// commands.
+    /// Deletes the expired versions of these keys in bounded batches, idling half of the time so
+    /// that the group can serve clients. Returns `false` if a proposal fails.
     private func expire(
         _ due: [(key: ObjectKey, versions: Int)], in bucket: BucketName
     ) async -> Bool {
@@ -125,7 +123,7 @@ struct VersionExpiry: LeaderDuty {
                     self.lead.reports.sweep.keysExpired.add()
                 }
             }
-            guard await self.lead.lasts(after: pause) else { return false }
+            guard await self.lead.isLeading(after: pause) else { return false }
         }
         return true
     }

@@ -4,16 +4,15 @@ import IORuntime
 import OrderedStorage
 import Primitives
 
-/// One group on this node: its replica, its state, and the callers that wait. Confined to the actor
-/// that made it.
+/// This node's part of one group: its Raft replica, its state and its waiting callers. Confined to
+/// the `MetaNode` actor.
 final class GroupDriver {
     let group: GroupID
-    /// The state that entries are applied to. An installed snapshot replaces it while the group is
-    /// halted.
+    /// The state machine. A snapshot replaces it while the group is halted.
     var state: GroupState
     var replica: RaftReplica
-    /// The log's rows, as of the last write that was queued.
-    var standing: RaftLogTables.Standing
+    /// The log's metadata as of the last queued write.
+    var metadata: RaftLogTables.Metadata
     var waiters = GroupWaiters()
 
     /// Committed entries not yet handed to the pool.
@@ -21,116 +20,114 @@ final class GroupDriver {
     var isApplying = false
     var applied: LogIndex
     var flushing: StateFlushing
-    /// The copy of the state for other replicas.
+    /// The progress of creating a snapshot.
     var copying = StateCopying()
-    /// No snapshot is fetched before this time, because the last fetch failed.
+    /// The earliest time to fetch a snapshot again after a failure.
     var snapshotResumes: Instant?
-    /// The sizes of the log's entries.
     var logSizes = LogSizes()
-    /// Requests to the log's storage that are not answered yet.
-    var loadsUnderWay = 0
-    /// The group takes in only the ends of operations that it had begun, so that its state, or the
-    /// group itself, can be exchanged. Set and cleared by `MetaNode.halt` and `resume`.
+    /// The number of outstanding log reads.
+    var loadsInFlight = 0
+    /// Whether the group accepts only completions of operations in progress, so that its state can
+    /// be replaced or removed. See `MetaNode.halt` and `resume`.
     var isHalted = false
-    /// Resumed with true once no operation of the group is under way, and with false when the node
-    /// stops.
+    /// Resumed with `true` once the group is quiescent, or `false` if the node stops.
     var waitsForQuiet: UnsafeContinuation<Bool, Never>?
     var membership = MembershipWatch()
-    /// Whether the replica's log lacked entries that it had, at the last look.
+    /// Whether the log was recovering lost entries at the last check.
     var wasRecovering: Bool
-    /// How this replica compares with the others.
+    /// The comparison of this replica with the others.
     var audit = ReplicaAudit()
-    /// A majority contradicts this replica's state: it neither leads nor answers.
+    /// Whether the state differs from the majority's. A fenced replica neither leads nor serves
+    /// reads.
     var isFenced = false
-    /// A majority contradicts this replica's log: it sends nothing, and starts again without a log.
-    var isLogWrong = false
-    /// The time of the last entry that this node proposed.
+    /// Whether the log differs from the majority's. The replica then sends nothing and is rebuilt.
+    var hasLogDiverged = false
+    /// The timestamp of the last entry that this node proposed.
     var lastEntryTime = Timestamp(milliseconds: 0)
     /// The last entry that every voter's log holds, as reported by the leader.
     var heldByAll = LogIndex.zero
 
     init(
         group: GroupID, state: GroupState, replica: RaftReplica,
-        standing: RaftLogTables.Standing, applied: LogIndex, now: Instant
+        metadata: RaftLogTables.Metadata, applied: LogIndex, now: Instant
     ) {
         self.group = group
         self.state = state
         self.replica = replica
-        self.standing = standing
+        self.metadata = metadata
         self.applied = applied
         self.wasRecovering = replica.isRecovering
         self.flushing = StateFlushing(lastApplied: now)
         state.feed.begin(at: applied)
     }
 
-    /// A group as its rows and its state remember it.
+    /// Creates a driver for a replica restored from disk.
     convenience init(
         _ opened: OpenedMeta.Group, _ settings: MetaSettings, _ environment: any Environment
     ) {
         self.init(
             group: opened.state.group, state: opened.state,
             replica: Self.makeReplica(
-                of: opened.state, opened.standing.hardState, opened.log, opened.applied,
+                of: opened.state, opened.metadata.hardState, opened.log, opened.applied,
                 opened.members, settings, environment),
-            standing: opened.standing, applied: opened.applied, now: environment.now)
+            metadata: opened.metadata, applied: opened.applied, now: environment.now)
         self.logSizes = opened.logSizes
-        if opened.standing.isStateRefused { self.replica.loseState() }
+        if opened.metadata.isStateRejected { self.replica.loseState() }
         self.beginAudit(digest: opened.digest)
     }
 
-    /// The state was restored, or came with a snapshot.
+    /// Restarts the comparison with other replicas after a restore or a snapshot.
     func beginAudit(digest: UInt64) {
         let chain = self.replica.chain(at: self.applied)
         self.audit.begin(
             at: self.applied, chain.map { ReplicaDigest(state: digest, log: $0) })
     }
 
-    /// A replica that goes on from what its rows and its state remember.
+    /// Creates a Raft replica from its persistent state.
     static func makeReplica(
         of state: GroupState, _ hardState: HardState, _ log: RestoredLog, _ applied: LogIndex,
         _ members: Configuration, _ settings: MetaSettings, _ environment: any Environment
     ) -> RaftReplica {
-        let configuration = settings.raftConfiguration(
+        let configuration = settings.raftSettings(
             of: state.group, members: members, randomness: environment.randomBytes(8))
         return RaftReplica(
-            configuration: configuration, hardState: hardState, log: log, applied: applied)
+            settings: configuration, hardState: hardState, log: log, applied: applied)
     }
 
-    /// The last entry that all voters hold, as far as this leader knows.
+    /// The last entry that all voters hold. Zero unless this replica leads.
     var heldByAllVoters: LogIndex {
         let status = self.replica.status
         guard status.role == .leader else { return .zero }
         return status.peers.map(\.match).min() ?? status.persisted
     }
 
-    /// The voter to which this leader hands over: of those that can take over and are fit, the one
-    /// with the longest log.
-    func heir(where isFit: (RaftStatus.Peer) -> Bool = { _ in true }) -> NodeID? {
+    /// Returns the eligible voter with the longest log, as the target of a leadership transfer.
+    func successor(where isFit: (RaftStatus.Peer) -> Bool = { _ in true }) -> NodeID? {
         self.replica.status.peers.filter { $0.mayTakeOver && isFit($0) }
             .max { ($0.match, $1.node) < ($1.match, $0.node) }?.node
     }
 
-    /// Whether no operation of the group is under way.
+    /// Whether no operation is in progress.
     var isQuiet: Bool {
-        !self.isApplying && self.toApply.isEmpty && !self.copying.isHoldingUp
-            && !self.flushing.isUnderWay && self.loadsUnderWay == 0 && self.replica.isQuiet
+        !self.isApplying && self.toApply.isEmpty && !self.copying.isBlockingApply
+            && !self.flushing.isInProgress && self.loadsInFlight == 0 && self.replica.isIdle
     }
 
-    /// Ends every wait. The group takes no further turn.
+    /// Fails all waiting callers.
     func giveUpAll() {
         self.waiters.giveUpAll()
         self.waitsForQuiet.take()?.resume(returning: false)
     }
 }
 
-/// When a group's state is made durable, so that its log can be truncated.
+/// Decides when to flush a group's state, which allows its log to be truncated.
 struct StateFlushing {
     /// When an entry was last applied.
     var lastApplied: Instant
-    /// Bytes of batches written to the state since it was last made durable.
+    /// The bytes written to the state since the last flush.
     var unflushedBytes = 0
-    var isUnderWay = false
-    /// The state is not made durable before this time, because the disk had no room for it.
+    var isInProgress = false
+    /// The earliest time to retry after a full disk.
     private var resumes: Instant?
 
     init(lastApplied: Instant) { self.lastApplied = lastApplied }
@@ -140,72 +137,71 @@ struct StateFlushing {
     }
 
     func isDue(by log: MetaLogSettings, _ space: DiskSpace, at now: Instant) -> Bool {
-        !self.isUnderWay && self.resumes.map { $0 <= now } ?? true
+        !self.isInProgress && self.resumes.map { $0 <= now } ?? true
             && (self.unflushedBytes >= log.flushBytes
                 || self.unflushedBytes >= log.idleFlushBytes
                     && (self.isIdle(by: log, at: now) || space != .ample))
     }
 
-    /// Returns the bytes that this flush makes durable.
+    /// Starts a flush and returns the bytes that it covers.
     mutating func begin() -> Int {
         defer { self.unflushedBytes = 0 }
-        self.isUnderWay = true
+        self.isInProgress = true
         return self.unflushedBytes
     }
 
-    /// The disk had no room for `bytes`.
+    /// Records that flushing `bytes` failed because the disk was full.
     mutating func postpone(_ bytes: Int, until time: Instant) {
-        self.isUnderWay = false
+        self.isInProgress = false
         self.unflushedBytes += bytes
         self.resumes = time
     }
 }
 
-/// The progress of a copy of a group's state, which this node makes for other replicas.
+/// The progress of a snapshot that this node creates for other replicas.
 struct StateCopying {
-    /// A copy is to be made as soon as no entry is being applied.
+    /// Whether to start a snapshot as soon as no entry is being applied.
     var isWanted = false
-    /// The state is being copied. No entry is applied until the copy is complete.
-    var isHoldingUp = false
-    /// The state is being copied, or the copy's files are being read. No other copy is begun.
-    var isUnderWay = false
-    /// Entries after this one stay in the log, because a copy that this node makes or holds ends
-    /// with it.
+    /// Whether the checkpoint is being taken, during which no entry is applied.
+    var isBlockingApply = false
+    /// Whether the checkpoint is being taken or checksummed. No other one starts meanwhile.
+    var isInProgress = false
+    /// The last entry of the current snapshot. Later entries must not be truncated.
     var pin: LogIndex?
 
-    /// - Parameter applied: the last entry in the copy.
+    /// - Parameter applied: The snapshot's last entry.
     mutating func begin(at applied: LogIndex) {
         self.isWanted = false
-        self.isHoldingUp = true
-        self.isUnderWay = true
-        // From now on, so that the log continues from the copy if more is made durable meanwhile.
+        self.isBlockingApply = true
+        self.isInProgress = true
+        // Pin now, since a flush during the checkpoint could truncate the log.
         self.pin = applied
     }
 
     mutating func failed() {
-        self.isUnderWay = false
+        self.isInProgress = false
         self.pin = nil
     }
 
-    /// The copy that this node held is gone. A newer one may be under way, and keeps its pin.
-    mutating func dropped() { if !self.isUnderWay { self.pin = nil } }
+    /// Records that the held snapshot was dropped. A newer one in progress keeps its pin.
+    mutating func dropped() { if !self.isInProgress { self.pin = nil } }
 }
 
-/// A group's members and leader, as far as one look at them needs to know of earlier ones.
+/// What the periodic check of a group's membership and leadership remembers.
 struct MembershipWatch {
-    /// The members at the last look.
+    /// The members at the last check.
     var known: Configuration?
-    /// This leader, which is to leave the group, asks no voter to take over before this time.
+    /// The earliest time at which a leaving leader retries its leadership transfer.
     var stepResumes: Instant?
-    /// Since when there was no leader, in a group in which this node should not vote.
-    var unledSince: Instant?
-    /// This node is asking the group's voters whether it may remove its replica.
+    /// Since when a group in which this node should not vote has had no leader.
+    var leaderlessSince: Instant?
+    /// Whether this node is asking the voters for permission to remove its replica.
     var isLeaving = false
-    /// Since when the preferred leader, another node, could take over from this one.
+    /// Since when the preferred leader has been ready to take over from this node.
     var preferredLeaderFitSince: Instant?
 }
 
-/// The outcome of applying a run of entries, from the pool.
+/// The result of applying consecutive entries in the blocking pool.
 struct AppliedRun: Sendable {
     struct Outcome: Sendable {
         let index: LogIndex
@@ -221,9 +217,8 @@ struct AppliedRun: Sendable {
 }
 
 extension GroupState {
-    /// Applies committed entries in order, each with its effects and its index in one batch, to a
-    /// store without a log of its own: after a crash the Raft log is replayed from the last index
-    /// that survived. Blocking.
+    /// Applies committed entries in order. Each entry's writes and its index form one batch. The
+    /// store has no write-ahead log; after a crash, the Raft log is replayed instead. Blocking.
     func apply(_ entries: [Entry], after applied: LogIndex) -> AppliedRun {
         var run = AppliedRun(through: applied)
         var invalidated: [(index: LogIndex, invalidations: [Invalidation])] = []

@@ -3,12 +3,12 @@ import OrderedStorage
 import Primitives
 
 extension GroupState {
-    /// Answers from one view of the state. Blocking.
+    /// Answers a query from a snapshot of the state. Blocking.
     func answer(_ query: AnyQuery) throws(StoreError) -> CatalogAnswer {
         try CatalogView(self.store.snapshot()).answer(query)
     }
 
-    /// Answers without blocking. Nil when the answer is not in memory, or the query scans rows.
+    /// Answers a query without blocking. Returns `nil` if it scans rows or misses the cache.
     func answerFromCache(_ query: AnyQuery) -> CatalogAnswer? {
         guard query.rules.mayAnswerFromMemory else { return nil }
         let reader = CachedReader(store: self.store)
@@ -16,8 +16,8 @@ extension GroupState {
             let view = CatalogView(reader)
             let answer = try view.answer(query)
             if answer == .absent || answer == .noSuchBucket, let slot = query.slot {
-                // The reads don't share a view of the state. The slot may have moved away after the
-                // first read, which found it owned, and its rows may have been dropped since.
+                // These reads share no snapshot. The slot may have moved, and its rows may have
+                // been dropped, after the first read found it owned.
                 guard case .owned = try view.ownership(of: slot) else { return nil }
             }
             return reader.hasMissed ? nil : answer
@@ -27,9 +27,8 @@ extension GroupState {
     }
 }
 
-/// Reads only from memory, and remembers whether a row was not there.
-// Unchecked because `hasMissed` changes: one query makes the reader, uses it without suspending
-// and drops it.
+/// Reads only from memory, and records any cache miss.
+// Unchecked because `hasMissed` is mutable. One query owns the reader and never suspends.
 final class CachedReader: OrderedReader, @unchecked Sendable {
     private let store: any OrderedStore
     private(set) var hasMissed = false

@@ -3,20 +3,18 @@ import OrderedStorage
 import Primitives
 import Synchronization
 
-/// The state machine of one group on its store: what the pool needs to apply entries and to answer
-/// queries.
+/// One group's state machine and its store: everything needed to apply entries and answer queries
+/// in the blocking pool.
 package struct GroupState: Sendable {
     package let group: GroupID
-    /// The number of this state among the group's states. A state that comes with a snapshot has a
-    /// higher number.
+    /// A number that increases whenever the group's state is replaced, as by a snapshot.
     package let generation: UInt64
     package let store: any OrderedStore
     let catalog: Catalog
     let feed: InvalidationFeed
-    /// Records the rows that are written here, for a mover of slots.
     let watch = SlotWatch()
 
-    /// - Parameter invalidationsKept: how many invalidated names the feed keeps.
+    /// - Parameter invalidationsKept: The capacity of the invalidation feed, in names.
     init(
         group: GroupID, generation: UInt64, store: any OrderedStore, invalidationsKept: Int
     ) {
@@ -27,7 +25,7 @@ package struct GroupState: Sendable {
         self.catalog = Catalog(group: group)
     }
 
-    /// The state's directory, below the directory of the meta role.
+    /// Returns a state's directory, relative to the meta directory.
     static func directory(of group: GroupID, _ generation: UInt64) -> String {
         "state/\(Self.name(of: group, generation))"
     }
@@ -37,9 +35,8 @@ package struct GroupState: Sendable {
     }
 }
 
-/// The states of a node's groups, for callers that don't wait for a turn. A state can be exchanged
-/// or removed at any time. A caller that has one can continue to read it, and gets a fault once its
-/// store is closed.
+/// Thread-safe access to the states of a node's groups. A state can be replaced or removed at any
+/// time; reads from it succeed until its store is closed, and then throw.
 package final class GroupStates: Sendable {
     private let states: Mutex<[GroupID: GroupState]>
 
@@ -48,17 +45,17 @@ package final class GroupStates: Sendable {
             Dictionary(uniqueKeysWithValues: states.map { ($0.group, $0) }))
     }
 
-    /// The groups that have a state here, in order.
+    /// The groups that have a state on this node, sorted.
     package var groups: [GroupID] { self.states.withLock { $0.keys.sorted() } }
 
-    /// All states, in the order of their groups.
+    /// All states, sorted by group.
     package var all: [GroupState] {
         self.states.withLock { states in states.values.sorted { $0.group < $1.group } }
     }
 
     package subscript(group: GroupID) -> GroupState? { self.states.withLock { $0[group] } }
 
-    /// Adds a state, or replaces the one that the group had.
+    /// Adds or replaces a group's state.
     func put(_ state: GroupState) { self.states.withLock { $0[state.group] = state } }
 
     func remove(_ group: GroupID) { self.states.withLock { $0[group] = nil } }

@@ -2,31 +2,31 @@ import ClusterClient
 import Consensus
 import Primitives
 
-/// The callers of one group that wait for a proposal or a read.
+/// The callers that wait for one group's proposals and reads.
 struct GroupWaiters {
-    /// Proposals that the replica has not answered yet, by ticket.
+    /// Proposals that the replica has not accepted yet, by ticket.
     private var proposing: [UInt64: ProposedBatch] = [:]
-    /// Proposals in the log, by index. Each is decided when its index is applied.
+    /// Proposals in the log, by index. Each completes when its index is applied.
     private var inLog: [LogIndex: (term: Term, batch: ProposedBatch)] = [:]
-    /// Reads that have no index yet, by ticket.
+    /// Reads that wait for a read index, by ticket.
     private var reading: [UInt64: ReadWaiter] = [:]
-    /// Reads that wait until this index is applied.
+    /// Reads that wait for their index to be applied.
     private var awaitingApply: [(index: LogIndex, waiter: ReadWaiter)] = []
 
     // MARK: Proposals
 
-    /// The batch was handed to the replica under this ticket.
+    /// Registers a batch that was passed to the replica.
     mutating func proposed(_ batch: ProposedBatch, ticket: UInt64) {
         self.proposing[ticket] = batch
     }
 
-    /// The replica took a proposal into its log, or refused it.
-    mutating func take(_ answer: ProposalAnswer) {
+    /// Records that the replica appended or refused a proposal.
+    mutating func take(_ answer: ProposalResult) {
         guard var batch = self.proposing.removeValue(forKey: answer.ticket) else { return }
         switch answer.outcome {
         case .appended(let term, let first):
-            // A leader that lost its place and a part of its log, and leads again, may come to an
-            // index a second time. Its old entry there may still be committed by another leader.
+            // A leader that was deposed, lost part of its log and was re-elected can reuse an
+            // index. Another leader may still commit the old entry, so its outcome is unknown.
             self.inLog[first]?.batch.answerAll(nil)
             self.inLog[first] = (term, batch)
         case .refused(let refusal):
@@ -34,8 +34,8 @@ struct GroupWaiters {
         }
     }
 
-    /// An entry was applied. The callers that proposed it get its results. Callers that proposed
-    /// another entry for the same index are refused, because that entry can never be applied.
+    /// Completes the proposal at an applied index. If the entry there is from another term, the
+    /// proposal can never be applied and is refused.
     mutating func decide(_ outcome: AppliedRun.Outcome, leader: NodeID?) {
         guard let proposed = self.inLog.removeValue(forKey: outcome.index) else { return }
         var batch = proposed.batch
@@ -44,7 +44,7 @@ struct GroupWaiters {
             return
         }
         guard outcome.results.count == batch.waiters.reduce(0, { $0 + $1.commandCount }) else {
-            // The entry as a whole could not be read, so no caller's outcome is known.
+            // The entry could not be decoded, so all outcomes are unknown.
             batch.answerAll(nil)
             return
         }
@@ -57,8 +57,7 @@ struct GroupWaiters {
         }
     }
 
-    /// Answers all proposals with nil: they may still be applied, but this replica may never see
-    /// it.
+    /// Completes all proposals with an unknown outcome.
     mutating func endProposals() {
         for ticket in self.proposing.keys.sorted() { self.proposing[ticket]?.answerAll(nil) }
         for index in self.inLog.keys.sorted() { self.inLog[index]?.batch.answerAll(nil) }
@@ -68,10 +67,10 @@ struct GroupWaiters {
 
     // MARK: Reads
 
-    /// The replica was asked for a read index.
+    /// Registers a read that waits for a read index.
     mutating func asked(_ waiter: ReadWaiter) { self.reading[waiter.ticket] = waiter }
 
-    mutating func take(_ answer: ReadAnswer, applied: LogIndex) {
+    mutating func take(_ answer: ReadIndexResult, applied: LogIndex) {
         guard let waiter = self.reading.removeValue(forKey: answer.ticket) else { return }
         switch answer.outcome {
         case .ready(let index) where !waiter.isAppliedFirst:
@@ -85,7 +84,7 @@ struct GroupWaiters {
         }
     }
 
-    /// Answers the reads whose index is applied.
+    /// Completes the reads whose index has been applied.
     mutating func answerReads(applied: LogIndex) {
         guard !self.awaitingApply.isEmpty else { return }
         var waiting: [(index: LogIndex, waiter: ReadWaiter)] = []
@@ -99,16 +98,16 @@ struct GroupWaiters {
         self.awaitingApply = waiting
     }
 
-    // MARK: Giving up
+    // MARK: Cancellation
 
-    /// A caller gave up. Its command stays in the log if it is there, and may still be applied.
+    /// Cancels one wait. A command that is already in the log may still be applied.
     mutating func giveUp(_ ticket: UInt64) {
         if let waiter = self.reading.removeValue(forKey: ticket) {
-            waiter.answer.resume(returning: .failure(.tooLate))
+            waiter.answer.resume(returning: .failure(.timedOut))
         }
         if let place = self.awaitingApply.firstIndex(where: { $0.waiter.ticket == ticket }) {
             let (_, waiter) = self.awaitingApply.remove(at: place)
-            waiter.answer.resume(returning: .failure(.tooLate))
+            waiter.answer.resume(returning: .failure(.timedOut))
         }
         let logged = self.inLog.first { _, proposed in
             proposed.batch.waiters.contains { $0.ticket == ticket }
@@ -116,13 +115,13 @@ struct GroupWaiters {
         if let (index, _) = logged { self.inLog[index]?.batch.giveUp(ticket) }
     }
 
-    /// Ends every wait: proposals without an outcome, and reads as too late.
+    /// Cancels all waits: proposals get an unknown outcome, and reads time out.
     mutating func giveUpAll() {
         self.endProposals()
         let readers =
             self.reading.keys.sorted().compactMap { self.reading[$0] }
             + self.awaitingApply.map(\.waiter)
-        for waiter in readers { waiter.answer.resume(returning: .failure(.tooLate)) }
+        for waiter in readers { waiter.answer.resume(returning: .failure(.timedOut)) }
         self.reading = [:]
         self.awaitingApply = []
     }
@@ -133,19 +132,18 @@ struct ProposedBatch {
     struct Waiter {
         let ticket: UInt64
         let commandCount: Int
-        /// Nil once the caller has its answer or has given up.
+        /// `nil` once the caller has been resumed.
         var answer: UnsafeContinuation<ProposeAnswer?, Never>?
     }
     var waiters: [Waiter]
 
-    /// Gives all callers the same answer. Nil: the outcome of their commands is unknown.
+    /// Resumes all callers with the same answer. `nil` means that the outcome is unknown.
     mutating func answerAll(_ answer: ProposeAnswer?) {
         for position in self.waiters.indices {
             self.waiters[position].answer.take()?.resume(returning: answer)
         }
     }
 
-    /// Ends one wait.
     mutating func giveUp(_ ticket: UInt64) {
         guard let position = self.waiters.firstIndex(where: { $0.ticket == ticket }) else { return }
         self.waiters[position].answer.take()?.resume(returning: nil)
@@ -154,7 +152,7 @@ struct ProposedBatch {
 
 struct ReadWaiter {
     let ticket: UInt64
-    /// Whether the caller is answered only once this replica has applied the index.
+    /// Whether to wait until this replica has applied the read index.
     let isAppliedFirst: Bool
     let answer: UnsafeContinuation<Result<LogIndex, GroupRefusal>, Never>
 }
@@ -162,10 +160,10 @@ struct ReadWaiter {
 extension GroupRefusal: Error {}
 
 extension GroupRefusal {
-    init(_ refusal: Refusal) {
+    init(_ refusal: RaftRefusal) {
         switch refusal {
         case .notLeader(let hint): self = .notLeader(hint: hint)
-        case .handingOver(let node): self = .notLeader(hint: node)
+        case .transferringLeadership(let node): self = .notLeader(hint: node)
         case .overloaded, .changing: self = .overloaded
         case .tooLarge, .malformedConfiguration: self = .overloaded
         }

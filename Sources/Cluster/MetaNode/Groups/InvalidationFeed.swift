@@ -5,15 +5,14 @@ import IORuntime
 import Primitives
 import Synchronization
 
-/// The names that a state's entries invalidate, for the edges that follow the state.
+/// The names that a state's entries invalidate, for the edges that follow it.
 ///
-/// Each state has its own feed. After a restart or a snapshot the feed begins with an empty ring,
-/// and edges that followed the former one have to start again.
+/// After a restart or a snapshot the feed starts empty, and its followers must reset their caches.
 final class InvalidationFeed: Sendable {
     private struct State: Sendable {
-        /// Nil until the state's applied index is known.
+        /// `nil` until the state's applied index is known.
         var ring: InvalidationRing?
-        /// Names are kept only once an edge follows the state.
+        /// Names are recorded only once an edge follows the feed.
         var isFollowed = false
     }
 
@@ -21,10 +20,10 @@ final class InvalidationFeed: Sendable {
     private let waiters = IndexWaiters()
     private let capacity: Int
 
-    /// - Parameter capacity: how many names are kept.
+    /// - Parameter capacity: The number of names to keep.
     init(capacity: Int) { self.capacity = capacity }
 
-    /// The state has applied this index, and nothing was fed yet.
+    /// Starts the feed at the applied index, unless it has started already.
     func begin(at index: LogIndex) {
         self.state.withLock { state in
             if state.ring == nil {
@@ -34,7 +33,7 @@ final class InvalidationFeed: Sendable {
         self.waiters.reached(index)
     }
 
-    /// These entries are applied, in order, and their effects can be read.
+    /// Appends entries that have been applied and are visible to reads.
     func take(_ applied: [(index: LogIndex, invalidations: [Invalidation])]) {
         guard let last = applied.last else { return }
         if self.state.withLock({ $0.isFollowed }) {
@@ -43,24 +42,24 @@ final class InvalidationFeed: Sendable {
                 for (index, names) in named { state.ring?.append(names, at: index) }
             }
         } else {
-            // An edge that begins to follow meanwhile has to start again.
+            // An edge that starts following meanwhile gets a reset.
             self.state.withLock { $0.ring?.skip(to: last.index) }
         }
         self.waiters.reached(last.index)
     }
 
-    /// An index that the state has applied. It may have applied more. Nil until an index is known.
+    /// A lower bound of the applied index, or `nil` before `begin`.
     var through: LogIndex? { self.waiters.reached }
 
-    /// The news after an index. Nil when there is none.
-    func news(after index: LogIndex) -> InvalidationNews? {
+    /// Returns the invalidations after an index, or `nil` if nothing later was applied.
+    func invalidations(after index: LogIndex) -> InvalidationUpdate? {
         self.state.withLock { state in
             state.isFollowed = true
-            return state.ring?.news(after: index)
+            return state.ring?.invalidations(after: index)
         }
     }
 
-    /// Waits until the state has applied `index`. False when it has not after `span`.
+    /// Waits until `index` is applied. Returns `false` on timeout.
     func wait(
         for index: LogIndex, atMost span: Duration, on loop: any EventLoop
     ) async -> Bool {

@@ -10,30 +10,16 @@ import Synchronization
 import Telemetry
 import Wire
 
-/// The calls that a meta node answers, for other nodes and for its own process.
+/// The calls that a meta node serves, for other nodes and for its own process.
 extension MetaNode {
-    package nonisolated func answer(_ request: PeerRequest, from peer: NodeID) async -> PeerAnswer {
+    /// Handles a call from `peer`. A malformed or unknown call is refused.
+    package nonisolated func answer(_ request: PeerRequest, from peer: NodeID) async -> PeerReply {
         do throws(FormatError) {
             switch request.kind {
             case MetaCallKind.propose:
-                let proposal = try ProposeRequest(decoding: request.head)
-                for command in proposal.commands {
-                    guard
-                        try CatalogCommand.proposer(ofEncoded: command).allows(
-                            peer, metaNodes: self.metaNodes)
-                    else {
-                        return .refused(
-                            code: MetaCallRefusal.notYours,
-                            message: "a command that node \(peer) may not propose")
-                    }
-                }
-                guard let answer = await self.propose(proposal) else {
-                    return .refused(
-                        code: MetaCallRefusal.outcomeUnknown, message: "given up while undecided")
-                }
-                return .response(PeerResponse(head: answer.encoded))
+                return try await self.answer(ProposeRequest(decoding: request.head), from: peer)
             case MetaCallKind.clock:
-                self.news.heard(peer, at: self.environment.now)
+                self.activity.heard(peer, at: self.environment.now)
                 let answer = ClockAnswer(wall: self.environment.wallClock)
                 return .response(PeerResponse(head: answer.encoded))
             case MayLeaveRequest.kind:
@@ -43,7 +29,7 @@ extension MetaNode {
             case MetaCallKind.query:
                 let query = try QueryRequest(decoding: request.head)
                 if let list = (query.query.query as? DeletionsQuery)?.list, list.node == peer {
-                    self.news.storeAsked(
+                    self.activity.storeAsked(
                         peer, isDiskFull: list.isDiskFull, at: self.environment.now)
                 }
                 return await self.answer(query)
@@ -56,14 +42,14 @@ extension MetaNode {
             case MetaCallKind.signIn:
                 return await self.secrets.signIns.answer(
                     try SignInRequest(decoding: request.head), on: self)
-            case MetaCallKind.personal:
-                return try await PersonalCalls(self).answer(
-                    try PersonalRequest(decoding: request.head))
+            case MetaCallKind.userCommand:
+                return try await UserCommandCalls(self).answer(
+                    try UserCommandRequest(decoding: request.head))
             case SnapshotFormat.manifestKind:
-                return self.snapshotSender.shelf.answer(
+                return self.snapshotSender.registry.answer(
                     try SnapshotManifestRequest(decoding: request.head), from: peer)
             case SnapshotFormat.pieceKind:
-                return await self.snapshotSender.shelf.answer(
+                return await self.snapshotSender.registry.answer(
                     try SnapshotPieceRequest(decoding: request.head), from: peer)
             case SnapshotFormat.wantedKind:
                 return await self.snapshotSender.answer(
@@ -73,11 +59,12 @@ extension MetaNode {
             }
         } catch {
             return .refused(
-                code: MetaCallRefusal.malformed, message: "call of kind \(request.kind): \(error)")
+                code: MetaCallRefusal.malformed, message: "malformed call \(request.kind): \(error)"
+            )
         }
     }
 
-    /// Takes Raft messages from another node's connection.
+    /// Receives a one-way envelope of Raft messages.
     package nonisolated func receive(_ message: [UInt8], kind: UInt16, from peer: NodeID) {
         guard kind == RaftEnvelope.messagesKind || kind == RaftEnvelope.heartbeatsKind else {
             return
@@ -89,11 +76,11 @@ extension MetaNode {
             self.post(.envelope(envelope, from: peer, at: self.environment.now))
         } catch {
             self.logger.warning(
-                "a message cannot be read", ["from": "\(peer)", "reason": "\(error)"])
+                "cannot decode a Raft message", ["from": "\(peer)", "reason": "\(error)"])
         }
     }
 
-    /// The connection to a node broke, or its process ended.
+    /// Notifies the replicas that a connection broke or a peer's process ended.
     package nonisolated func peerChanged(_ event: PeerEvent) {
         switch event {
         case .up: break
@@ -104,15 +91,37 @@ extension MetaNode {
 
     // MARK: Commands
 
-    /// Proposes commands and waits for their results. Nil when the outcome is unknown, because the
-    /// caller gave up or this node stopped before.
+    private nonisolated func answer(
+        _ proposal: ProposeRequest, from peer: NodeID
+    ) async throws(FormatError) -> PeerReply {
+        for command in proposal.commands {
+            guard
+                try CatalogCommand.proposer(ofEncoded: command).allows(
+                    peer, metaNodes: self.metaNodes)
+            else {
+                return .refused(
+                    code: MetaCallRefusal.forbidden,
+                    message: "node \(peer) is not allowed to propose this command")
+            }
+        }
+        guard let answer = await self.propose(proposal) else {
+            return .refused(
+                code: MetaCallRefusal.outcomeUnknown,
+                message: "cancelled before the outcome was known")
+        }
+        return .response(PeerResponse(head: answer.encoded))
+    }
+
+    /// Proposes commands in one entry and waits for their results.
+    ///
+    /// - Returns: `nil` if the outcome is unknown, as after cancellation or shutdown.
     package nonisolated func propose(_ request: ProposeRequest) async -> ProposeAnswer? {
         let ticket = self.makeTicket()
         let group = request.group
         return await withTaskCancellationHandler {
             await withUnsafeContinuation { answer in
                 self.post(.propose(group, request.commands, ticket: ticket, answer))
-                // If the caller was cancelled before, its `onCancel` came before this wait.
+                // If the task was already cancelled, `onCancel` ran before the proposal was posted.
                 if Task.isCancelled { self.post(.giveUp(group, ticket: ticket)) }
             }
         } onCancel: {
@@ -120,26 +129,26 @@ extension MetaNode {
         }
     }
 
-    /// Proposes one command. Nil when it was refused, or its outcome is unknown.
-    nonisolated func decide<Asked: Command>(
-        _ command: Asked, in group: GroupID
-    ) async -> Asked.Outcome? {
+    /// Proposes one command. Returns `nil` if it was refused or its outcome is unknown.
+    nonisolated func decide<C: Command>(
+        _ command: C, in group: GroupID
+    ) async -> C.Outcome? {
         let request = ProposeRequest(group: group, commands: [CatalogCommand(command).encoded])
-        return await self.propose(request)?.outcome(of: Asked.self)
+        return await self.propose(request)?.outcome(of: C.self)
     }
 
     // MARK: Queries
 
-    /// Asks this node's replica of a group. Nil when it cannot answer, or has no such row.
-    nonisolated func ask<Asked: Query>(
-        _ query: Asked, of group: GroupID, _ freshness: Freshness
-    ) async -> Asked.Answer? {
+    /// Queries the local replica. Returns `nil` if it cannot answer or finds nothing.
+    nonisolated func ask<Q: Query>(
+        _ query: Q, of group: GroupID, _ freshness: Freshness
+    ) async -> Q.Answer? {
         let request = QueryRequest(group: group, freshness: freshness, query: AnyQuery(query))
         guard case .success(.answer(let answer, _)) = await self.query(request) else { return nil }
-        return answer.found(by: Asked.self)
+        return answer.found(by: Q.self)
     }
 
-    private nonisolated func answer(_ request: QueryRequest) async -> PeerAnswer {
+    private nonisolated func answer(_ request: QueryRequest) async -> PeerReply {
         switch await self.query(request) {
         case .success(let answer):
             let toSend: QueryAnswer =
@@ -151,11 +160,11 @@ extension MetaNode {
             return .response(PeerResponse(fitting: toSend.encoded))
         case .failure(let error):
             return .refused(
-                code: MetaCallRefusal.state, message: "the state cannot be read: \(error)")
+                code: MetaCallRefusal.state, message: "cannot read the group's state: \(error)")
         }
     }
 
-    /// Answers a query. The answer still has the secrets, wrapped by a master key.
+    /// Answers a query without removing the wrapped secrets from the answer.
     nonisolated func query(_ request: QueryRequest) async -> Result<QueryAnswer, StoreError> {
         guard let state = self.states[request.group] else {
             return .success(.refused(.noSuchGroup))
@@ -172,7 +181,7 @@ extension MetaNode {
             case .failure(let refusal): return .success(.refused(refusal))
             }
         case .local: break
-        case .led:
+        case .leaderLocal:
             if let refusal = await self.refusalUnlessLeading(request.group) {
                 return .success(.refused(refusal))
             }
@@ -180,8 +189,8 @@ extension MetaNode {
         return await self.answer(request.query, from: state, reached: applied)
     }
 
-    /// Asks a state, or the one that has replaced it meanwhile. A replica that was removed and
-    /// added again also has a later state, which may have applied less.
+    /// Queries a state, and retries on its replacement if it was closed meanwhile. The replacement
+    /// must have reached the read index, which a re-added replica may not have.
     private nonisolated func answer(
         _ query: AnyQuery, from state: GroupState, reached: LogIndex
     ) async -> Result<QueryAnswer, StoreError> {
@@ -208,10 +217,10 @@ extension MetaNode {
         return replica.role == .leader ? nil : .notLeader(hint: replica.status.leader)
     }
 
-    /// Waits until this replica has applied every write that was acknowledged before the call, and
-    /// returns the applied index. Only the leader can do so.
+    /// Waits until this replica has applied every write acknowledged before the call, and returns
+    /// the applied index. Fails unless it is the leader.
     ///
-    /// - Parameter isAppliedFirst: false returns the index as soon as it is confirmed.
+    /// - Parameter isAppliedFirst: Pass `false` to get the read index as soon as it is confirmed.
     nonisolated func readIndex(
         of group: GroupID, isAppliedFirst: Bool = true
     ) async -> Result<LogIndex, GroupRefusal> {
@@ -229,25 +238,25 @@ extension MetaNode {
 
     // MARK: Edges that cache answers
 
-    /// How long a call of an edge that follows the group waits for news.
+    /// How long a follow request is held open when there is nothing to report.
     private static let followHold: Duration = .seconds(1)
 
     private nonisolated func answer(_ request: FollowRequest) async -> FollowAnswer {
         guard let feed = self.states[request.group]?.feed else { return .refused(.noSuchGroup) }
         guard !self.isFenced(request.group) else { return .refused(.notLeader(hint: nil)) }
-        if let news = feed.news(after: request.after) { return .news(news) }
-        // The largest index has no next one.
+        if let update = feed.invalidations(after: request.after) { return .invalidations(update) }
+        // `next` would overflow.
         guard request.after.rawValue < .max else { return .nothing }
         _ = await feed.wait(for: request.after.next, atMost: Self.followHold, on: self.loop)
         guard !self.isFenced(request.group) else { return .refused(.notLeader(hint: nil)) }
-        return feed.news(after: request.after).map { .news($0) } ?? .nothing
+        return feed.invalidations(after: request.after).map { .invalidations($0) } ?? .nothing
     }
 
-    /// Whether this node has a replica of the group, voting or not.
+    /// Returns whether this node has a replica of the group, voting or not.
     package nonisolated func hasReplica(of group: GroupID) -> Bool { self.states[group] != nil }
 
-    /// The index up to which the group has committed. The edge waits until some replica has applied
-    /// it, so this call does not wait for this replica.
+    /// Returns the commit index without waiting for it to be applied here. The edge waits for the
+    /// replica that it follows.
     private nonisolated func answer(_ request: ReadIndexRequest) async -> ReadIndexAnswer {
         switch await self.readIndex(of: request.group, isAppliedFirst: false) {
         case .success(let index): .index(index)
@@ -256,11 +265,11 @@ extension MetaNode {
     }
 }
 
-extension MetaNode: OwnReplicas {
-    package nonisolated func answerNow(
+extension MetaNode: LocalReplicas {
+    package nonisolated func answerFromMemory(
         _ query: AnyQuery, in group: GroupID
     ) -> (answer: CatalogAnswer, applied: LogIndex)? {
-        // The index is read first, because the state may apply more entries before it is read.
+        // Read the index first, so that it is a lower bound for the answer.
         guard !self.isFenced(group),
             let state = self.states[group], let through = state.feed.through,
             let answer = state.answerFromCache(query)

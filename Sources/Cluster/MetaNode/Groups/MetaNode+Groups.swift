@@ -4,29 +4,28 @@ import OrderedStorage
 import Primitives
 import Telemetry
 
-/// Replicas that are being added to this node, and states that are being removed from it.
+/// The replicas being added to this node, and the states being removed from it.
 struct ReplicaChanges {
-    /// Groups that are being opened.
     var opening: Set<GroupID> = []
-    /// How many states of a group are being removed.
+    /// The number of states being removed, by group.
     var statesLeaving: [GroupID: Int] = [:]
 }
 
-/// Adds, halts, exchanges and removes replicas while the other groups run.
+/// Adds, halts and removes replicas while the other groups keep running.
 ///
-/// A group is *halted* before its state or its log is exchanged. From then on it takes in only the
-/// ends of operations that it had begun. When `halt` returns, no operation of the group is under
-/// way: no write, no entry in the pool, no load, no flush. After the exchange the group is resumed
-/// or removed.
+/// A group is *halted* before its state or log is replaced. It then accepts only completions of
+/// operations in progress. When `halt` returns, no write, apply, load or flush is outstanding. The
+/// caller then resumes or removes the group.
 extension MetaNode {
-    /// Starts a replica of the group: the one on this node's disk, or an empty one. Does nothing
-    /// when it runs already.
+    /// Starts the group's replica from disk, or an empty one. Does nothing if it is running.
+    ///
+    /// - Throws: `MetaError` if the replica is damaged beyond recovery or cannot be opened.
     package func addGroup(_ group: GroupID) async throws(MetaError) {
         guard !self.isStopped, self.groups[group] == nil,
             self.replicaChanges.opening.insert(group).inserted
         else { return }
         defer { self.replicaChanges.opening.remove(group) }
-        // A state that is being removed may be in the directory that the new replica needs.
+        // A state that is being removed may occupy the new replica's directory.
         while self.replicaChanges.statesLeaving[group] != nil {
             do { try await self.loop.sleep(for: Self.retirementPause) } catch { return }
             guard !self.isStopped else { return }
@@ -40,21 +39,20 @@ extension MetaNode {
         guard !self.isStopped else { return }
         self.groups[group] = GroupDriver(opened, settings, self.environment)
         self.groupOrder = self.groups.keys.sorted()
-        if opened.standing.isStateRefused {
-            self.snapshotInstaller.askForState(of: group, on: self)
+        if opened.metadata.isStateRejected {
+            self.snapshotInstaller.requestState(of: group, on: self)
         } else {
             self.states.put(opened.state)
         }
         self.logger.info("replica added", ["group": "\(group)"])
     }
 
-    /// Removes the group's replica from this node: its log and its state, but not its term and
-    /// vote. The caller knows that a committed configuration does without it. Does nothing when
-    /// there is none.
+    /// Removes the group's log and state from this node, but keeps its term and vote. The caller
+    /// must know that a committed configuration excludes the replica.
     package func removeGroup(_ group: GroupID) async {
         guard let driver = await self.halt(group) else { return }
         let reset = RaftLogTables.Reset(
-            removing: driver.standing.hardState, endingAt: driver.replica.status.last.position)
+            removing: driver.metadata.hardState, endingAt: driver.replica.status.last.position)
         guard await self.changeRows(of: group, .reset(reset)) else { return }
         driver.giveUpAll()
         self.groups[group] = nil
@@ -65,28 +63,27 @@ extension MetaNode {
         self.retire(driver.state)
     }
 
-    /// Drops the group's state and fetches the leader's in its place, while the log stays. Returns
-    /// once the row says so and no query is answered from the state any more. Does nothing when the
-    /// state was refused before.
+    /// Discards the group's state and requests a snapshot, keeping the log. Returns once that is
+    /// durable and the state serves no more queries. Does nothing if it was already rejected.
     package func refetchState(of group: GroupID, because reason: String) async {
-        guard self.groups[group]?.standing.isStateRefused == false,
+        guard self.groups[group]?.metadata.isStateRejected == false,
             let driver = await self.halt(group)
         else { return }
-        guard await self.changeRows(of: group, .refuseState) else { return }
+        guard await self.changeRows(of: group, .rejectState) else { return }
         self.states.remove(group)
         driver.replica.loseState()
         driver.waiters.endProposals()
         self.resume(driver)
         self.logger.error(
-            "the state is not believed any more; the leader's is fetched",
+            "discarding the local state and fetching a snapshot from the leader",
             ["group": "\(group)", "reason": reason])
-        self.snapshotInstaller.askForState(of: group, on: self)
+        self.snapshotInstaller.requestState(of: group, on: self)
     }
 
     // MARK: Halting
 
-    /// Halts the group, and waits until none of its operations is under way. Nil when there is no
-    /// such group, it is halted already, or the node stops.
+    /// Halts a group and waits until it is quiescent. Returns `nil` if the group is unknown or
+    /// already halted, or the node is stopping.
     func halt(_ group: GroupID) async -> GroupDriver? {
         guard !self.isStopped, let driver = self.groups[group], !driver.isHalted else { return nil }
         driver.isHalted = true
@@ -101,11 +98,11 @@ extension MetaNode {
     }
 
     func resume(_ driver: GroupDriver) {
-        invariant(driver.isHalted, "a halted group is resumed")
+        invariant(driver.isHalted, "only a halted group is resumed")
         driver.isHalted = false
     }
 
-    /// Resumes the calls of `halt` whose groups have no operation under way any more.
+    /// Resumes the `halt` calls whose groups have become quiescent.
     func resumeHaltsOfQuietGroups() {
         for group in self.groupOrder {
             guard let driver = self.groups[group], driver.waitsForQuiet != nil, driver.isQuiet
@@ -114,7 +111,7 @@ extension MetaNode {
         }
     }
 
-    /// Writes the rows with which a halted group continues. False when the node stops before.
+    /// Durably changes a halted group's log metadata. Returns `false` if the node stops first.
     func changeRows(of group: GroupID, _ kind: RowChange.Kind) async -> Bool {
         guard !self.isStopped else { return false }
         return await withUnsafeContinuation { done in
@@ -126,13 +123,13 @@ extension MetaNode {
     // MARK: States that are no longer used
 
     private static let retirementPause: Duration = .milliseconds(200)
-    /// Some minutes. The next start removes a state that is still in use then.
+    /// Five minutes' worth. The next start removes a state that is still in use after that.
     private static let retirementAttempts = 1_500
 
-    /// Removes a state that another one has replaced, once no query reads it.
+    /// Removes a replaced state in the background.
     func retire(_ state: GroupState) { self.loop.spawn { await self.removeWhenUnused(state) } }
 
-    /// Closes a state that no row names, once no query reads it, and removes its directory.
+    /// Closes an obsolete state once no query uses it, and removes its directory.
     func removeWhenUnused(_ state: GroupState) async {
         self.replicaChanges.statesLeaving[state.group, default: 0] += 1
         defer {
@@ -155,7 +152,7 @@ extension MetaNode {
             case .success(false): break
             case .failure(let failure):
                 return self.logger.warning(
-                    "a former state stays until the next start",
+                    "cannot remove an old state; will retry at the next start",
                     ["directory": path, "reason": "\(failure)"])
             }
             do { try await self.loop.sleep(for: Self.retirementPause) } catch { return }
@@ -164,11 +161,11 @@ extension MetaNode {
 }
 
 extension RaftInput {
-    /// Whether this ends an operation that the replica had begun.
-    var endsSomething: Bool {
+    /// Whether this completes an operation that the replica started.
+    var isCompletion: Bool {
         switch self {
         case .persisted, .applied, .loaded, .truncated: true
-        case .tick, .beat, .candidacy, .message, .propose, .changeConfiguration, .readIndex,
+        case .tick, .heartbeatDue, .candidacy, .message, .propose, .changeConfiguration, .readIndex,
             .forgetLeader, .unreachable, .transferLeadership, .campaign, .offerSnapshot:
             false
         }

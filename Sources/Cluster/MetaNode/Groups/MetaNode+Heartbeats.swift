@@ -6,30 +6,29 @@ import Primitives
 import Telemetry
 import Wire
 
-/// The messages that a turn sends, by node.
+/// The messages of the current turn, by recipient.
 struct Outbox {
     var heartbeats: [NodeID: [RaftEnvelope.Item]] = [:]
     var messages: [NodeID: [RaftEnvelope.Item]] = [:]
-    /// Answers to heartbeats. They are sent with the next beat, or with an earlier heartbeat.
+    /// Heartbeat responses that are delayed until the next heartbeat to the same node.
     var answersThatCanWait: [NodeID: [RaftEnvelope.Item]] = [:]
-    /// This turn is a beat.
-    var isBeat = false
+    /// Whether this turn includes a heartbeat round.
+    var isHeartbeat = false
 }
 
-/// When the node wakes up, and what it sends then. At every beat it sends one envelope to each
-/// other voter, with the heartbeats of all groups. Between beats it sends only messages that cannot
-/// wait.
+/// Timers and sending. In each heartbeat round, the node sends every peer one envelope with the
+/// heartbeats of all groups. Between rounds it sends only messages that cannot wait.
 extension MetaNode {
     // MARK: Time
 
-    /// Counts the ticks that have passed since the last turn, for all groups alike.
+    /// Advances all groups by the ticks that have passed since the last turn.
     func countTicks() {
         let now = self.environment.now
         let passed = self.ticks.advance(to: now)
-        guard passed.count > 0 || passed.isBeat else { return }
-        self.tick(passed.beforeBeat)
-        if passed.isBeat { self.beat() }
-        self.tick(passed.behindBeat)
+        guard passed.count > 0 || passed.isHeartbeat else { return }
+        self.tick(passed.beforeHeartbeat)
+        if passed.isHeartbeat { self.beginHeartbeatRound() }
+        self.tick(passed.afterHeartbeat)
         for group in self.groupOrder { self.flushIfDue(group, at: now) }
         self.reclaimIfDue(at: now)
         self.checkGroupsIfDue(at: now)
@@ -41,19 +40,19 @@ extension MetaNode {
         }
     }
 
-    private func beat() {
-        self.outbox.isBeat = true
+    private func beginHeartbeatRound() {
+        self.outbox.isHeartbeat = true
         let voters = self.groups[.system]?.replica.members.voters ?? []
         if self.clockWatch.judge(by: voters) { self.nextGroupCheck = self.environment.now }
         for group in self.groupOrder {
             self.setCandidacy(of: group)
-            self.step(group, .beat)
+            self.step(group, .heartbeatDue)
         }
     }
 
-    /// Plans to wake up when the next thing is due, and leaves an earlier plan alone.
+    /// Schedules a wake-up for the next deadline, unless an earlier one is scheduled.
     func planWakeUp() {
-        var due = self.ticks.nextBeat
+        var due = self.ticks.nextHeartbeat
         for group in self.groupOrder {
             guard let driver = self.groups[group] else { continue }
             due = min(due, self.ticks.tick + UInt64(driver.replica.ticksUntilDue))
@@ -65,8 +64,8 @@ extension MetaNode {
         self.ticks.plan(due)
         let end = self.ticks.time(of: due)
         let task = self.loop.spawn {
-            // A sleep ends early when the clock has become slower since it began. Nothing would be
-            // due then, and no turn would plan the next sleep.
+            // A sleep ends early if the clock has slowed down. Nothing would be due then, and no
+            // further wake-up would be scheduled.
             while self.environment.now < end {
                 do { try await self.loop.sleep(for: end - self.environment.now) } catch { return }
             }
@@ -78,7 +77,7 @@ extension MetaNode {
     // MARK: Sending
 
     func queue(heartbeats outgoing: [Outgoing], of driver: GroupDriver) {
-        guard !outgoing.isEmpty, !driver.isLogWrong else { return }
+        guard !outgoing.isEmpty, !driver.hasLogDiverged else { return }
         let heldByAll = driver.heldByAllVoters
         if heldByAll > driver.heldByAll { driver.heldByAll = heldByAll }
         for outgoing in outgoing {
@@ -93,14 +92,14 @@ extension MetaNode {
     }
 
     func queue(_ outgoing: [Outgoing], in group: GroupID) {
-        guard self.groups[group]?.isLogWrong != true else { return }
+        guard self.groups[group]?.hasLogDiverged != true else { return }
         for message in outgoing {
             self.outbox.messages[message.to, default: []].append(
                 .init(group: group, message: message.message, heldByAll: .zero))
         }
     }
 
-    /// Heartbeats first, so that they do not wait for the data of this turn.
+    /// Sends the outbox, heartbeats first so that data does not delay them.
     func sendAll() {
         self.sendHeartbeats()
         for node in self.outbox.messages.keys.sorted() {
@@ -113,11 +112,11 @@ extension MetaNode {
         self.outbox.messages.removeAll(keepingCapacity: true)
     }
 
-    /// A beat goes to every other voter, even without a heartbeat of any group, because it also
-    /// carries the stamps and claims by which clocks and states are compared.
+    /// A round reaches every peer, even without heartbeats for it, because it also carries clock
+    /// stamps and replica digests.
     private func sendHeartbeats() {
-        let receivers = self.outbox.isBeat ? self.fellowMembers : []
-        let claims = self.outbox.isBeat ? self.claims : []
+        let receivers = self.outbox.isHeartbeat ? self.peerMembers : []
+        let claims = self.outbox.isHeartbeat ? self.claims : []
         for node in Set(self.outbox.heartbeats.keys).union(receivers).sorted() {
             let items =
                 (self.outbox.heartbeats[node] ?? [])
@@ -126,17 +125,17 @@ extension MetaNode {
             for (place, run) in (runs.isEmpty ? [[]] : runs).enumerated() {
                 let envelope = RaftEnvelope(
                     items: run, space: self.disk.space, clock: self.clockWatch.stamp(for: node),
-                    claims: self.outbox.isBeat && place == 0 ? claims : [])
+                    claims: self.outbox.isHeartbeat && place == 0 ? claims : [])
                 self.counters.heartbeatEnvelopes.add()
                 self.peers.sendUrgent(
                     node, kind: RaftEnvelope.heartbeatsKind, envelope.encoded)
             }
         }
         self.outbox.heartbeats.removeAll(keepingCapacity: true)
-        self.outbox.isBeat = false
+        self.outbox.isHeartbeat = false
     }
 
-    /// The digests of this node's replicas, for the nodes that compare theirs with them.
+    /// The digests of this node's replicas, for peers to compare with theirs.
     private var claims: [StateClaim] {
         self.groupOrder.compactMap { group in
             self.groups[group]?.audit.digest.map {
@@ -145,8 +144,8 @@ extension MetaNode {
         }
     }
 
-    /// The other nodes that have a replica of any group of this node.
-    private var fellowMembers: Set<NodeID> {
+    /// The other members of this node's groups.
+    private var peerMembers: Set<NodeID> {
         var members: Set<NodeID> = []
         for group in self.groupOrder {
             guard let driver = self.groups[group] else { continue }

@@ -4,13 +4,13 @@ import IORuntime
 import Primitives
 import Telemetry
 
-/// The regular check of each group: its members, and whether this node should go on leading it.
+/// The periodic check of each group's membership and leadership.
 ///
-/// Leaderships return to the preferred voters. After a failure one node may lead all groups, and
-/// would otherwise go on doing the work of all.
+/// Leadership returns to the preferred voters. Otherwise one node could be left leading all groups
+/// after a failure.
 extension MetaNode {
     private static let groupCheckPeriod = Duration.seconds(1)
-    /// How many entries the log of a preferred voter may lag when it is asked to lead.
+    /// The maximum lag at which leadership is returned to the preferred voter.
     private static let handBackLagEntries: UInt64 = 64
 
     func checkGroupsIfDue(at now: Instant) {
@@ -18,16 +18,16 @@ extension MetaNode {
         self.nextGroupCheck = now + Self.groupCheckPeriod
         for group in self.groupOrder {
             guard let driver = self.groups[group] else { continue }
-            if self.startAgainIfWrong(driver) || self.handOverIfFenced(driver)
+            if self.rebuildIfLogDiverged(driver) || self.handOverIfFenced(driver)
                 || self.changeMembersIfDue(driver)
-                || self.handOverForClock(driver) || self.handOverForRoom(driver)
+                || self.handOverForClock(driver) || self.handOverForDiskSpace(driver)
             {
                 continue
             }
             self.handBack(driver, at: now)
         }
         self.systemPlanner.planIfLeading(on: self)
-        self.tendReplicas()
+        self.reconcileReplicas()
     }
 
     func setCandidacy(of group: GroupID) {
@@ -37,71 +37,70 @@ extension MetaNode {
         self.step(group, .candidacy(candidacy))
     }
 
-    // MARK: Handing over
+    // MARK: Leadership transfers
 
-    /// Hands over all leaderships that another voter can take.
+    /// Starts transferring every leadership that another voter can take.
     package func drain() {
         for group in self.groupOrder {
             guard let driver = self.groups[group], driver.replica.status.role == .leader,
-                let heir = driver.heir()
+                let successor = driver.successor()
             else { continue }
-            self.post(.transfer(group, to: heir))
+            self.post(.transfer(group, to: successor))
         }
     }
 
-    /// A leader that is fenced hands over. Returns whether it has begun to.
+    /// Transfers leadership away from a fenced replica. Returns whether a transfer started.
     @discardableResult
     func handOverIfFenced(_ driver: GroupDriver) -> Bool {
         guard driver.isFenced, driver.replica.role == .leader,
-            let heir = driver.heir(where: { driver.audit.finding(of: $0.node) != .same })
+            let successor = driver.successor(where: { driver.audit.finding(of: $0.node) != .same })
         else { return false }
-        self.post(.transfer(driver.group, to: heir))
+        self.post(.transfer(driver.group, to: successor))
         return true
     }
 
-    /// A leader whose clock is off hands over to a voter whose clock is right. Returns whether it
-    /// has begun to.
+    /// Transfers leadership if this node's clock is skewed. Returns whether a transfer started.
     private func handOverForClock(_ driver: GroupDriver) -> Bool {
         guard self.clockWatch.isOff, driver.replica.role == .leader,
-            let heir = driver.heir(where: {
-                self.disk.hasRoom($0.node) && self.clock.mayLead($0.node)
-                    && driver.audit.isSound($0.node)
+            let successor = driver.successor(where: {
+                self.disk.hasFreeSpace($0.node) && self.clock.mayLead($0.node)
+                    && driver.audit.isConsistent($0.node)
             })
         else { return false }
         self.logger.info(
-            "handing leadership over for a clock that is off",
-            ["group": "\(driver.group)", "to": "\(heir)"])
+            "transferring leadership because of clock skew",
+            ["group": "\(driver.group)", "to": "\(successor)"])
         self.counters.clockHandovers.add()
-        self.post(.transfer(driver.group, to: heir))
+        self.post(.transfer(driver.group, to: successor))
         return true
     }
 
-    /// A leader whose disk is full hands over to a voter with room, if a majority has room. Returns
-    /// whether it has begun to.
-    private func handOverForRoom(_ driver: GroupDriver) -> Bool {
+    /// Transfers leadership if this disk is low and a majority has free space. Returns whether a
+    /// transfer started.
+    private func handOverForDiskSpace(_ driver: GroupDriver) -> Bool {
         guard driver.replica.role == .leader, self.disk.space != .ample,
-            self.disk.hasMajorityRoom(of: self.metaNodes, without: self.node),
-            let heir = driver.heir(where: {
-                self.disk.hasRoom($0.node) && driver.audit.isSound($0.node)
+            self.disk.majorityHasFreeSpace(of: self.metaNodes, without: self.node),
+            let successor = driver.successor(where: {
+                self.disk.hasFreeSpace($0.node) && driver.audit.isConsistent($0.node)
             })
         else { return false }
         self.logger.info(
-            "handing leadership over for want of disk space",
-            ["group": "\(driver.group)", "to": "\(heir)"])
-        self.post(.transfer(driver.group, to: heir))
+            "transferring leadership because disk space is low",
+            ["group": "\(driver.group)", "to": "\(successor)"])
+        self.post(.transfer(driver.group, to: successor))
         return true
     }
 
-    /// Asks the preferred voter to lead once it has kept up for a while. Waits as long before the
-    /// next attempt, so that a voter that does not take over is not asked all the time.
+    /// Transfers leadership to the preferred voter once it has kept up for `handBackDelay`. Failed
+    /// attempts are repeated at the same interval.
     private func handBack(_ driver: GroupDriver, at now: Instant) {
         let status = driver.replica.status
         guard status.role == .leader,
             let preferred = self.preferredLeader(of: driver.group), preferred != self.node,
             let peer = status.peers.first(where: { $0.node == preferred }),
-            peer.state == .replicate, peer.mayTakeOver, self.disk.hasRoom(preferred),
+            peer.state == .replicate, peer.mayTakeOver, self.disk.hasFreeSpace(preferred),
             self.clock.mayLead(preferred),
-            driver.audit.isSound(preferred),
+            driver.audit.isConsistent(preferred),
             peer.match.rawValue + Self.handBackLagEntries >= status.commit.rawValue
         else {
             driver.membership.preferredLeaderFitSince = nil
@@ -114,7 +113,8 @@ extension MetaNode {
         guard now - since >= self.settings.handBackDelay else { return }
         driver.membership.preferredLeaderFitSince = now
         self.logger.info(
-            "handing leadership back", ["group": "\(driver.group)", "to": "\(preferred)"])
+            "transferring leadership to the preferred leader",
+            ["group": "\(driver.group)", "to": "\(preferred)"])
         self.post(.transfer(driver.group, to: preferred))
     }
 }

@@ -5,15 +5,14 @@ import OrderedStorage
 import Primitives
 import Telemetry
 
-/// The groups' states: how entries are applied to them, and when they are made durable so that the
-/// logs stay short.
+/// Applies entries to the groups' states, and flushes the states so that logs can be truncated.
 extension MetaNode {
     // MARK: Applying
 
     func applyIfIdle(_ group: GroupID) {
         guard let driver = self.groups[group], !driver.isApplying else { return }
         self.snapshotSender.copyIfWanted(driver, on: self)
-        guard !driver.copying.isHoldingUp, !driver.toApply.isEmpty else { return }
+        guard !driver.copying.isBlockingApply, !driver.toApply.isEmpty else { return }
         let entries = driver.toApply
         driver.toApply = []
         driver.isApplying = true
@@ -24,7 +23,7 @@ extension MetaNode {
                 state.apply(entries, after: applied)
             }
             if let error = run.error {
-                await self.end(.unwritten("the state of group \(group)", error))
+                await self.end(.writeFailed("the state of group \(group)", error))
             }
             self.post(.applied(group, run))
         }
@@ -47,11 +46,12 @@ extension MetaNode {
         self.step(group, .applied(through: run.through))
     }
 
-    /// Makes every group's state durable after `stop`, so that the next start, perhaps of another
-    /// release, has no commands to replay. If that fails, they are still in the log.
+    /// Flushes every state after `stop`, so that the next start, perhaps of another release, has
+    /// nothing to replay. If a flush fails, the entries are still in the log.
     package func flushStates() async {
         for group in self.groupOrder {
-            guard let driver = self.groups[group], !driver.isHalted, !driver.standing.isStateRefused
+            guard let driver = self.groups[group], !driver.isHalted,
+                !driver.metadata.isStateRejected
             else { continue }
             let state = driver.state
             do throws(StoreError) {
@@ -59,7 +59,7 @@ extension MetaNode {
                     .metadata, throwing: { () throws(StoreError) in try state.store.flush() })
             } catch {
                 self.logger.warning(
-                    "state not flushed", ["group": "\(group)", "reason": "\(error)"])
+                    "cannot flush the state", ["group": "\(group)", "reason": "\(error)"])
             }
         }
     }
@@ -67,11 +67,10 @@ extension MetaNode {
     // MARK: Keeping the log short
 
     func flushIfDue(_ group: GroupID, at now: Instant) {
-        // Entries whose effects are not durable are replayed from the log, so a flush can wait
-        // until an exhausted disk has room.
+        // Unflushed entries can be replayed from the log, so a flush can wait for disk space.
         guard self.disk.space != .exhausted, let driver = self.groups[group],
-            // The state of a halted group may be about to be removed.
-            !driver.isHalted, !driver.standing.isStateRefused,
+            // A halted group's state may be about to be removed.
+            !driver.isHalted, !driver.metadata.isStateRejected,
             driver.flushing.isDue(by: self.settings.log, self.disk.space, at: now)
         else { return }
         let flushedBytes = driver.flushing.begin()
@@ -90,10 +89,10 @@ extension MetaNode {
             case .failure(.store(.full)):
                 await self.postponeFlush(of: group, flushedBytes)
             case .failure(.store(let error)):
-                await self.end(.unwritten("the state of group \(group)", error))
+                await self.end(.writeFailed("the state of group \(group)", error))
             case .failure(.damaged(let group, let reason)):
                 await self.end(
-                    MetaEnding(
+                    MetaExit(
                         status: MetaSettings.damagedStatus,
                         reason: "group \(group): \(reason); the next start recovers it from the "
                             + "other nodes"))
@@ -101,9 +100,9 @@ extension MetaNode {
         }
     }
 
-    /// A log may drop the entries that every voter holds, except a few. Once the log exceeds its
-    /// bounds it may also drop entries that a slow or absent voter lacks, which then gets a
-    /// snapshot. All entries after a snapshot that this node holds stay.
+    /// A log may drop all but a few of the entries that every voter holds. Once it is too long, it
+    /// also drops entries that a slow voter lacks, which then needs a snapshot. Entries after a
+    /// held snapshot are always kept.
     private func truncationBounds(of driver: GroupDriver) -> TruncationBounds {
         let log = self.settings.log
         return TruncationBounds(
@@ -115,21 +114,20 @@ extension MetaNode {
 
     private static let flushPause = Duration.seconds(1)
 
-    /// The disk had no room for the state's tables. Nothing is lost, because the log is still
-    /// there.
+    /// Retries a flush later after a full disk. Nothing is lost, since the log is intact.
     private func postponeFlush(of group: GroupID, _ bytes: Int) {
         guard let driver = self.groups[group] else { return }
-        self.logger.warning("no room to make the state durable", ["group": "\(group)"])
+        self.logger.warning("disk full; postponing the state flush", ["group": "\(group)"])
         driver.flushing.postpone(bytes, until: self.environment.now + Self.flushPause)
     }
 
-    /// Reclaims the disk space of entries that have ended, once all groups are idle.
+    /// Reclaims the disk space of truncated entries, when all groups are idle or space is low.
     func reclaimIfDue(at now: Instant) {
         guard !self.logQueue.isReclaiming, self.disk.space != .exhausted,
             self.logQueue.reclaimableBytes >= self.settings.log.reclaimBytes,
             self.disk.space != .ample
                 || self.groups.values.allSatisfy({
-                    !$0.flushing.isUnderWay && $0.flushing.isIdle(by: self.settings.log, at: now)
+                    !$0.flushing.isInProgress && $0.flushing.isIdle(by: self.settings.log, at: now)
                 })
         else { return }
         self.logQueue.isReclaiming = true
@@ -142,7 +140,7 @@ extension MetaNode {
                     return nil
                 } catch { return error }
             }
-            if let failure { await self.end(.unwritten("the Raft log", failure)) }
+            if let failure { await self.end(.writeFailed("the Raft log", failure)) }
             await self.reclaimed()
         }
     }
@@ -151,8 +149,8 @@ extension MetaNode {
 
     func finishFlush(_ group: GroupID, truncate anchor: LogAnchor?) {
         guard let driver = self.groups[group] else { return }
-        driver.flushing.isUnderWay = false
-        guard let anchor, anchor.index > driver.standing.truncated.index else { return }
+        driver.flushing.isInProgress = false
+        guard let anchor, anchor.index > driver.metadata.truncated.index else { return }
         self.logQueue.truncations.append((group, anchor))
         self.counters.truncations.add()
         self.step(group, .truncated(through: anchor))

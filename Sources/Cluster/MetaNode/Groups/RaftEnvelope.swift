@@ -5,20 +5,20 @@ import Primitives
 import Telemetry
 import Wire
 
-/// Raft messages of many groups to one node, in one message.
+/// A batch of Raft messages from any number of groups to one node.
 package struct RaftEnvelope: WireMessage {
-    /// The kinds of the one-way messages. Raw values never change.
+    /// The kinds of the one-way messages. The values are part of the wire protocol.
     package static let messagesKind: UInt16 = 0x0101
     package static let heartbeatsKind: UInt16 = 0x0102
 
-    /// The most messages in one envelope. A turn with more sends several envelopes.
+    /// The maximum number of messages per envelope.
     package static let maxMessages = 4096
 
     package struct Item: Equatable, Sendable {
         package let group: GroupID
         package let message: RaftMessage
-        /// With a leader's heartbeat: every voter's log holds the entries up to here, so no log
-        /// needs them for other voters any more. Zero otherwise.
+        /// In a leader's heartbeat, the last entry that every voter holds, which bounds log
+        /// truncation. Zero otherwise.
         package let heldByAll: LogIndex
 
         package init(group: GroupID, message: RaftMessage, heldByAll: LogIndex) {
@@ -29,11 +29,11 @@ package struct RaftEnvelope: WireMessage {
     }
 
     package let items: [Item]
-    /// How much room the sender's disk has.
+    /// The state of the sender's disk.
     package let space: DiskSpace
-    /// The sender's clock. Only envelopes of heartbeats have it.
+    /// The sender's clock. Present only in heartbeat envelopes.
     package let clock: ClockStamp?
-    /// What the sender's replicas have applied. Only envelopes of a beat's heartbeats have it.
+    /// The digests of the sender's replicas. Present once per heartbeat round.
     package let claims: [StateClaim]
 
     package init(
@@ -81,15 +81,14 @@ package struct RaftEnvelope: WireMessage {
     }
 }
 
-/// A node's clocks when it sends, and the last stamp that it received from the other node. From
-/// both, the receiver computes the offset of the two clocks without knowing how long messages
-/// travel.
+/// The sender's clock readings and an echo of the receiver's last stamp, from which the receiver
+/// computes the round trip and the clock offset.
 package struct ClockStamp: WireMessage, Equatable {
-    /// The receiver's own last stamp, sent back to it.
+    /// The receiver's last stamp, returned to it.
     package struct Echo: Equatable, Sendable {
         /// The receiver's monotonic clock when it sent that stamp.
         package let sent: Instant
-        /// How long the sender has had the stamp.
+        /// The time since the sender received it.
         package let heldFor: Duration
 
         package init(sent: Instant, heldFor: Duration) {
@@ -99,9 +98,9 @@ package struct ClockStamp: WireMessage, Equatable {
     }
 
     package let wall: Timestamp
-    /// The sender's monotonic clock. It has no meaning for other nodes.
+    /// The sender's monotonic clock, which is opaque to other nodes.
     package let sent: Instant
-    /// Nil before the sender has received a stamp.
+    /// `nil` until the sender has received a stamp.
     package let echo: Echo?
 
     package init(wall: Timestamp, sent: Instant, echo: Echo?) {
@@ -141,10 +140,10 @@ extension ByteReader {
 }
 
 extension RaftEnvelope {
-    /// The most bytes of messages in one envelope, besides the first message.
+    /// The maximum size of an envelope's messages, unless there is only one.
     package static let runBytes = 192 << 10
 
-    /// Divides the messages to one node into envelopes of bounded size, in order.
+    /// Splits the messages to one node into envelopes of bounded size, keeping their order.
     package static func runs(of items: [Item]) -> [[Item]] {
         var runs: [[Item]] = []
         var current: [Item] = []
@@ -166,7 +165,7 @@ extension RaftEnvelope {
 }
 
 extension RaftMessage {
-    /// At least the message's size on the wire.
+    /// An upper bound of the encoded size.
     package var sizeBytes: Int {
         guard case .append(let append) = self.body else { return 64 }
         return append.entries.reduce(64) { $0 + $1.sizeBytes }

@@ -1,25 +1,25 @@
 import IORuntime
 import Primitives
 
-/// A file that only reserves space. When the disk is full, a node deletes it so that deletes and
+/// A file that reserves disk space. The node deletes it when the disk fills up, so that deletes and
 /// Raft can still write. All calls block.
 struct Ballast: Sendable {
     let files: any FileSystem
-    /// The directory of the metadata.
+    /// The meta directory.
     let directory: String
     let bytes: UInt64
 
     private var path: String { self.directory + "/ballast" }
 
-    /// The free space on the file system.
+    /// Returns the file system's free space.
     func freeBytes() throws(FileError) -> UInt64 { try self.files.space(self.directory).freeBytes }
 
-    /// Whether the whole file is there. Its size is set last.
-    func isWhole() throws(FileError) -> Bool {
+    /// Returns whether the file is complete. Its size is set last.
+    func isComplete() throws(FileError) -> Bool {
         try self.files.status(self.path)?.sizeBytes == self.bytes && self.bytes > 0
     }
 
-    /// Makes the file, or leaves nothing.
+    /// Creates the file, and removes it again on failure.
     func make() throws(FileError) {
         do throws(FileError) {
             let file = try self.files.open(self.path, .openOrCreate)
@@ -34,7 +34,7 @@ struct Ballast: Sendable {
         }
     }
 
-    /// Deletes the file. Does nothing when there is none.
+    /// Deletes the file if it exists.
     func release() throws(FileError) {
         guard try self.files.status(self.path) != nil else { return }
         try self.files.remove(self.path)
@@ -43,16 +43,15 @@ struct Ballast: Sendable {
 }
 
 extension DiskSpaceRule {
-    /// The rule for a node that starts. Deletes the ballast of an earlier process or makes one,
-    /// before anything is opened that needs room. Blocking.
+    /// Creates the rule at startup, and deletes or creates the ballast before any store needs
+    /// space. Blocking.
     init(_ settings: DiskSpaceSettings, _ ballast: Ballast) throws(FileError) {
-        let isWhole = try ballast.isWhole()
-        // An incomplete file, or one of another size, would take space that the rule does not
-        // count.
-        if !isWhole { try ballast.release() }
-        self.init(settings, holdsBallast: isWhole)
+        let isComplete = try ballast.isComplete()
+        // An incomplete or differently sized file would take space that the rule does not know of.
+        if !isComplete { try ballast.release() }
+        self.init(settings, holdsBallast: isComplete)
         if let action = self.measured(freeBytes: try ballast.freeBytes()) {
-            self.take(action.carriedOut(on: ballast))
+            self.take(action.performed(on: ballast))
         }
     }
 
@@ -67,18 +66,18 @@ extension DiskSpaceRule {
     }
 }
 
-/// The result of an action.
+/// The result of a `DiskSpaceRule.Action`.
 enum BallastOutcome: Equatable, Sendable {
     case released
     case made
     case didNotFit
     case impossible(FileError)
-    /// The next measurement tries again.
+    /// The deletion failed and is retried after the next measurement.
     case notReleased(FileError)
 }
 
 extension DiskSpaceRule.Action {
-    func carriedOut(on ballast: Ballast) -> BallastOutcome {
+    func performed(on ballast: Ballast) -> BallastOutcome {
         do throws(FileError) {
             switch self {
             case .makeBallast:

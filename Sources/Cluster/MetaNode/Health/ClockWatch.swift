@@ -4,20 +4,18 @@ import IORuntime
 import Primitives
 import Telemetry
 
-/// Compares this node's clock with those of the other nodes. Every envelope of heartbeats has the
-/// sender's wall clock and echoes the receiver's last stamp, so each node knows how far the clocks
-/// of the others are from its own. The median decides which clock is right (`ClockOffsets`).
+/// Feeds `ClockOffsets` with the clock stamps of heartbeats, and tracks this node's skew.
 ///
-/// A leader stamps entries within half a second of the median, and hands over when its own clock is
-/// further off. So the time of a log is never further ahead than that of a majority of its voters,
-/// and a session, a grace or an upload that waits for hours of it waits for hours.
+/// A leader stamps entries within 500 ms of the median, and transfers leadership if its own clock
+/// is further off. So one wrong clock cannot advance log time, and cannot end sessions, grace
+/// periods or uploads early.
 final class ClockWatch {
     private let clock: ClockView
     private let environment: any Environment
     private let logger: Logger
-    /// For each node, the monotonic time in its last stamp, and when that stamp was received.
+    /// Each peer's last stamp: its monotonic send time, and when it arrived.
     private var stamps: [NodeID: (sent: Instant, received: Instant)] = [:]
-    /// This node's clock is too far from the median, so the node should not lead.
+    /// Whether this node's clock is too skewed for it to lead.
     private(set) var isOff = false
 
     init(_ services: MetaServices) {
@@ -26,7 +24,7 @@ final class ClockWatch {
         self.logger = services.logger
     }
 
-    /// The stamp that goes to a node with its heartbeats.
+    /// Returns the stamp for a heartbeat envelope to `node`.
     func stamp(for node: NodeID) -> ClockStamp {
         let now = self.environment.now
         let echo = self.stamps[node].map {
@@ -43,7 +41,7 @@ final class ClockWatch {
             at: received)
     }
 
-    /// The time of an entry that is proposed now. Nil when this leader does not know the time yet.
+    /// Returns the timestamp for a new entry, or `nil` if this leader does not know cluster time.
     func entryTime(of driver: GroupDriver) -> Timestamp? {
         guard driver.replica.role == .leader else { return self.environment.wallClock }
         guard let time = self.clock.verdict.boundedTime else { return nil }
@@ -51,9 +49,9 @@ final class ClockWatch {
         return driver.lastEntryTime
     }
 
-    /// Decides with every beat whether this node's clock is off. Returns whether that has changed.
+    /// Updates `isOff` in each heartbeat round, and returns whether it changed.
     ///
-    /// - Parameter voters: those of group 0.
+    /// - Parameter voters: The voters of group 0.
     func judge(by voters: [NodeID]) -> Bool {
         if !voters.isEmpty { self.clock.setVoters(voters) }
         let verdict = self.clock.verdict
@@ -63,9 +61,9 @@ final class ClockWatch {
             "offset": verdict.offset.map { "\($0)" } ?? "unknown"
         ]
         if self.isOff {
-            self.logger.warning("this node's clock is off: it does not lead", fields)
+            self.logger.warning("clock skew too large; this node will avoid leading", fields)
         } else {
-            self.logger.info("this node's clock is right again", fields)
+            self.logger.info("clock is synchronized again", fields)
         }
         return true
     }

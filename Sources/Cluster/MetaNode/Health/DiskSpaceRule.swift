@@ -1,26 +1,23 @@
 import Primitives
 
-/// How much room the disk of the metadata has. Raw values never change, because nodes send them to
-/// each other.
+/// The state of the metadata disk. The raw values are part of the wire protocol.
 package enum DiskSpace: UInt8, Hashable, Sendable {
-    /// All commands are taken.
+    /// All commands are accepted.
     case ample = 1
-    /// Less is free than the mark. Commands that make the state grow are refused, and the ballast
-    /// is deleted so that deletes, sessions and Raft itself can continue.
+    /// Free space fell below `lowSpaceBytes`. Commands that grow the state are refused, and the
+    /// ballast is deleted so that deletes, sessions and Raft can continue.
     case low = 2
-    /// The space of the ballast is nearly used up as well, so no entry is added to the log. The
-    /// node still answers and votes. It takes entries again once there is room.
+    /// The ballast's space is nearly used up too. The node appends nothing to its log until space
+    /// is freed, but still serves reads and votes.
     case exhausted = 3
 }
 
-/// Decides when a meta node deletes its ballast, when it makes it again, and which commands it
-/// takes. It is a pure decision, fed with measurements.
+/// Derives the disk's state and the ballast's lifecycle from free space measurements. Pure.
 ///
-/// Once a write of RocksDB has found no room, all later ones fail, and the process must end. So
-/// commands are refused earlier: at the *mark*, which is more than all writes that can be under way
-/// at that moment (unflushed rows of all groups, the log's preallocation). They are taken again
-/// only when the ballast can be made and a quarter of the mark is free besides, so that the state
-/// does not change back and forth.
+/// Once a RocksDB write has failed for lack of space, all later ones fail and the process must
+/// exit. So commands are refused earlier, at a threshold that exceeds all writes in flight
+/// (unflushed rows and the log's preallocation). For hysteresis, they are accepted again only when
+/// there is space for the ballast and 125% of the threshold.
 package struct DiskSpaceRule: Equatable, Sendable {
     package enum Action: Equatable, Sendable {
         case releaseBallast
@@ -30,45 +27,44 @@ package struct DiskSpaceRule: Equatable, Sendable {
     package let settings: DiskSpaceSettings
     package private(set) var space: DiskSpace
     package private(set) var holdsBallast: Bool
-    /// The file system cannot reserve space, so there is no ballast to delete.
+    /// Whether the file system cannot preallocate, so that the node runs without ballast.
     package private(set) var isBallastImpossible = false
     package private(set) var freeBytes: UInt64 = 0
 
-    /// - Parameter holdsBallast: whether an earlier process has left one. Otherwise the node needs
-    ///   room for one first.
+    /// - Parameter holdsBallast: Whether an earlier process left one. If not, the disk counts as
+    ///   low until one is created.
     package init(_ settings: DiskSpaceSettings, holdsBallast: Bool) {
         self.settings = settings
         self.holdsBallast = holdsBallast
         self.space = holdsBallast || settings.ballastBytes == 0 ? .ample : .low
     }
 
-    /// When to measure again: soon while even the fastest disk could fill up meanwhile, and seldom
-    /// while there is much room.
+    /// The time until the next measurement: short if the fastest disk could fill the free space
+    /// soon, and at most 2 s.
     package var pause: Duration {
-        let spareBytes = self.freeBytes - min(self.freeBytes, self.settings.markBytes)
+        let spareBytes = self.freeBytes - min(self.freeBytes, self.settings.lowSpaceBytes)
         let filling = Duration.milliseconds(Int64(spareBytes / Self.fastestBytesPerMillisecond))
-        return max(self.settings.period, min(filling, Self.longestPause))
+        return max(self.settings.period, min(filling, Self.maxPause))
     }
 
     private static let fastestBytesPerMillisecond: UInt64 = 4 << 20
-    private static let longestPause: Duration = .seconds(2)
+    private static let maxPause: Duration = .seconds(2)
 
-    /// How much must be free before the disk counts as ample again: more than the mark, and the
-    /// ballast if it has to be made.
+    /// The free space at which the disk counts as ample again, including any new ballast.
     package var recoveryBytes: UInt64 {
-        // On a low disk a ballast that still exists is about to be deleted.
+        // On a low disk, an existing ballast is about to be deleted.
         let isNeeded = !(self.holdsBallast && self.space == .ample) && !self.isBallastImpossible
         let ballast = isNeeded ? self.settings.ballastBytes : 0
-        return self.settings.markBytes + self.settings.markBytes / 4 + ballast
+        return self.settings.lowSpaceBytes + self.settings.lowSpaceBytes / 4 + ballast
     }
 
-    /// With less free space no entry is added to the log.
-    package var floorBytes: UInt64 { self.settings.markBytes / 4 }
+    /// The free space below which the disk is exhausted.
+    package var floorBytes: UInt64 { self.settings.lowSpaceBytes / 4 }
 
-    /// Takes a measurement. The caller carries out the action before the next one.
+    /// Records a measurement. The caller must perform the returned action before the next one.
     package mutating func measured(freeBytes: UInt64) -> Action? {
         self.freeBytes = freeBytes
-        if freeBytes < self.settings.markBytes {
+        if freeBytes < self.settings.lowSpaceBytes {
             // An exhausted disk recovers at twice the floor.
             let floor = self.space == .exhausted ? 2 * self.floorBytes : self.floorBytes
             self.space = freeBytes < floor && !self.holdsBallast ? .exhausted : .low
@@ -85,16 +81,16 @@ package struct DiskSpaceRule: Equatable, Sendable {
 
     package mutating func ballastReleased() { self.holdsBallast = false }
 
-    /// The ballast exists, so the measured free space does not include it.
+    /// Records that the ballast was created.
     package mutating func ballastMade() {
         self.holdsBallast = true
         self.space = .ample
     }
 
-    /// The ballast did not fit: another writer took the space first.
+    /// Records that another writer took the space first.
     package mutating func ballastDidNotFit() { self.holdsBallast = false }
 
-    /// The file system cannot make a ballast. The node continues without one.
+    /// Records that the file system does not support a ballast.
     package mutating func ballastFailed() {
         self.holdsBallast = false
         self.isBallastImpossible = true
@@ -102,24 +98,20 @@ package struct DiskSpaceRule: Equatable, Sendable {
     }
 }
 
-/// How the disk of the metadata is watched.
+/// The configuration of the metadata disk's monitoring.
 package struct DiskSpaceSettings: Equatable, Sendable {
-    /// The size of the ballast. 0: none.
+    /// The size of the ballast, or 0 for none.
     package var ballastBytes: UInt64 = 128 << 20
-    /// With less free space, commands that make the state grow are refused.
-    package var markBytes: UInt64 = 256 << 20
-    /// How often the free space is measured. It is also measured whenever an eighth of the mark was
-    /// written.
+    /// The free space below which commands that grow the state are refused.
+    package var lowSpaceBytes: UInt64 = 256 << 20
+    /// The minimum time between periodic measurements. Writing an eighth of `lowSpaceBytes` also
+    /// triggers one.
     package var period: Duration = .milliseconds(250)
-
-    package static let ballastRange: ClosedRange<UInt64> = 0...64 << 30
-    package static let markRange: ClosedRange<UInt64> = 64 << 10...64 << 30
 
     package init() {}
 
-    /// How much space chunks must leave free. Otherwise a disk full of chunks would stop the
-    /// metadata as well.
+    /// The free space that chunks must leave, so that they cannot stall the metadata.
     package var minReserveBytes: UInt64 {
-        self.ballastBytes + self.markBytes + self.markBytes / 4
+        self.ballastBytes + self.lowSpaceBytes + self.lowSpaceBytes / 4
     }
 }

@@ -6,9 +6,8 @@ import Primitives
 import Telemetry
 import Wire
 
-/// The disk that holds the log and the states. A node enters and leaves the state of a full disk by
-/// itself: it measures the free space, reports it to the other voters with every envelope, and
-/// decides by it which commands a leader takes.
+/// Monitors the metadata disk. It measures the free space, tracks the peers' reports, and decides
+/// which commands a leader accepts. Recovery from a full disk needs no operator.
 final class DiskWatch {
     private(set) var rule: DiskSpaceRule
     private let ballast: Ballast
@@ -17,11 +16,11 @@ final class DiskWatch {
     private let counters: MetaCounters
     private let logger: Logger
 
-    /// The last reports of the other voters.
+    /// The last state that each peer reported.
     private var spaceOfPeers: [NodeID: DiskSpace] = [:]
     private var isMeasuring = false
     private var nextMeasurement: Instant
-    /// Bytes written to the log and the states since the disk was last measured.
+    /// The bytes written to the log and the states since the last measurement.
     private var bytesSinceMeasured: UInt64 = 0
 
     init(
@@ -44,10 +43,10 @@ final class DiskWatch {
 
     // MARK: Measuring
 
-    /// Measures the free space, from time to time and after many bytes were written.
+    /// Measures the free space periodically, and after heavy writing.
     func measureIfDue(on meta: isolated MetaNode) {
         let now = self.environment.now
-        let isUrgent = self.bytesSinceMeasured >= self.rule.settings.markBytes / 8
+        let isUrgent = self.bytesSinceMeasured >= self.rule.settings.lowSpaceBytes / 8
         guard !self.isMeasuring, isUrgent || now >= self.nextMeasurement else { return }
         self.isMeasuring = true
         self.bytesSinceMeasured = 0
@@ -61,11 +60,11 @@ final class DiskWatch {
         }
     }
 
-    /// - Parameter freeBytes: nil when the disk could not be measured. Then nothing changes.
+    /// - Parameter freeBytes: `nil` if the measurement failed, which changes nothing.
     private func measured(_ freeBytes: UInt64?, on meta: isolated MetaNode) {
         let before = self.space
         let action = freeBytes.flatMap { self.rule.measured(freeBytes: $0) }
-        // Reported before the ballast is removed: its space is not for growth.
+        // Report the new state before deleting the ballast, whose space is not for growth.
         self.changed(from: before, on: meta)
         guard let action else {
             self.isMeasuring = false
@@ -73,7 +72,7 @@ final class DiskWatch {
         }
         let (environment, ballast) = (self.environment, self.ballast)
         meta.spawn { meta in
-            let outcome = await environment.blocking(.metadata) { action.carriedOut(on: ballast) }
+            let outcome = await environment.blocking(.metadata) { action.performed(on: ballast) }
             meta.disk.ballastChanged(outcome, on: meta)
         }
     }
@@ -87,10 +86,10 @@ final class DiskWatch {
         case .didNotFit: break
         case .impossible(let error):
             self.logger.warning(
-                "no ballast can be made; deletes may fail when the disk is full",
+                "cannot create the ballast file; deletes may fail when the disk is full",
                 ["reason": "\(error)"])
         case .notReleased(let error):
-            self.logger.warning("the ballast cannot be given back", ["reason": "\(error)"])
+            self.logger.warning("cannot delete the ballast file", ["reason": "\(error)"])
         }
         self.changed(from: before, on: meta)
         self.isMeasuring = false
@@ -104,43 +103,43 @@ final class DiskWatch {
             "free_bytes": self.rule.freeBytes, "recovers_at_bytes": self.rule.recoveryBytes,
         ]
         switch self.space {
-        case .ample: self.logger.info("the disk has room again", fields)
+        case .ample: self.logger.info("disk space recovered; accepting writes", fields)
         case .low:
             self.logger.warning(
-                "the disk is nearly full: writes are refused, deletes go on", fields)
+                "disk nearly full; refusing writes but accepting deletes", fields)
         case .exhausted:
-            self.logger.error("the disk is full: nothing more is entered into the log", fields)
+            self.logger.error("disk full; no longer appending to the Raft log", fields)
         }
         meta.nextGroupCheck = self.environment.now
     }
 
-    // MARK: What is refused
+    // MARK: Admission
 
-    /// A voter that has not reported yet counts as one with room.
-    func hasRoom(_ node: NodeID) -> Bool {
+    /// Returns whether a node's disk is ample. That is assumed until it reports.
+    func hasFreeSpace(_ node: NodeID) -> Bool {
         let space = node == self.node ? self.space : self.spaceOfPeers[node] ?? .ample
         return space == .ample
     }
 
-    /// Whether a majority of the voters has room, by their last reports.
+    /// Returns whether a majority of the voters last reported an ample disk.
     ///
-    /// - Parameter excluded: this voter counts as full.
-    func hasMajorityRoom(of voters: [NodeID], without excluded: NodeID? = nil) -> Bool {
-        let roomy = voters.count { $0 != excluded && self.hasRoom($0) }
-        return roomy > voters.count / 2
+    /// - Parameter excluded: A voter to count as full.
+    func majorityHasFreeSpace(of voters: [NodeID], without excluded: NodeID? = nil) -> Bool {
+        let count = voters.count { $0 != excluded && self.hasFreeSpace($0) }
+        return count > voters.count / 2
     }
 
-    /// Returns the proposals that may be entered into the log, and refuses the others. Where this
-    /// node does not lead, Raft refuses all of them.
+    /// Returns the proposals that may be appended, and refuses the others. On a follower it passes
+    /// all of them on, for Raft to refuse.
     func admit(
         _ proposals: [MetaNode.Proposal], in driver: GroupDriver, on meta: isolated MetaNode
     ) -> [MetaNode.Proposal] {
-        let hasRoom = self.space == .ample && self.hasMajorityRoom(of: meta.metaNodes)
-        guard driver.replica.role == .leader, !hasRoom else { return proposals }
-        // A leader that is the only voter with a full disk hands over, so a retry finds the next
-        // one.
+        let hasFreeSpace = self.space == .ample && self.majorityHasFreeSpace(of: meta.metaNodes)
+        guard driver.replica.role == .leader, !hasFreeSpace else { return proposals }
+        // If only this leader's disk is full, it transfers leadership and a retry will succeed.
         let refusal: GroupRefusal =
-            self.hasMajorityRoom(of: meta.metaNodes, without: self.node) ? .overloaded : .diskFull
+            self.majorityHasFreeSpace(of: meta.metaNodes, without: self.node)
+            ? .overloaded : .diskFull
         return proposals.filter { proposal in
             guard self.space == .exhausted || Self.grows(proposal, in: meta.states[driver.group])
             else { return true }
@@ -150,8 +149,8 @@ final class DiskWatch {
         }
     }
 
-    /// Whether the commands make the state larger. They are decoded for this only while there is no
-    /// room.
+    /// Returns whether a proposal grows the state. It decodes the commands, so it is called only
+    /// when space is low.
     private static func grows(_ proposal: MetaNode.Proposal, in state: GroupState?) -> Bool {
         proposal.commands.contains { bytes in
             do throws(FormatError) {
@@ -164,15 +163,14 @@ final class DiskWatch {
         }
     }
 
-    /// Whether a delete in the bucket adds a marker and frees nothing. Deletes of single versions
-    /// are always allowed.
+    /// Returns whether a delete in the bucket adds a delete marker instead of freeing space.
+    /// Deleting a specific version is always allowed.
     private static func keepsVersions(_ bucket: BucketName, in state: GroupState?) -> Bool {
         let answer = state?.answerFromCache(AnyQuery(BucketQuery(bucket)))
         return answer?.found(by: BucketQuery.self)?.versioning == .enabled
     }
 
-    /// A node with an exhausted disk ignores new entries, as if the message was lost. The leader
-    /// sends them again once this node answers.
+    /// Returns whether to drop an append because the disk is exhausted. The leader will resend it.
     func mustIgnore(_ message: RaftMessage) -> Bool {
         guard self.space == .exhausted, case .append(let append) = message.body else {
             return false

@@ -2,9 +2,8 @@ import Consensus
 import Primitives
 import Wire
 
-/// Sixteen bytes that identify everything that a replica has applied up to an index, and everything
-/// in its log up to there. They are equal on all replicas of a group, unless one of them is wrong:
-/// because of a bad disk, bad memory, or code that does not do the same everywhere.
+/// Hashes of a replica's state and log up to an index. They are equal on all replicas, unless a bad
+/// disk, bad memory or nondeterministic code has corrupted one.
 package struct ReplicaDigest: Hashable, Sendable {
     /// See `AppliedPosition.digest`.
     package let state: UInt64
@@ -17,7 +16,7 @@ package struct ReplicaDigest: Hashable, Sendable {
     }
 }
 
-/// A replica's digest at the last entry that it has applied, as heartbeats carry it.
+/// A replica's digest at its applied index, as sent with heartbeats.
 package struct StateClaim: WireMessage, Equatable {
     package let group: GroupID
     package let applied: LogIndex
@@ -43,47 +42,43 @@ package struct StateClaim: WireMessage, Equatable {
     }
 }
 
-/// Compares this node's replica of a group with the others, claim by claim. It is a pure decision.
+/// Compares a replica's digests with those that its peers claim. A pure value.
 ///
-/// No single node is believed. Every node compares the claims of the others with its own digest at
-/// the same index. Only a majority of the voters that differs from its own replica proves that this
-/// replica is wrong. A minority that differs is reported, and finds out by the same rule that it is
-/// wrong. (If no majority agrees, no state can be trusted, and every node finds that out.)
+/// Only a differing majority of the voters proves this replica wrong. A differing minority is
+/// logged, and detects its own divergence by the same rule. If no majority agrees, every node
+/// concludes that its state cannot be trusted.
 package struct ReplicaAudit: Sendable {
-    /// How many digests are kept, back from the last applied entry.
+    /// The number of recent digests kept.
     package static let digestsRemembered = 4_096
 
     package enum Finding: Hashable, Sendable {
         case same
-        /// The logs were equal, but the states made from them are not.
+        /// The logs match, but the states differ.
         case otherState(at: LogIndex)
         case otherLog(at: LogIndex)
     }
 
-    package enum Standing: Hashable, Sendable {
+    package enum Verdict: Hashable, Sendable {
         /// No majority contradicts this replica.
-        case inOrder
-        /// A majority holds another state. This replica answers no query, and has to fetch that
-        /// state.
+        case consistent
+        /// A majority has a different state. This replica must stop serving and fetch a snapshot.
         case wrongState(at: LogIndex)
-        /// A majority holds another log: this replica's log is damaged.
+        /// A majority has a different log, so this one is corrupt.
         case wrongLog(at: LogIndex)
     }
 
-    /// The digest of the entry at index n is at n modulo `digestsRemembered`.
+    /// A ring buffer, indexed by log index modulo `digestsRemembered`.
     private var digests: [ReplicaDigest?] = []
     private var first = LogIndex.zero
     private var last = LogIndex.zero
-    /// Claims about entries that this replica has not applied yet, one of each node. A later claim
-    /// does not replace an earlier one. Otherwise a replica that always lags a little would never
-    /// be compared.
+    /// Each peer's oldest claim about an entry not yet applied here. Later claims don't replace it,
+    /// or a replica that always lags would never be compared.
     private var open: [NodeID: (applied: LogIndex, digest: ReplicaDigest)] = [:]
     private var findings: [NodeID: Finding] = [:]
 
     package init() {}
 
-    /// Starts with a state that was restored, or that came with a snapshot. Nothing before it is
-    /// known.
+    /// Resets the comparison after a restore or a snapshot.
     package mutating func begin(at applied: LogIndex, _ digest: ReplicaDigest?) {
         self = ReplicaAudit()
         self.last = applied
@@ -92,14 +87,14 @@ package struct ReplicaAudit: Sendable {
         self.remember(digest, at: applied)
     }
 
-    /// This replica's own claim. Nil while there is nothing to claim.
+    /// This replica's latest digest, if it has one.
     package var digest: (applied: LogIndex, digest: ReplicaDigest)? {
         self.digest(at: self.last).map { (self.last, $0) }
     }
 
-    /// This replica has applied its next entry. Returns the nodes whose claims that has decided.
+    /// Records the next entry's digest. Returns the peers whose finding changed as a result.
     package mutating func applied(_ digest: ReplicaDigest, at index: LogIndex) -> [NodeID] {
-        invariant(index == self.last.next, "digests come in the order of the log")
+        invariant(index == self.last.next, "digests arrive in log order")
         self.last = index
         self.remember(digest, at: index)
         let due = self.open.filter { $0.value.applied == index }.keys.sorted()
@@ -109,7 +104,7 @@ package struct ReplicaAudit: Sendable {
         }
     }
 
-    /// Another replica claims a digest. Returns whether that changed the finding about it.
+    /// Records a peer's claim. Returns whether the finding about that peer changed.
     package mutating func claimed(
         _ digest: ReplicaDigest, at index: LogIndex, by node: NodeID
     ) -> Bool {
@@ -118,23 +113,23 @@ package struct ReplicaAudit: Sendable {
         return false
     }
 
-    /// A message proves that a replica holds another log. Returns whether that is news.
+    /// Records proof that a peer's log differs. Returns whether the finding changed.
     package mutating func differs(inLogAt index: LogIndex, _ node: NodeID) -> Bool {
         self.found(.otherLog(at: index), of: node)
     }
 
     package func finding(of node: NodeID) -> Finding? { self.findings[node] }
 
-    /// Whether a replica is not known to differ from this one, so that it may take over.
-    package func isSound(_ node: NodeID) -> Bool { (self.findings[node] ?? .same) == .same }
+    /// Returns whether a peer is not known to differ, so that it may take over as leader.
+    package func isConsistent(_ node: NodeID) -> Bool { (self.findings[node] ?? .same) == .same }
 
-    /// The nodes whose replicas differ, in order.
+    /// The peers whose replicas differ, sorted.
     package var differing: [NodeID] {
         self.findings.filter { $0.value != .same }.keys.sorted()
     }
 
-    /// Whether a majority of `voters` contradicts this replica.
-    package func standing(among voters: [NodeID]) -> Standing {
+    /// Returns whether a majority of `voters` contradicts this replica, and how.
+    package func verdict(among voters: [NodeID]) -> Verdict {
         let majority = voters.count / 2 + 1
         var (states, logs): ([LogIndex], [LogIndex]) = ([], [])
         for voter in voters {
@@ -148,7 +143,7 @@ package struct ReplicaAudit: Sendable {
         if states.count + logs.count >= majority, let index = (states + logs).min() {
             return .wrongState(at: index)
         }
-        return .inOrder
+        return .consistent
     }
 
     private mutating func compare(
@@ -166,21 +161,21 @@ package struct ReplicaAudit: Sendable {
         return self.found(finding, of: node)
     }
 
-    /// Keeps the first index of a difference.
+    /// Updates a finding, keeping the first index of a difference. Returns whether to report it.
     private mutating func found(_ finding: Finding, of node: NodeID) -> Bool {
         switch (self.findings[node], finding) {
         case (.otherState, .otherState), (.otherLog, .otherLog), (.same, .same): return false
         case (_, _):
-            let isNews = self.findings[node] != nil || finding != .same
+            let hasChanged = self.findings[node] != nil || finding != .same
             self.findings[node] = finding
-            return isNews
+            return hasChanged
         }
     }
 
     private mutating func remember(_ digest: ReplicaDigest, at index: LogIndex) {
         let place = Int(index.rawValue % UInt64(Self.digestsRemembered))
         if self.digests.count <= place {
-            // It grows only as far as needed, so that an idle group needs little memory.
+            // Grow lazily, so that an idle group uses little memory.
             self.digests.append(
                 contentsOf: repeatElement(nil, count: place + 1 - self.digests.count))
         }

@@ -5,14 +5,12 @@ import Primitives
 import Synchronization
 import Telemetry
 
-/// Compares this node's replicas with the others while they work. With every beat each replica
-/// claims what it has applied, and a digest of it, so a replica that differs is found within one
-/// heartbeat.
+/// Detects diverged replicas at run time, within one heartbeat round, and fences local ones.
 ///
-/// A replica that a majority contradicts is *fenced*: it neither leads nor answers. It still votes
-/// and takes entries, because its log is as good as any.
+/// A replica that a majority contradicts is *fenced*: it neither leads nor serves reads. It still
+/// votes and accepts entries, because its log is unaffected.
 final class ReplicaComparison: Sendable {
-    /// Fenced groups, for callers that don't wait for a turn.
+    /// The fenced groups, readable from any thread.
     private let fenced = Mutex<Set<GroupID>>([])
     private let counters: MetaCounters
     private let logger: Logger
@@ -24,12 +22,12 @@ final class ReplicaComparison: Sendable {
 
     func isFenced(_ group: GroupID) -> Bool { self.fenced.withLock { $0.contains(group) } }
 
-    /// The group's replica is gone from this node.
+    /// Forgets a replica that was removed from this node.
     func removed(_ group: GroupID) { self.fenced.withLock { _ = $0.remove(group) } }
 
     // MARK: Comparing
 
-    /// Another node claims digests of its replicas.
+    /// Compares a peer's digests with the local ones.
     func take(_ claims: [StateClaim], from node: NodeID, on meta: isolated MetaNode) {
         for claim in claims {
             guard let driver = meta.groups[claim.group] else { continue }
@@ -39,7 +37,7 @@ final class ReplicaComparison: Sendable {
         }
     }
 
-    /// An entry was applied, so earlier claims about it can be compared now.
+    /// Records an applied entry's digest, and checks any claims that waited for it.
     func applied(
         _ outcome: AppliedRun.Outcome, _ driver: GroupDriver, on meta: isolated MetaNode
     ) {
@@ -48,8 +46,8 @@ final class ReplicaComparison: Sendable {
         }
     }
 
-    /// A message of a peer proves that its log differs from ours. Only a majority can tell which of
-    /// the two is damaged. Until then this replica takes nothing from that peer.
+    /// Records proof that a peer's log differs. Only a majority can tell which log is corrupt;
+    /// until then, this replica accepts no entries from that peer.
     func logDiffers(
         _ driver: GroupDriver, at index: LogIndex, from peer: NodeID, on meta: isolated MetaNode
     ) {
@@ -64,31 +62,31 @@ final class ReplicaComparison: Sendable {
         case .otherState(let index):
             self.counters.divergences.add()
             self.logger.error(
-                "a replica holds another state than ours",
+                "a remote replica's state differs from ours",
                 ["group": "\(group)", "node": "\(node)", "index": "\(index)"])
         case .otherLog(let index):
             self.counters.divergences.add()
             self.logger.error(
-                "a replica holds another log than ours",
+                "a remote replica's log differs from ours",
                 ["group": "\(group)", "node": "\(node)", "index": "\(index)"])
         case .same:
             self.logger.info(
-                "a replica agrees with ours again", ["group": "\(group)", "node": "\(node)"])
+                "a remote replica matches ours again", ["group": "\(group)", "node": "\(node)"])
         case nil: return
         }
         self.judge(driver, on: meta)
     }
 
     private func judge(_ driver: GroupDriver, on meta: isolated MetaNode) {
-        switch driver.audit.standing(among: driver.replica.members.voters) {
-        case .inOrder: self.unfence(driver, on: meta)
+        switch driver.audit.verdict(among: driver.replica.members.voters) {
+        case .consistent: self.unfence(driver, on: meta)
         case .wrongState(let index): self.fence(driver, at: index, on: meta)
         case .wrongLog(let index):
-            guard !driver.isLogWrong else { return }
-            driver.isLogWrong = true
+            guard !driver.hasLogDiverged else { return }
+            driver.hasLogDiverged = true
             self.fence(driver, at: index, on: meta)
             self.logger.error(
-                "this replica's log is wrong: it begins anew",
+                "local log differs from the majority; rebuilding the replica",
                 ["group": "\(driver.group)", "index": "\(index)"])
             meta.nextGroupCheck = meta.environment.now
         }
@@ -102,7 +100,7 @@ final class ReplicaComparison: Sendable {
         self.fenced.withLock { _ = $0.insert(driver.group) }
         self.counters.fences.add()
         self.logger.error(
-            "this replica's state is wrong: it neither leads nor answers",
+            "local state differs from the majority; replica fenced",
             ["group": "\(driver.group)", "index": "\(index)"])
         meta.setCandidacy(of: driver.group)
         driver.waiters.giveUpAll()
@@ -112,38 +110,37 @@ final class ReplicaComparison: Sendable {
         meta.spawn { meta in await self.refetch(group, at: index, on: meta) }
     }
 
-    /// How often, and with which pause, a fenced leader checks whether it has handed over.
+    /// How long a fenced leader waits for its leadership transfer.
     private static let handOverChecks = 20
     private static let handOverPause: Duration = .milliseconds(100)
 
-    /// Replaces the wrong state with the leader's. A fenced leader hands over first: one that only
-    /// stops costs its group an election timeout.
+    /// Replaces a diverged state with a snapshot. A fenced leader transfers leadership first, to
+    /// spare its group an election timeout.
     private func refetch(
         _ group: GroupID, at index: LogIndex, on meta: isolated MetaNode
     ) async {
         for _ in 0..<Self.handOverChecks {
-            guard let driver = meta.groups[group], driver.isFenced, !driver.isLogWrong else {
+            guard let driver = meta.groups[group], driver.isFenced, !driver.hasLogDiverged else {
                 return
             }
             guard driver.replica.role == .leader else { break }
             do { try await meta.loop.sleep(for: Self.handOverPause) } catch { return }
         }
-        await meta.refetchState(of: group, because: "a majority holds another one at \(index)")
+        await meta.refetchState(of: group, because: "diverged at index \(index)")
     }
 
     private func unfence(_ driver: GroupDriver, on meta: isolated MetaNode) {
         guard driver.isFenced else { return }
         driver.isFenced = false
         self.fenced.withLock { _ = $0.remove(driver.group) }
-        self.logger.info("this replica answers again", ["group": "\(driver.group)"])
+        self.logger.info("replica no longer fenced", ["group": "\(driver.group)"])
         meta.setCandidacy(of: driver.group)
     }
 
-    /// The replica has a new state, which came with a snapshot and is what a majority has made.
-    /// Earlier findings don't count any more.
+    /// Clears the findings and the fence after a snapshot was installed.
     func restart(_ driver: GroupDriver, digest: UInt64, on meta: isolated MetaNode) {
         driver.beginAudit(digest: digest)
-        driver.isLogWrong = false
+        driver.hasLogDiverged = false
         self.unfence(driver, on: meta)
     }
 }

@@ -2,16 +2,15 @@ import Consensus
 import OrderedStorage
 import Primitives
 
-/// What waits for the next synced write of the log.
+/// The changes queued for the next synced write of the log.
 struct LogQueue {
     var writes: [(group: GroupID, write: LogWrite)] = []
-    /// A write is under way. Everything that is queued meanwhile shares the next one.
+    /// Whether a write is in flight. Everything queued meanwhile shares the next one.
     var isWriting = false
-    /// Rows of the log that end with the next synced write.
     var truncations: [(group: GroupID, through: LogAnchor)] = []
-    /// Changes of the rows of halted groups.
+    /// Metadata changes of halted groups.
     var rowChanges: [RowChange] = []
-    /// Bytes that were applied, and whose entries have ended since disk space was last reclaimed.
+    /// The bytes flushed since disk space was last reclaimed, an estimate of the truncated log.
     var reclaimableBytes = 0
     var isReclaiming = false
 
@@ -19,36 +18,36 @@ struct LogQueue {
         self.writes.isEmpty && self.truncations.isEmpty && self.rowChanges.isEmpty
     }
 
-    /// No write comes any more.
+    /// Fails the queued changes at shutdown.
     mutating func end() {
         for change in self.rowChanges { change.done.resume(returning: false) }
         self.rowChanges = []
     }
 }
 
-/// A change of the rows of a halted group.
+/// A change to a halted group's log metadata.
 struct RowChange {
     enum Kind: Sendable {
-        /// Log and state start again.
+        /// Empties the log and switches to the next state generation.
         case reset(RaftLogTables.Reset)
-        case refuseState
-        /// The next state replaces the current one, and the log stays.
+        case rejectState
+        /// Switches to the next state generation, keeping the log.
         case nextState
     }
 
     let group: GroupID
     let kind: Kind
-    /// Resumed with true after the synced write, and with false when the node stops before it.
+    /// Resumed with `true` after the sync, or `false` if the node stops first.
     let done: UnsafeContinuation<Bool, Never>
 
-    func add(to batch: inout WriteBatch, _ standing: inout RaftLogTables.Standing) {
+    func add(to batch: inout WriteBatch, _ metadata: inout RaftLogTables.Metadata) {
         switch self.kind {
         case .reset(let reset):
-            RaftLogTables.addReset(reset, of: self.group, &standing, to: &batch)
-        case .refuseState:
-            RaftLogTables.addRefusalOfState(of: self.group, &standing, to: &batch)
+            RaftLogTables.addReset(reset, of: self.group, &metadata, to: &batch)
+        case .rejectState:
+            RaftLogTables.addStateRejection(of: self.group, &metadata, to: &batch)
         case .nextState:
-            RaftLogTables.addNextState(of: self.group, &standing, to: &batch)
+            RaftLogTables.addNextState(of: self.group, &metadata, to: &batch)
         }
     }
 }

@@ -1,23 +1,23 @@
 import Consensus
 import Primitives
 
-/// The sizes of a log's entries, to decide where a log that is too long may be truncated. It needs
-/// eight bytes for each entry, and the number of entries is bounded.
+/// Tracks the sizes of a log's entries, to find where an oversized log can be truncated. It uses
+/// eight bytes per entry.
 package struct LogSizes: Sendable {
     /// The last truncated entry.
     private var before = LogIndex.zero
-    /// For each later entry, the bytes of the log up to its end.
+    /// The cumulative size of the log at the end of each later entry.
     private var ends: [UInt64] = []
     private var start: UInt64 = 0
 
     package init() {}
 
-    /// Appends entries. They replace those with the same indexes.
+    /// Appends entries, replacing any at the same or later indexes.
     package mutating func append(_ entries: [Entry]) {
         guard let first = entries.first else { return }
         let kept = first.index.rawValue - min(first.index.rawValue, self.before.rawValue + 1)
         if self.ends.isEmpty || kept > self.ends.count || first.index <= self.before {
-            // No earlier entry is known.
+            // The entries don't continue the known ones, so start over.
             self.before = LogIndex(first.index.rawValue - 1)
             self.ends = []
         } else {
@@ -28,7 +28,7 @@ package struct LogSizes: Sendable {
         }
     }
 
-    /// The entries up to `index` are truncated.
+    /// Forgets the entries through `index`.
     package mutating func truncate(through index: LogIndex) {
         guard index > self.before else { return }
         let count = min(Int(index.rawValue - self.before.rawValue), self.ends.count)
@@ -37,21 +37,21 @@ package struct LogSizes: Sendable {
         self.before = index
     }
 
-    /// Whether the log may keep the entries after `anchor` for a node that waits for a copy of the
-    /// state that ends there. It may while they need no more space than the copy, or than the log
-    /// keeps in any case. After that a new copy costs less, because only its changed files are
-    /// fetched again.
+    /// Returns whether to keep the entries after `anchor` for a node that waits for the snapshot
+    /// ending there. That pays while they are no larger than the snapshot, or than what the log
+    /// keeps anyway. Beyond that a new snapshot is cheaper, since only changed files are fetched
+    /// again.
     package func mayWait(
         forCopyOf copyBytes: UInt64, endingAt anchor: LogIndex, keptAnyway bytes: UInt64
     ) -> Bool {
         self.index(keeping: max(copyBytes, bytes)) <= anchor
     }
 
-    /// The last entry that may be truncated so that at least `bytes` of later entries stay, or all
-    /// there are. Zero when none may.
+    /// Returns the last entry that can be truncated while keeping at least `bytes`, or zero if none
+    /// can.
     package func index(keeping bytes: UInt64) -> LogIndex {
         guard let end = self.ends.last, end - self.start > bytes else { return .zero }
-        // How many of the ends, which ascend, are at or below the mark.
+        // Binary search for the number of entries that end at or before the mark.
         let mark = end - bytes
         var (low, high) = (0, self.ends.count)
         while low < high {

@@ -2,26 +2,25 @@ import Consensus
 import OrderedStorage
 import Primitives
 
-/// Everything that can be read of a group's rows, before any decision.
+/// Everything that could be read of a group's log at startup, from which its `finding` follows.
 struct LogSurvey: Sendable {
     enum Row: Sendable {
         case absent(hasEntries: Bool)
         case unreadable(String)
-        case read(RaftLogTables.Standing)
+        case read(RaftLogTables.Metadata)
     }
 
-    /// Consecutive entries after a known one.
+    /// Consecutive valid entries that follow a known anchor.
     struct Run: Sendable {
         /// The entry before the first of `entries`.
         var before: LogAnchor
-        /// The entries that are not applied.
+        /// The entries that have not been applied.
         var entries: [Entry] = []
-        /// The number of consecutive entries, with the applied ones.
+        /// The number of entries, including applied ones.
         var count = 0
-        /// The sizes of all these entries.
         var sizes = LogSizes()
         var end: LogAnchor
-        /// Why the run ends before the log does.
+        /// Why the run ends before the log does, if it does.
         var broken: LogBreak?
 
         init(from anchor: LogAnchor) {
@@ -31,17 +30,17 @@ struct LogSurvey: Sendable {
     }
 
     let row: Row
-    /// The last entry that the state has applied. Zero for a state that cannot be read.
+    /// The state's applied index, or zero if the state is unreadable.
     let applied: LogIndex
     let stateError: String?
-    /// The run from the beginning of the log.
+    /// The run from the start of the log.
     var first: Run
-    /// The run from the last applied entry, if `first` does not reach it. Nil unless that entry is
-    /// proven by the next one, or by the row as the log's last.
-    var behindApplied: Run?
-    /// There are entries after the one that the row names as the last.
+    /// The run from the applied entry, if `first` does not reach it. `nil` unless the next entry or
+    /// the metadata confirms that entry.
+    var afterApplied: Run?
+    /// Whether entries exist after the last one that the metadata records.
     var hasEntriesBeyondEnd = false
-    /// The store could not read all of its blocks. All good rows have to be moved to another store.
+    /// Whether the store has corrupt blocks, so that its valid rows must move to a new one.
     var isStoreCorrupt = false
 
     var finding: ReplicaFinding {
@@ -51,32 +50,32 @@ struct LogSurvey: Sendable {
                 ? .rowMissing : .new
         case .unreadable(let reason):
             return .rowUnreadable(reason)
-        case .read(let standing):
-            return self.finding(by: standing)
+        case .read(let metadata):
+            return self.finding(by: metadata)
         }
     }
 
-    private func finding(by standing: RaftLogTables.Standing) -> ReplicaFinding {
-        let end = standing.last
+    private func finding(by metadata: RaftLogTables.Metadata) -> ReplicaFinding {
+        let end = metadata.last
         if self.hasEntriesBeyondEnd || self.first.end.index == end.index && self.first.end != end {
             return .rowOlderThanLog(end: end.position)
         }
         if let error = self.stateError {
-            let isLogComplete = self.first.end == end && standing.truncated == .zero
+            let isLogComplete = self.first.end == end && metadata.truncated == .zero
             return .stateUnreadable(error, isLogComplete: isLogComplete)
         }
         if self.applied > end.index {
             return .rowOlderThanState(end: end.position, applied: self.applied)
         }
-        if self.applied < standing.truncated.index {
-            return .stateBehindLog(applied: self.applied, begins: standing.truncated.position)
+        if self.applied < metadata.truncated.index {
+            return .stateBehindLog(applied: self.applied, begins: metadata.truncated.position)
         }
-        guard let broken = self.first.broken else { return .whole }
+        guard let broken = self.first.broken else { return .intact }
         if self.first.end.index >= self.applied {
             return .entriesLost(
                 broken, held: self.first.end.position, end: end.position)
         }
-        guard let run = self.behindApplied else {
+        guard let run = self.afterApplied else {
             return .stateAheadOfLog(broken, applied: self.applied)
         }
         guard let second = run.broken else {
@@ -85,34 +84,33 @@ struct LogSurvey: Sendable {
         return .entriesLost(second, held: run.end.position, end: end.position)
     }
 
-    /// The run with which the replica continues.
-    var kept: Run { self.behindApplied ?? self.first }
+    /// The run that the replica keeps.
+    var kept: Run { self.afterApplied ?? self.first }
 }
 
 extension RaftLogTables {
-    /// Reads everything that can be read of a group's rows. Blocking.
+    /// Reads as much of a group's log as possible. Blocking.
     ///
-    /// - Throws: faults that are no sign of damage: a device that does not answer, or a store that
-    ///   is closed.
+    /// - Throws: `StoreError` for failures other than corruption, such as a device error.
     func survey(
         _ group: GroupID, applied: LogIndex, stateError: String?
     ) throws(StoreError) -> LogSurvey {
         let row = try self.row(of: group)
-        guard case .read(let standing) = row else {
+        guard case .read(let metadata) = row else {
             return LogSurvey(
                 row: row, applied: applied, stateError: stateError, first: .init(from: .zero))
         }
         let applied = stateError == nil ? applied : .zero
         var survey = LogSurvey(
             row: row, applied: applied, stateError: stateError,
-            first: .init(from: standing.truncated))
-        survey.hasEntriesBeyondEnd = try self.hasEntries(of: group, behind: standing.last.index)
+            first: .init(from: metadata.truncated))
+        survey.hasEntriesBeyondEnd = try self.hasEntries(of: group, after: metadata.last.index)
         let isFirstCorrupt = try self.read(
-            &survey.first, of: group, through: standing.last, applied: applied)
+            &survey.first, of: group, through: metadata.last, applied: applied)
         var isSecondCorrupt = false
-        if survey.first.end.index < applied, applied <= standing.last.index {
-            (survey.behindApplied, isSecondCorrupt) = try self.run(
-                fromApplied: applied, of: group, through: standing.last)
+        if survey.first.end.index < applied, applied <= metadata.last.index {
+            (survey.afterApplied, isSecondCorrupt) = try self.run(
+                fromApplied: applied, of: group, through: metadata.last)
         }
         survey.isStoreCorrupt = isFirstCorrupt || isSecondCorrupt
         return survey
@@ -120,30 +118,30 @@ extension RaftLogTables {
 
     private func row(of group: GroupID) throws(StoreError) -> LogSurvey.Row {
         do throws(Failure) {
-            if let standing = try self.standing(of: group) { return .read(standing) }
+            if let metadata = try self.metadata(of: group) { return .read(metadata) }
         } catch {
             switch error {
             case .damaged(_, let reason), .store(.corrupt(let reason)): return .unreadable(reason)
             case .store(let failure): throw failure
             }
         }
-        return .absent(hasEntries: try self.hasEntries(of: group, behind: .zero))
+        return .absent(hasEntries: try self.hasEntries(of: group, after: .zero))
     }
 
-    private func hasEntries(of group: GroupID, behind index: LogIndex) throws(StoreError) -> Bool {
+    private func hasEntries(of group: GroupID, after index: LogIndex) throws(StoreError) -> Bool {
         let range = KeyRange(
             start: Self.key(group, index.next), end: KeyRange(prefix: Self.key(group)).end)
         do throws(StoreError) {
             return try self.store.scan(Self.log, range).next() != nil
         } catch {
-            // Rows that cannot be read prove nothing.
+            // Unreadable rows prove nothing.
             guard case .corrupt = error else { throw error }
             return false
         }
     }
 
-    /// Extends a run to the end of the log, or to the first entry that is not good. Returns whether
-    /// the store was the reason to end.
+    /// Extends a run to the end of the log or the first invalid entry. Returns whether a corrupt
+    /// block ended it.
     private func read(
         _ run: inout LogSurvey.Run, of group: GroupID, through last: LogAnchor, applied: LogIndex
     ) throws(StoreError) -> Bool {
@@ -162,7 +160,7 @@ extension RaftLogTables {
                     return false
                 }
                 guard entry.follows(run.end) else {
-                    end(.strange)
+                    end(.chainMismatch)
                     return false
                 }
                 run.end = entry.anchor
@@ -184,7 +182,7 @@ extension RaftLogTables {
         return false
     }
 
-    /// The run that begins with the last applied entry. Nil when nothing proves that entry.
+    /// Returns the run that starts at the applied entry, or `nil` if nothing confirms that entry.
     private func run(
         fromApplied applied: LogIndex, of group: GroupID, through last: LogAnchor
     ) throws(StoreError) -> (LogSurvey.Run?, isStoreCorrupt: Bool) {

@@ -6,9 +6,9 @@ import Primitives
 import Telemetry
 import Wire
 
-/// The logs of all groups on their way to the disk and back.
+/// Writes and reads the Raft logs.
 extension MetaNode {
-    /// Writes one synced batch for all groups. What is queued meanwhile waits for the next one.
+    /// Writes one synced batch for all groups, unless a write is already in flight.
     func writeIfIdle() {
         guard !self.logQueue.isWriting, !self.logQueue.isEmpty else { return }
         var batch = WriteBatch()
@@ -19,7 +19,7 @@ extension MetaNode {
             taken += 1
             guard let driver = self.groups[group] else { continue }
             if !write.isEmpty {
-                RaftLogTables.add(write, of: group, &driver.standing, to: &batch)
+                RaftLogTables.add(write, of: group, &driver.metadata, to: &batch)
                 driver.logSizes.append(write.entries)
             }
             done.append((group, write.token, write.messages))
@@ -28,7 +28,7 @@ extension MetaNode {
         for (group, anchor) in self.logQueue.truncations {
             guard let driver = self.groups[group] else { continue }
             RaftLogTables.addTruncation(
-                through: anchor, of: group, &driver.standing, to: &batch)
+                through: anchor, of: group, &driver.metadata, to: &batch)
             driver.logSizes.truncate(through: anchor.index)
         }
         self.logQueue.truncations = []
@@ -36,7 +36,7 @@ extension MetaNode {
         self.logQueue.rowChanges = []
         for change in changes {
             guard let driver = self.groups[change.group] else { continue }
-            change.add(to: &batch, &driver.standing)
+            change.add(to: &batch, &driver.metadata)
         }
         let changed = changes.map(\.done)
         self.logQueue.isWriting = true
@@ -54,7 +54,7 @@ extension MetaNode {
                     return nil
                 } catch { return error }
             }
-            if let failure { await self.end(.unwritten("the Raft log", failure)) }
+            if let failure { await self.end(.writeFailed("the Raft log", failure)) }
             self.post(.written(finished))
         }
     }
@@ -62,7 +62,7 @@ extension MetaNode {
     func load(_ request: LoadRequest, _ driver: GroupDriver) {
         let tables = self.tables
         let group = driver.group
-        driver.loadsUnderWay += 1
+        driver.loadsInFlight += 1
         self.loop.spawn {
             do throws(RaftLogTables.Failure) {
                 let entries = try await self.environment.blocking(.metadata) {
@@ -75,7 +75,7 @@ extension MetaNode {
                     await self.stop(for: .damaged("group \(group): \(reason)"))
                 case .store(let failure):
                     self.logger.warning(
-                        "the log cannot be read", ["group": "\(group)", "reason": "\(failure)"])
+                        "cannot read the Raft log", ["group": "\(group)", "reason": "\(failure)"])
                     let failed = LoadedEntries(
                         peer: request.peer, from: request.from, outcome: .failed)
                     self.post(.loaded(group, failed))
@@ -86,7 +86,7 @@ extension MetaNode {
 
     // MARK: Recovery
 
-    /// Counts the replicas that are recovering, and reports when a log is whole again.
+    /// Updates the recovery gauge, and logs when a replica has recovered its lost entries.
     func noteRecovery(of driver: GroupDriver) {
         let isRecovering = driver.replica.isRecovering
         guard isRecovering != driver.wasRecovering else { return }
@@ -95,7 +95,7 @@ extension MetaNode {
         guard !isRecovering else { return }
         self.counters.logsRecovered.add()
         self.logger.info(
-            "the log is whole again",
+            "Raft log recovered",
             ["group": driver.group, "last": driver.replica.status.last.description])
     }
 

@@ -9,18 +9,17 @@ import Primitives
 import Telemetry
 import Wire
 
-/// A meta node's stores, opened and verified in the blocking pool.
+/// A meta node's stores, opened and verified at startup.
 struct OpenedMeta: Sendable {
     struct Group: Sendable {
         let state: GroupState
-        let standing: RaftLogTables.Standing
+        let metadata: RaftLogTables.Metadata
         let log: RestoredLog
         let applied: LogIndex
         /// The configuration at the applied index.
         let members: Configuration
-        /// What was found of the replica.
         let finding: ReplicaFinding
-        /// The log's store cannot read all of its blocks.
+        /// Whether the log's store has corrupt blocks.
         let isStoreCorrupt: Bool
         let logSizes: LogSizes
         /// See `AppliedPosition.digest`.
@@ -34,17 +33,17 @@ struct OpenedMeta: Sendable {
 }
 
 extension OpenedMeta.Group {
-    /// Opens the state that the group's row names, or an empty one, and verifies the log. Blocking.
+    /// Opens the group's current state, or an empty one, and verifies its log. Blocking.
     init(
         _ group: GroupID, _ tables: RaftLogTables, _ settings: MetaSettings,
         _ stores: any StoreFactory, _ files: any FileSystem
     ) throws(MetaError) {
         let row = try MetaError.of { () throws(RaftLogTables.Failure) in
-            try tables.standing(of: group)
+            try tables.metadata(of: group)
         }
         let generation = row?.stateGeneration ?? 0
-        // A replica that was removed is added again without a state. Its directory can contain only
-        // a state that was never installed.
+        // A re-added replica starts without a state. Its directory can only hold one that was never
+        // installed.
         if row?.isRemoved == true {
             try FoundState.clear(group, generation, settings, files)
         }
@@ -57,19 +56,19 @@ extension OpenedMeta.Group {
         guard restored.finding.verdict != .dead else {
             throw .damaged("group \(group): \(restored.finding)")
         }
-        if restored.standing.stateGeneration != generation {
-            // A snapshot that was not installed may have left a state there. It must go before a
-            // row names the directory.
-            try FoundState.clear(group, restored.standing.stateGeneration, settings, files)
+        if restored.metadata.stateGeneration != generation {
+            // An uninstalled snapshot may occupy the new generation's directory. Remove it before
+            // the metadata points there.
+            try FoundState.clear(group, restored.metadata.stateGeneration, settings, files)
         }
         do throws(StoreError) {
             if !restored.repairs.isEmpty { try tables.store.write(restored.repairs, .synced) }
         } catch { throw .store("group \(group): \(error)") }
-        var standing = restored.standing
-        // The first write of the replica records that it was added again.
-        standing.isRemoved = false
-        let (state, applied) = try found.going(
-            on: group, standing.stateGeneration, settings, stores, files)
+        var metadata = restored.metadata
+        // The replica's first write persists this.
+        metadata.isRemoved = false
+        let (state, applied) = try found.resolved(
+            on: group, metadata.stateGeneration, settings, stores, files)
         let members = try MetaError.of { () throws(RaftLogTables.Failure) in
             try state.configuration() ?? settings.firstConfiguration
         }
@@ -77,19 +76,19 @@ extension OpenedMeta.Group {
             try state.durablePosition()?.digest ?? 0
         }
         self.init(
-            state: state, standing: standing, log: restored.log, applied: applied,
+            state: state, metadata: metadata, log: restored.log, applied: applied,
             members: members, finding: restored.finding, isStoreCorrupt: restored.isStoreCorrupt,
             logSizes: restored.logSizes, digest: digest)
     }
 }
 
-/// A state as it was found in its directory.
+/// A state as found on disk at startup.
 private struct FoundState {
-    /// Nil when the store does not open.
+    /// `nil` if the store could not be opened.
     let state: GroupState?
-    /// The last entry that the state holds durably. Zero when that cannot be read.
+    /// The durable applied index, or zero if it is unreadable.
     let applied: LogIndex
-    /// Why the state cannot be read. Nil when it can.
+    /// Why the state is unreadable, if it is.
     let error: String?
 
     init(
@@ -119,10 +118,9 @@ private struct FoundState {
         }
     }
 
-    /// The state with which the group continues, and its last applied entry: this state, or an
-    /// empty one of a later generation. A state that cannot be read is moved aside, so that an
-    /// operator can examine it.
-    func going(
+    /// Returns the state to continue with and its applied index: this one, or an empty one of a
+    /// later generation. An unreadable state is moved to `damaged/` for inspection.
+    func resolved(
         on group: GroupID, _ generation: UInt64, _ settings: MetaSettings,
         _ stores: any StoreFactory, _ files: any FileSystem
     ) throws(MetaError) -> (GroupState, LogIndex) {
@@ -160,7 +158,7 @@ private struct FoundState {
 }
 
 extension GroupState {
-    /// Opens the state of this generation, or makes it. Blocking.
+    /// Opens or creates the state of a generation. Blocking.
     init(
         opening group: GroupID, _ generation: UInt64, _ settings: MetaSettings,
         _ stores: any StoreFactory, _ files: any FileSystem
@@ -177,11 +175,18 @@ extension GroupState {
         families: CatalogFamilies.all, isLogged: false, cacheBytes: MetaSettings.cacheBytes)
 }
 
-/// Why the meta role cannot start.
-package enum MetaError: Error, Equatable, Sendable {
-    /// The log or the state differs from what the disk had confirmed.
+/// An error that prevents a replica or the meta role from starting.
+package enum MetaError: Error, Equatable, Sendable, CustomStringConvertible {
+    /// The log or state does not match what the disk had acknowledged.
     case damaged(String)
     case store(String)
+
+    package var description: String {
+        switch self {
+        case .damaged(let reason): "damaged metadata: \(reason)"
+        case .store(let reason): reason
+        }
+    }
 
     fileprivate static func of<Value>(
         _ body: () throws(RaftLogTables.Failure) -> Value
@@ -204,42 +209,39 @@ extension OpenedMeta {
             files: files, directory: settings.directory, bytes: settings.disk.ballastBytes)
         do throws(FileError) {
             try files.makeDirectoryDurably(settings.directory)
-            // This comes first, because opening the stores needs room.
+            // Do this first, because opening the stores needs free space.
             self.disk = try DiskSpaceRule(settings.disk, self.ballast)
         } catch { throw .store("\(error)") }
         let directory = RaftLogDirectory(settings.directory, stores, files)
         let tables = try directory.open()
-        // Everything that is read from now on counts as durable, and is acknowledged as such. But
-        // after a process died between a write and its sync, the data may be only in the system's
-        // memory. After a failed sync the disk may never get it, because the pages count as clean
-        // (Rebello et al., ATC '20). RocksDB writes the content of its log into tables and syncs
-        // them as new files. This flush makes sure of the rest.
+        // Everything read from here on is treated as durable. But after a crash between a write and
+        // its sync, the data may be only in the page cache, and after a failed sync it may never be
+        // written (Rebello et al., ATC '20). RocksDB's recovery rewrites its log into new, synced
+        // tables; this flush covers the rest.
         do throws(StoreError) { try tables.store.flush() } catch { throw .store("raft: \(error)") }
-        let standings = try MetaError.of { () throws(RaftLogTables.Failure) in
-            try tables.standings()
+        let allMetadata = try MetaError.of { () throws(RaftLogTables.Failure) in
+            try tables.allMetadata()
         }
-        // Replicas that were added while the node ran have rows, and removed ones keep theirs. A
-        // node that voted from the beginning also has replicas without rows. A node that joined
-        // later learns from group 0's table which replicas it should have.
+        // Replicas that were added or removed have metadata rows. A founding voter also has
+        // replicas without one. A node that joined later learns its replicas from group 0.
         let first = settings.firstConfiguration == .unknown ? [] : settings.groups
-        let groups = try Set(first).union(standings.keys)
-            .filter { standings[$0]?.isRemoved != true }.sorted()
+        let groups = try Set(first).union(allMetadata.keys)
+            .filter { allMetadata[$0]?.isRemoved != true }.sorted()
             .map { group throws(MetaError) in
                 try Group(group, tables, settings, stores, files)
             }
         if groups.contains(where: \.isStoreCorrupt) {
-            (self.tables, self.groups) = try directory.moveWhatIsGood(
-                of: groups, standings, from: tables)
+            (self.tables, self.groups) = try directory.salvage(
+                of: groups, allMetadata, from: tables)
         } else {
             (self.tables, self.groups) = (tables, groups)
         }
-        try Self.removeRemains(besides: self.groups.map(\.state), settings, files)
+        try Self.removeLeftovers(besides: self.groups.map(\.state), settings, files)
     }
 
-    /// Removes what earlier exchanges of states left: states that no row names, copies for other
-    /// nodes, and files that were fetched for a generation that is not the next one. The next fetch
-    /// continues with the files for the next generation.
-    private static func removeRemains(
+    /// Removes obsolete states, outgoing snapshots and stale incoming ones. An incoming snapshot
+    /// for the next generation is kept, so that its transfer can resume.
+    private static func removeLeftovers(
         besides states: [GroupState], _ settings: MetaSettings, _ files: any FileSystem
     ) throws(MetaError) {
         let named = Set(states.map { GroupState.name(of: $0.group, $0.generation) })
@@ -256,13 +258,13 @@ extension OpenedMeta {
         } catch { throw .store("\(error)") }
     }
 
-    /// Reports replicas whose disk did not return what it had stored.
+    /// Logs and counts the replicas that were found damaged.
     func reportDamage(to counters: MetaCounters, _ logger: Logger) {
-        for group in self.groups where !group.finding.isOrdinary {
-            counters.damagesFound.add()
+        for group in self.groups where !group.finding.isHealthy {
+            counters.damagedReplicas.add()
             logger.warning(
-                "the disk did not give back what it held",
-                ["group": group.state.group, "found": "\(group.finding)"])
+                "found a damaged replica at startup",
+                ["group": group.state.group, "reason": "\(group.finding)"])
         }
     }
 
@@ -270,7 +272,7 @@ extension OpenedMeta {
         _ directory: String, _ options: StoreOptions, _ stores: any StoreFactory,
         _ files: any FileSystem
     ) throws(MetaError) -> any OrderedStore {
-        // After a power cut a store would lose even synced data if its directory were gone.
+        // Without a durable directory entry, a power failure would lose even synced data.
         do throws(FileError) { try files.makeDirectoryDurably(directory) } catch {
             throw .store("\(error)")
         }
@@ -286,7 +288,7 @@ extension OpenedMeta {
 }
 
 extension GroupState {
-    /// The configuration at the applied index. Nil while it is the first one. Blocking.
+    /// Returns the configuration at the applied index, or `nil` if it never changed. Blocking.
     func configuration() throws(RaftLogTables.Failure) -> Configuration? {
         let row: [UInt8]?
         do throws(StoreError) { row = try CatalogView(self.store).configuration() } catch {
@@ -298,12 +300,12 @@ extension GroupState {
         }
     }
 
-    /// The last entry that the state holds durably. Blocking.
+    /// Returns the durable applied index. Blocking.
     func durablyApplied() throws(RaftLogTables.Failure) -> LogIndex {
         try self.durablePosition()?.index ?? .zero
     }
 
-    /// The applied position that the state holds durably. Blocking.
+    /// Returns the durable applied position. Blocking.
     func durablePosition() throws(RaftLogTables.Failure) -> AppliedPosition? {
         let row: [UInt8]?
         do throws(StoreError) {
@@ -315,19 +317,18 @@ extension GroupState {
         }
     }
 
-    /// Makes the state durable. Returns the last entry that the log may drop: the state holds it
-    /// durably and, within the bounds, no other replica needs it. Nil when the log has to keep all.
-    /// Blocking.
+    /// Flushes the state. Returns the last entry that the log may drop within `bounds`, or `nil` if
+    /// there is none. Blocking.
     ///
-    /// - Parameter applied: the last entry that the replica knows to be applied. The state may be
-    ///   further, by entries that the pool has just applied, and the replica still needs those.
+    /// - Parameter applied: The applied index that the replica knows of. The state may be further
+    ///   ahead, but the replica still needs those entries.
     func makeDurable(
         applied: LogIndex, _ bounds: TruncationBounds, _ tables: RaftLogTables
     ) -> Result<LogAnchor?, RaftLogTables.Failure> {
         do throws(RaftLogTables.Failure) {
             do throws(StoreError) { try self.store.flush() } catch { throw .store(error) }
             let durable = try self.durablyApplied()
-            let last = bounds.lastNeedless(durable: min(durable, applied))
+            let last = bounds.lastTruncatable(durable: min(durable, applied))
             guard last > .zero else { return .success(nil) }
             return .success(try tables.anchor(of: last, in: self.group))
         } catch {

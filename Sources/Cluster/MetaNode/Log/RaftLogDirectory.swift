@@ -3,13 +3,11 @@ import IORuntime
 import OrderedStorage
 import Primitives
 
-/// The directory of the logs' store, and its replacement when the store has bad blocks.
+/// Opens the Raft log's store, and replaces it if it has corrupt blocks.
 ///
-/// Such a store can still read its other blocks, but it fails permanently as soon as it moves a bad
-/// block to another file. So all good rows are written into a new store, which then gets the name
-/// of the old one. `raft.new` is complete and synced before `raft` is moved to `damaged/`. After a
-/// crash there is either `raft`, and the replacement starts again, or only `raft.new`, and the
-/// replacement is finished.
+/// Such a store can read its other blocks, but fails permanently when compaction reaches a bad one.
+/// So the valid rows are copied to `raft.new`, which is synced before `raft` moves to `damaged/`.
+/// After a crash, the replacement restarts if `raft` still exists, and is completed otherwise.
 struct RaftLogDirectory {
     private let directory: String
     private let stores: any StoreFactory
@@ -29,7 +27,7 @@ struct RaftLogDirectory {
         do throws(FileError) {
             if try self.files.status(self.newPath) != nil {
                 if try self.files.status(self.path) == nil {
-                    try self.takeName()
+                    try self.renameIntoPlace()
                 } else {
                     try self.files.removeTree(self.newPath)
                 }
@@ -39,10 +37,9 @@ struct RaftLogDirectory {
             store: try OpenedMeta.open(self.path, RaftLogTables.options, self.stores, self.files))
     }
 
-    /// Writes the good rows of all groups into a new store, and replaces the one with bad blocks.
-    /// Blocking.
-    func moveWhatIsGood(
-        of groups: [OpenedMeta.Group], _ standings: [GroupID: RaftLogTables.Standing],
+    /// Copies the valid rows of all groups into a new store, which replaces the old. Blocking.
+    func salvage(
+        of groups: [OpenedMeta.Group], _ allMetadata: [GroupID: RaftLogTables.Metadata],
         from tables: RaftLogTables
     ) throws(MetaError) -> (RaftLogTables, [OpenedMeta.Group]) {
         do throws(FileError) { try self.files.removeTree(self.newPath) } catch {
@@ -55,8 +52,8 @@ struct RaftLogDirectory {
         do throws(StoreError) {
             for group in groups { moved.append(try new.move(group)) }
             var batch = WriteBatch()
-            for (group, standing) in standings.sorted(by: { $0.key < $1.key })
-            where standing.isRemoved { RaftLogTables.put(standing, of: group, to: &batch) }
+            for (group, metadata) in allMetadata.sorted(by: { $0.key < $1.key })
+            where metadata.isRemoved { RaftLogTables.put(metadata, of: group, to: &batch) }
             if !batch.isEmpty { try new.store.write(batch, .synced) }
         } catch { throw .store("\(self.newPath): \(error)") }
         new.store.close()
@@ -67,27 +64,27 @@ struct RaftLogDirectory {
             try self.files.removeTree(aside + "/raft")
             try self.files.rename(self.path, to: aside + "/raft")
             try self.files.syncDirectory(aside)
-            try self.takeName()
+            try self.renameIntoPlace()
         } catch { throw .store("\(error)") }
         return (try self.open(), moved)
     }
 
-    private func takeName() throws(FileError) {
+    private func renameIntoPlace() throws(FileError) {
         try self.files.rename(self.newPath, to: self.path)
         try self.files.syncDirectory(self.directory)
     }
 }
 
 extension RaftLogTables {
-    /// The bytes of one write while entries are moved.
+    /// The batch size for copying entries.
     private static let movedBytes = 1 << 20
 
-    /// Writes a group's row and its entries after the last applied one, synced. Blocking.
+    /// Durably writes a group's metadata and its unapplied entries. Blocking.
     fileprivate func move(_ group: OpenedMeta.Group) throws(StoreError) -> OpenedMeta.Group {
         let log = RestoredLog(
             truncated: group.log.before, before: group.log.before, entries: group.log.entries)
-        var standing = group.standing
-        standing.truncated = log.truncated
+        var metadata = group.metadata
+        metadata.truncated = log.truncated
         var batch = WriteBatch()
         for entry in log.entries {
             Self.put(entry, of: group.state.group, to: &batch)
@@ -95,12 +92,12 @@ extension RaftLogTables {
             try self.store.write(batch, .synced)
             batch = WriteBatch()
         }
-        Self.put(standing, of: group.state.group, to: &batch)
+        Self.put(metadata, of: group.state.group, to: &batch)
         try self.store.write(batch, .synced)
         var logSizes = LogSizes()
         logSizes.append(log.entries)
         return OpenedMeta.Group(
-            state: group.state, standing: standing, log: log, applied: group.applied,
+            state: group.state, metadata: metadata, log: log, applied: group.applied,
             members: group.members, finding: group.finding, isStoreCorrupt: false,
             logSizes: logSizes, digest: group.digest)
     }

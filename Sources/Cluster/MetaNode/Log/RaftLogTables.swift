@@ -6,18 +6,17 @@ import Primitives
 import Telemetry
 import Wire
 
-/// The logs of all groups of a node, as rows of one store (`raft/`), so that one synced batch
-/// serves every group.
+/// The Raft logs of all groups of a node. They share one store, `raft/`, so that one sync serves
+/// every group.
 ///
-/// | family | key                                   | value                                   |
-/// |--------|---------------------------------------|-----------------------------------------|
-/// | `log`  | group, index (both big-endian)        | version 1, entry                        |
-/// | `hard` | group (big-endian)                    | version 1, term, vote, commit, remembered end, truncated anchor, last anchor, state generation, removed, state refused, CRC-32C |
-/// | `node` | -                                     | reserved; nothing is written here       |
+/// | family | key (big-endian) | value                          |
+/// |--------|------------------|--------------------------------|
+/// | `log`  | group, index     | version 1, entry               |
+/// | `hard` | group            | version 1, `Metadata`, CRC-32C |
+/// | `node` | -                | reserved                       |
 ///
-/// A group's row is in every write that changes its log, and names the log's last entry: a log that
-/// ends elsewhere has lost what its disk had confirmed, or the row has. `ReplicaFinding` says what
-/// becomes of the replica then.
+/// Every write to a log also writes its metadata, which records the last entry. If the two
+/// disagree, the disk has lost acknowledged data. See `ReplicaFinding`.
 package struct RaftLogTables: Sendable {
     package static let log = Family(index: 0, name: "log")
     package static let hard = Family(index: 1, name: "hard")
@@ -29,29 +28,29 @@ package struct RaftLogTables: Sendable {
 
     package init(store: any OrderedStore) { self.store = store }
 
-    /// A group's row: everything but its entries.
-    package struct Standing: Equatable, Sendable {
+    /// A group's persistent Raft state apart from its entries.
+    package struct Metadata: Equatable, Sendable {
         package var hardState: HardState
         package var truncated: LogAnchor
-        /// The last entry. Without any, the truncated one.
+        /// The last entry, or `truncated` if the log is empty.
         package var last: LogAnchor
-        /// Which of the directories `state/<group>-<generation>/` has the group's state. The write
-        /// that installs a snapshot increases it, and makes the log begin after the snapshot.
+        /// Selects the group's state directory, `state/<group>-<generation>/`. Installing a
+        /// snapshot increments it.
         package var stateGeneration: UInt64
-        /// The group's replica was removed from this node, with its log and state. Term and vote
-        /// stay forever, so that the replica cannot vote twice if it is added again.
+        /// Whether the replica was removed from this node. Term and vote are kept forever, so that
+        /// it cannot vote twice if it is added again.
         package var isRemoved: Bool
-        /// The state is wrong. It is neither read nor changed, and another one is fetched.
-        package var isStateRefused = false
+        /// Whether the state has diverged. It is not used until a snapshot replaces it.
+        package var isStateRejected = false
 
-        package static let initial = Standing(
+        package static let initial = Metadata(
             hardState: .initial, truncated: .zero, last: .zero, stateGeneration: 0,
             isRemoved: false)
     }
 
     package enum Failure: Error, Equatable {
         case store(StoreError)
-        /// A row differs from what was written. The text says how.
+        /// A row is missing or corrupt.
         case damaged(group: GroupID, String)
     }
 
@@ -59,36 +58,36 @@ package struct RaftLogTables: Sendable {
 
     /// Adds a replica's write to a batch that will be synced.
     package static func add(
-        _ write: LogWrite, of group: GroupID, _ standing: inout Standing, to batch: inout WriteBatch
+        _ write: LogWrite, of group: GroupID, _ metadata: inout Metadata, to batch: inout WriteBatch
     ) {
         if let last = write.entries.last {
             for entry in write.entries {
                 Self.put(entry, of: group, to: &batch)
             }
-            // Deletes the rest of a conflicting suffix that was longer than the new entries.
+            // Delete what remains of a conflicting suffix beyond the new entries.
             var stale = last.index.next
-            while stale <= standing.last.index {
+            while stale <= metadata.last.index {
                 batch.delete(Self.log, Self.key(group, stale))
                 stale = stale.next
             }
-            standing.last = last.anchor
+            metadata.last = last.anchor
         }
-        if let hardState = write.hardState { standing.hardState = hardState }
-        Self.put(standing, of: group, to: &batch)
+        if let hardState = write.hardState { metadata.hardState = hardState }
+        Self.put(metadata, of: group, to: &batch)
     }
 
     /// Adds the truncation of all entries through `anchor` to a batch.
     package static func addTruncation(
-        through anchor: LogAnchor, of group: GroupID, _ standing: inout Standing,
+        through anchor: LogAnchor, of group: GroupID, _ metadata: inout Metadata,
         to batch: inout WriteBatch
     ) {
-        guard anchor.index > standing.truncated.index else { return }
+        guard anchor.index > metadata.truncated.index else { return }
         let range = KeyRange(
-            start: Self.key(group, standing.truncated.index.next),
+            start: Self.key(group, metadata.truncated.index.next),
             end: Self.key(group, anchor.index.next))
         batch.delete(Self.log, in: range)
-        standing.truncated = anchor
-        Self.put(standing, of: group, to: &batch)
+        metadata.truncated = anchor
+        Self.put(metadata, of: group, to: &batch)
     }
 
     static func put(_ entry: Entry, of group: GroupID, to batch: inout WriteBatch) {
@@ -99,37 +98,37 @@ package struct RaftLogTables: Sendable {
     }
 
     package static func put(
-        _ standing: Standing, of group: GroupID, to batch: inout WriteBatch
+        _ metadata: Metadata, of group: GroupID, to batch: inout WriteBatch
     ) {
         var writer = ByteWriter(capacity: 80)
         writer.write(UInt8(1))
-        writer.write(standing.hardState.term.rawValue)
-        writer.writeOptional(standing.hardState.vote) { $0.write($1.rawValue) }
-        writer.write(standing.hardState.commit.rawValue)
-        writer.writeOptional(standing.hardState.remembered) { $0.write($1) }
-        writer.write(standing.truncated)
-        writer.write(standing.last)
-        writer.write(standing.stateGeneration)
-        writer.write(standing.isRemoved)
-        writer.write(standing.isStateRefused)
+        writer.write(metadata.hardState.term.rawValue)
+        writer.writeOptional(metadata.hardState.vote) { $0.write($1.rawValue) }
+        writer.write(metadata.hardState.commit.rawValue)
+        writer.writeOptional(metadata.hardState.recoveryTarget) { $0.write($1) }
+        writer.write(metadata.truncated)
+        writer.write(metadata.last)
+        writer.write(metadata.stateGeneration)
+        writer.write(metadata.isRemoved)
+        writer.write(metadata.isStateRejected)
         writer.write(CRC32C.of(writer.bytes))
         batch.put(Self.hard, Self.key(group), writer.bytes)
     }
 
     // MARK: Reading
 
-    /// Answers a request of the replica from one view of the store. Blocking.
+    /// Reads the entries that a replica requested. Blocking.
     ///
-    /// - Throws: `.damaged` when entries that were never truncated are missing or unreadable.
+    /// - Throws: `Failure.damaged` if untruncated entries are missing or corrupt.
     package func load(
         _ request: LoadRequest, of group: GroupID
     ) throws(Failure) -> LoadedEntries {
-        invariant(request.from <= request.through, "a load asks for one entry at least")
+        invariant(request.from <= request.through, "a load requests at least one entry")
         func answer(_ outcome: LoadedEntries.Outcome) -> LoadedEntries {
             LoadedEntries(peer: request.peer, from: request.from, outcome: outcome)
         }
         let view = self.store.snapshot()
-        let truncated = try self.standing(of: group, in: view)?.truncated ?? .zero
+        let truncated = try self.metadata(of: group, in: view)?.truncated ?? .zero
         guard request.from > truncated.index else { return answer(.truncated) }
         let anchorIndex = LogIndex(request.from.rawValue - 1)
         let start = anchorIndex > truncated.index ? anchorIndex : request.from
@@ -151,12 +150,12 @@ package struct RaftLogTables: Sendable {
         }
         guard entries.first?.index == request.from, previous.index == anchorIndex else {
             throw .damaged(
-                group: group, "entries behind \(anchorIndex) are gone; none were truncated there")
+                group: group, "entries after \(anchorIndex) are missing but were never truncated")
         }
         return answer(.entries(previous: previous, entries))
     }
 
-    /// The anchor of a stored entry. Blocking.
+    /// Returns the anchor of a stored entry, or `nil` if it is absent. Blocking.
     package func anchor(of index: LogIndex, in group: GroupID) throws(Failure) -> LogAnchor? {
         let value: [UInt8]?
         do throws(StoreError) {
@@ -196,25 +195,25 @@ package struct RaftLogTables: Sendable {
         return entry
     }
 
-    /// The group's row. Nil when it has none. Blocking.
-    package func standing(of group: GroupID) throws(Failure) -> Standing? {
-        try self.standing(of: group, in: self.store)
+    /// Returns a group's metadata, or `nil` if it has none. Blocking.
+    package func metadata(of group: GroupID) throws(Failure) -> Metadata? {
+        try self.metadata(of: group, in: self.store)
     }
 
-    private func standing(
+    private func metadata(
         of group: GroupID, in reader: any OrderedReader
-    ) throws(Failure) -> Standing? {
+    ) throws(Failure) -> Metadata? {
         let value: [UInt8]?
         do throws(StoreError) { value = try reader.get(Self.hard, Self.key(group)) } catch {
             throw .store(error)
         }
         guard let value else { return nil }
-        do throws(FormatError) { return try Self.standing(from: value) } catch {
+        do throws(FormatError) { return try Self.metadata(from: value) } catch {
             throw .damaged(group: group, "term and vote cannot be read: \(error)")
         }
     }
 
-    static func standing(from value: [UInt8]) throws(FormatError) -> Standing {
+    static func metadata(from value: [UInt8]) throws(FormatError) -> Metadata {
         var reader = ByteReader(value)
         let version: UInt8 = try reader.read()
         guard version == 1 else { throw .unknownVersion(Int(version)) }
@@ -223,24 +222,25 @@ package struct RaftLogTables: Sendable {
             NodeID(try reader.read())
         }
         let commit = LogIndex(try reader.read())
-        let remembered = try reader.readOptional { reader throws(FormatError) in
+        let recoveryTarget = try reader.readOptional { reader throws(FormatError) in
             try reader.readLogPosition()
         }
         let truncated = try reader.readLogAnchor()
         let last = try reader.readLogAnchor()
         let generation: UInt64 = try reader.read()
         let isRemoved = try reader.readBool(field: "removed")
-        let isStateRefused = try reader.readBool(field: "state refused")
+        let isStateRejected = try reader.readBool(field: "state refused")
         let computed = CRC32C.of(value[..<reader.offset])
         let recorded: UInt32 = try reader.read()
         guard recorded == computed else {
             throw .checksumMismatch(recorded: recorded, computed: computed)
         }
         try reader.finish()
-        return Standing(
-            hardState: HardState(term: term, vote: vote, commit: commit, remembered: remembered),
+        return Metadata(
+            hardState: HardState(
+                term: term, vote: vote, commit: commit, recoveryTarget: recoveryTarget),
             truncated: truncated, last: last, stateGeneration: generation, isRemoved: isRemoved,
-            isStateRefused: isStateRefused)
+            isStateRejected: isStateRejected)
     }
 
     package static func key(_ group: GroupID) -> [UInt8] {
@@ -254,6 +254,15 @@ package struct RaftLogTables: Sendable {
         writer.writeBigEndian(group.rawValue)
         writer.writeBigEndian(index.rawValue)
         return writer.bytes
+    }
+}
+
+extension RaftLogTables.Failure: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .store(let error): "\(error)"
+        case .damaged(let group, let reason): "group \(group): \(reason)"
+        }
     }
 }
 

@@ -1,42 +1,37 @@
 import Consensus
 import Primitives
 
-/// What a start finds of a replica on its disk, and how the replica continues. Each kind of damage
-/// has an answer of its own, because no single answer (to crash, to truncate or to forget) is right
-/// for all of them (Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage", FAST
-/// '18).
+/// The condition of a replica at startup. Each kind of damage has its own remedy, because no single
+/// one (crash, truncate or reset) is safe for all (Alagappan et al., "Protocol-Aware Recovery for
+/// Consensus-Based Storage", FAST '18).
 ///
-/// | found                                              | result                                  |
-/// |----------------------------------------------------|-----------------------------------------|
-/// | no row, no entries, no state                       | a replica that starts for the first time|
-/// | the log as it was written                          | sound                                   |
-/// | bad entries, all of them applied                   | sound; the log begins after them        |
-/// | bad or missing entries that are not applied        | recovers after the good entries         |
-/// | the state ends where the log has no good entry     | starts again, from the leader           |
-/// | the state ends before the log begins               | starts again, from the leader           |
-/// | no readable state, a log whole since its first entry | the state is made again from the log  |
-/// | the state cannot be read                           | starts again, from the leader           |
-/// | the row of term and vote missing or unreadable     | dead                                    |
-/// | the row older than the log or than the state       | dead                                    |
+/// | found                                         | result                               |
+/// |-----------------------------------------------|--------------------------------------|
+/// | no metadata, entries or state                 | a new replica                        |
+/// | an intact log                                 | healthy                              |
+/// | bad entries, all applied                      | healthy; the log starts after them   |
+/// | bad or missing unapplied entries              | recovers after the valid ones        |
+/// | no valid entry where the state ends           | rebuilt from the leader              |
+/// | the state ends before the log starts          | rebuilt from the leader              |
+/// | unreadable state, log complete from index 1   | the state is rebuilt from the log    |
+/// | unreadable state otherwise                    | rebuilt from the leader              |
+/// | term and vote missing or unreadable           | dead                                 |
+/// | term and vote older than the log or the state | dead                                 |
 ///
-/// If `raft/` does not open, the result is the last one too, for all groups of the node. Every
-/// change of the log also writes the row, in the same atomic batch, and the row names the log's
-/// end. So if the two don't match, one of them is old.
+/// If `raft/` cannot be opened, all of the node's replicas are dead. Every change to the log writes
+/// the metadata in the same batch, so a mismatch means that one of them is stale.
 ///
-/// **What no start finds**: a log that has lost whole writes at its end. Its row and entries are
-/// then as an earlier write left them, like after a crash before the lost writes. The state proves
-/// the loss only if it was made durable after them. It has no trace of entries that were
-/// acknowledged later, at most `MetaLogSettings.flushBytes` and those that are not applied. Another
-/// witness would have to be durable before every acknowledgement. That needs a second sync for each
-/// write, on the very device that is in doubt. A witness that is not synced survives the end of a
-/// process, when the log is whole in any case, but not a power cut. So the other nodes are the
-/// witness: a leader counts on the entries that this replica has acknowledged, and its first
-/// heartbeat names them (`ReplicaError.entriesLost`). Until then the lost entries have one copy
-/// fewer than was acknowledged, and this replica may vote for a candidate that lacks them. A leader
-/// of a later term is no witness: it only sends the entries again.
+/// **One loss is undetectable at startup**: whole writes missing from the end of the log, which
+/// looks like a crash before them. The state reveals it only if it was flushed later, so up to
+/// `MetaLogSettings.flushBytes` plus the unapplied entries are at risk. A local witness would need
+/// a second sync per write, on the very device in doubt; an unsynced one would not survive a power
+/// failure. So the leader is the witness: its first heartbeat refers to the entries that this
+/// replica acknowledged (`ReplicaError.entriesLost`). Until then those entries have one copy fewer,
+/// and this replica may vote for a candidate that lacks them. A leader of a later term notices
+/// nothing and simply resends them.
 package enum ReplicaFinding: Equatable, Sendable {
     case new
-    case whole
+    case intact
     case historyLost(LogBreak, applied: LogIndex)
     case entriesLost(LogBreak, held: LogPosition, end: LogPosition)
     case stateAheadOfLog(LogBreak, applied: LogIndex)
@@ -48,16 +43,16 @@ package enum ReplicaFinding: Equatable, Sendable {
     case rowOlderThanState(end: LogPosition, applied: LogIndex)
 }
 
-/// Where the good entries of a log end too early, and why.
+/// Where and why a log's valid entries end early.
 package struct LogBreak: Equatable, Sendable, CustomStringConvertible {
     package enum Cause: Equatable, Sendable {
         case missing
         case unreadable(String)
-        /// It does not continue the chain of the entries before it.
-        case strange
+        /// The entry's chain hash does not continue its predecessor's.
+        case chainMismatch
     }
 
-    /// The first index without a good entry.
+    /// The first index without a valid entry.
     package let index: LogIndex
     package let cause: Cause
 
@@ -70,32 +65,31 @@ package struct LogBreak: Equatable, Sendable, CustomStringConvertible {
         switch self.cause {
         case .missing: "entry \(self.index) is missing"
         case .unreadable(let reason): "entry \(self.index) cannot be read: \(reason)"
-        case .strange: "entry \(self.index) does not continue the log"
+        case .chainMismatch: "entry \(self.index) does not continue the log"
         }
     }
 }
 
-/// How a replica continues.
+/// How a replica continues after startup.
 package enum ReplicaVerdict: Equatable, Sendable {
-    /// It holds everything that it ever acknowledged.
-    case sound
-    /// It keeps the good entries, remembers where its log ended, and catches up (`RaftReplica`).
+    /// It has everything that it acknowledged.
+    case healthy
+    /// It keeps its valid entries, remembers where its log ended, and catches up.
     case recovering
-    /// It drops log and state, remembers where its log ended, and gets both from the leader: as
-    /// entries if the leader has them all, otherwise by a snapshot.
-    case beginsAnew
-    /// It may have forgotten a vote, and no node knows which. It must not take part again (Raft
-    /// thesis §3.8).
+    /// It discards its log and state, remembers where its log ended, and gets the leader's entries
+    /// or a snapshot.
+    case rebuilding
+    /// It may have forgotten a vote, and must never rejoin (Raft thesis §3.8).
     case dead
 }
 
 extension ReplicaFinding {
     package var verdict: ReplicaVerdict {
         switch self {
-        case .new, .whole, .historyLost, .stateUnreadable(_, isLogComplete: true): .sound
+        case .new, .intact, .historyLost, .stateUnreadable(_, isLogComplete: true): .healthy
         case .entriesLost: .recovering
         case .stateAheadOfLog, .stateBehindLog, .stateUnreadable(_, isLogComplete: false):
-            .beginsAnew
+            .rebuilding
         case .rowMissing, .rowUnreadable, .rowOlderThanLog, .rowOlderThanState: .dead
         }
     }
@@ -103,36 +97,36 @@ extension ReplicaFinding {
 
 extension ReplicaFinding {
     /// Whether there is nothing to report.
-    package var isOrdinary: Bool { self == .new || self == .whole }
+    package var isHealthy: Bool { self == .new || self == .intact }
 }
 
 extension ReplicaFinding: CustomStringConvertible {
-    /// What was found and what happens now, for the operator.
+    /// The damage and its consequence, for the operator.
     package var description: String {
         switch self {
-        case .new: "nothing is here yet"
-        case .whole: "the log is whole"
+        case .new: "the replica is new"
+        case .intact: "the log is intact"
         case .historyLost(let cause, let applied):
-            "\(cause); it was applied long ago, so nothing is lost: the log now begins behind "
+            "\(cause); it was already applied, so nothing is lost: the log now starts after "
                 + "entry \(applied)"
         case .entriesLost(let cause, let held, let end):
-            "\(cause); entries are good through \(held) and had reached \(end): the leader sends "
-                + "the rest again, and until then this replica does not lead, and votes only for "
-                + "who holds as much"
+            "\(cause); the log is valid through \(held) but ended at \(end): until the leader has "
+                + "resent the rest, this replica will not lead, and will vote only for candidates "
+                + "whose log reaches that far"
         case .stateAheadOfLog(let cause, let applied):
-            "\(cause), and the state, which ends at entry \(applied), cannot be joined to the log "
-                + "behind it: this replica begins anew from the leader's"
+            "\(cause), and the log does not continue from the state's last entry \(applied): "
+                + "rebuilding the replica from the leader"
         case .stateBehindLog(let applied, let begins):
-            "the state ends at entry \(applied), but the log begins only behind \(begins): this "
-                + "replica begins anew from the leader's"
+            "the state ends at entry \(applied), but the log starts after \(begins): "
+                + "rebuilding the replica from the leader"
         case .stateUnreadable(let reason, isLogComplete: true):
-            "the state cannot be read (\(reason)): it is made again from the log, which is whole"
+            "the state cannot be read (\(reason)): rebuilding it from the complete log"
         case .stateUnreadable(let reason, isLogComplete: false):
-            "the state cannot be read (\(reason)): this replica begins anew from the leader's"
-        case .rowMissing: "term and vote are gone, though there are entries or a state"
+            "the state cannot be read (\(reason)): rebuilding the replica from the leader"
+        case .rowMissing: "term and vote are missing, although entries or a state exist"
         case .rowUnreadable(let reason): "term and vote cannot be read: \(reason)"
         case .rowOlderThanLog(let end):
-            "term and vote are older than the log, which goes on behind \(end)"
+            "term and vote are older than the log, which continues after \(end)"
         case .rowOlderThanState(let end, let applied):
             "term and vote are older than the state: the log ends at \(end), and entry \(applied) "
                 + "has been applied"

@@ -1,17 +1,17 @@
 import Consensus
 import Primitives
 
-/// The bounds for the truncation of a log.
+/// The limits on truncating a log.
 package struct TruncationBounds: Sendable {
     /// The last entry that every voter's log holds.
     package let heldByAll: LogIndex
-    /// How many entries stay although every voter holds them, for followers that lag a little.
+    /// The number of entries kept although every voter holds them.
     package let entriesKept: UInt64
-    /// Entries that stay for voters that are slow or absent.
+    /// The maximum number of entries kept for slow or absent voters.
     package let entriesKeptForSlow: UInt64
-    /// The last entry that may be truncated so that enough bytes stay for such voters.
+    /// The index through which the log exceeds its byte limit for such voters.
     package let sizeBound: LogIndex
-    /// The last entry of a snapshot that this node holds. Later entries stay.
+    /// The last entry of a held snapshot. Later entries are kept.
     package let pin: LogIndex?
 
     package init(
@@ -25,9 +25,9 @@ package struct TruncationBounds: Sendable {
         self.pin = pin
     }
 
-    /// The last entry that no replica needs, when the state holds all entries up to `durable`. Zero
-    /// when there is none.
-    package func lastNeedless(durable: LogIndex) -> LogIndex {
+    /// Returns the last entry that can be truncated when the state is durable through `durable`, or
+    /// zero if none can.
+    package func lastTruncatable(durable: LogIndex) -> LogIndex {
         func before(_ index: LogIndex, _ count: UInt64) -> LogIndex {
             LogIndex(index.rawValue > count ? index.rawValue - count : 0)
         }

@@ -1,14 +1,14 @@
 import Catalog
 import Primitives
 
-/// What a meta node knows of master keys, for the operator. It comes from the node's own replicas,
-/// so it may lag. A key that it reports as retired stays retired.
+/// The state of master key rotation, for operators. It comes from local replicas and may be stale,
+/// but a retired key stays retired.
 package struct MasterKeyReport: Equatable, Sendable {
-    /// The keys of this process, oldest first.
+    /// The keys that this process holds, oldest first.
     package var held: [MasterKeyID]
-    /// Group 0's state.
+    /// The key state of group 0.
     package var system: MasterKeys
-    /// How many secrets older keys still wrap, for each group of this node.
+    /// The number of secrets still wrapped by older keys, for each local group.
     package var waiting: [Waiting]
 
     package struct Waiting: Equatable, Sendable {

@@ -9,21 +9,21 @@ import Primitives
 import Telemetry
 import Wire
 
-/// Brings a new master key into force and retires old ones, in the steps that `MasterKeys`
-/// describes. Each step is taken by a leader and logged, so the next leader continues.
+/// Activates a new master key and retires old ones, in the steps that `MasterKeys` describes. Every
+/// step is a logged command, so a new leader continues where the old one stopped.
 struct MasterKeyRotation: Sendable {
-    /// Rows that one read searches for secrets under older keys.
+    /// The number of rows per page when searching for secrets to rewrap.
     private static let rowsPerPage = 256
-    /// The pause between two reads, so that a large group's secrets do not crowd its log.
+    /// The pause between pages, so that rewrapping does not flood the log.
     private static let pageInterval: Duration = .milliseconds(20)
-    private static let askTimeout: Duration = .seconds(2)
+    private static let callTimeout: Duration = .seconds(2)
 
     private let meta: MetaNode
-    private let keeper: MasterKeyKeeper
+    private let local: LocalMasterKeys
 
     init(_ meta: MetaNode) {
         self.meta = meta
-        self.keeper = MasterKeyKeeper(meta)
+        self.local = LocalMasterKeys(meta)
     }
 
     private var environment: any Environment { self.meta.environment }
@@ -31,7 +31,7 @@ struct MasterKeyRotation: Sendable {
     private var secrets: MetaSecrets { self.meta.secrets }
     private var logger: Logger { self.meta.logger }
 
-    /// Takes the steps that are due, every `MetaSettings.masterKeyPeriod`, until the node stops.
+    /// Performs the due steps every `MetaSettings.masterKeyPeriod` until the node stops.
     func run() async {
         while true {
             do { try await self.meta.loop.sleep(for: self.settings.masterKeyPeriod) } catch {
@@ -43,15 +43,15 @@ struct MasterKeyRotation: Sendable {
     }
 
     private func takeSteps() async {
-        let system = await self.keeper.known(of: .system)
-        self.keeper.warnOfMissingKeys(system)
+        let system = await self.local.known(of: .system)
+        self.local.warnOfMissingKeys(system)
         for group in self.settings.groups.sorted() where await self.meta.leads(group) {
-            // A local read is enough to see whether there is anything to do. Most clusters never
-            // rotate their keys, and this check must not cost the group a round trip.
-            let own = await self.keeper.known(of: group)
+            // A local read suffices to detect work. Most clusters never rotate, and this check must
+            // not cost a round trip.
+            let own = await self.local.known(of: group)
             if group == .system {
                 await self.chooseNewestKey(own)
-            } else if let choice = system.choice(for: own) {
+            } else if let choice = system.rotation(for: own) {
                 _ = await self.meta.decide(choice, in: group)
             }
             await self.rewrapSecrets(of: group)
@@ -59,35 +59,35 @@ struct MasterKeyRotation: Sendable {
         if await self.meta.leads(.system) { await self.retireKeys() }
     }
 
-    // MARK: Group 0 chooses
+    // MARK: Activation
 
-    /// Brings the newest key of this node's ring into force, once every meta node has it.
+    /// Activates this node's newest key once every meta node has it.
     private func chooseNewestKey(_ keys: MasterKeys) async {
         let newest = self.secrets.masterKeys.newest.id
         guard let wrapping = keys.wrapping, wrapping != newest else { return }
         guard !(keys.former + keys.retired).contains(newest) else {
-            guard self.secrets.isNews([newest], of: .outdated) else { return }
+            guard self.secrets.shouldReport([newest], of: .outdated) else { return }
             return self.logger.error(
-                "the last key of the ring was replaced before: the file is an old one",
-                ["held": "\(newest)", "in force": "\(wrapping)"])
+                "the master key file is outdated: its newest key has already been replaced",
+                ["newest": "\(newest)", "current": "\(wrapping)"])
         }
         var lacking: [NodeID] = []
         for node in self.meta.metaNodes where await !self.holds(node, newest) {
             lacking.append(node)
         }
         guard lacking.isEmpty else {
-            guard self.secrets.isNews([newest], of: .waitsForNodes) else { return }
+            guard self.secrets.shouldReport([newest], of: .waitsForNodes) else { return }
             return self.logger.info(
-                "a new master key waits until every meta node holds it",
+                "waiting until every meta node has the new master key",
                 [
                     "key": "\(newest)",
-                    "not yet": lacking.map { "\($0)" }.joined(separator: ","),
+                    "missing_on": lacking.map { "\($0)" }.joined(separator: ","),
                 ])
         }
         if case .wrappingKeySet = await self.meta.decide(
-            keys.choosing(newest), in: .system)
+            keys.rotation(to: newest), in: .system)
         {
-            self.logger.info("a new master key is in force", ["key": "\(newest)"])
+            self.logger.info("new master key activated", ["key": "\(newest)"])
         }
     }
 
@@ -96,21 +96,21 @@ struct MasterKeyRotation: Sendable {
         let request = PeerRequest(kind: MetaCallKind.heldMasterKeys, head: [])
         do throws(CallError) {
             let response = try await self.meta.peers.call(
-                node, request, lane: .control, deadline: self.environment.now + Self.askTimeout)
+                node, request, lane: .control, deadline: self.environment.now + Self.callTimeout)
             do throws(FormatError) {
                 return try HeldMasterKeys(decoding: response.head).ids.contains(key)
             } catch { return false }
         } catch { return false }
     }
 
-    // MARK: Secrets are wrapped again
+    // MARK: Rewrapping
 
-    /// Wraps a group's secrets under older keys with the key in force.
+    /// Rewraps a group's secrets with the current key.
     private func rewrapSecrets(of group: GroupID) async {
-        let keys = await self.keeper.known(of: group)
+        let keys = await self.local.known(of: group)
         guard let wrapping = keys.wrapping, keys.secretsUnderOlderKeys > 0,
             let state = self.meta.states[group],
-            keys.generation == (await self.keeper.known(of: .system)).generation
+            keys.generation == (await self.local.known(of: .system)).generation
         else { return }
         var start: [UInt8]?
         repeat {
@@ -124,7 +124,7 @@ struct MasterKeyRotation: Sendable {
                 }
             } catch {
                 return self.logger.error(
-                    "secrets cannot be read", ["group": "\(group)", "reason": "\(error)"])
+                    "cannot read secrets", ["group": "\(group)", "reason": "\(error)"])
             }
             let rewrapped = page.secrets.compactMap { self.rewrapped($0, under: wrapping) }
             for first in stride(from: 0, to: rewrapped.count, by: CatalogLimits.secretsPerCommand) {
@@ -148,27 +148,27 @@ struct MasterKeyRotation: Sendable {
                 secret, under: wrapping, randomness: self.environment.randomBytes)
         } catch {
             self.logger.error(
-                "a secret cannot be wrapped anew",
+                "cannot rewrap a secret",
                 ["secret": "\(secret.place)", "reason": "\(error)"])
             return nil
         }
     }
 
-    // MARK: Old keys are retired
+    // MARK: Retirement
 
-    /// Logs in group 0 which former keys no secret needs any more.
+    /// Retires the former keys that wrap no secret any more.
     private func retireKeys() async {
-        guard await !self.keeper.known(of: .system).former.isEmpty,
+        guard await !self.local.known(of: .system).former.isEmpty,
             let system = await self.meta.ask(MasterKeysQuery(), of: .system, .linearizable),
             !system.former.isEmpty
         else { return }
-        // Read before the secrets are counted: a secret that moves meanwhile could be missed.
+        // Read the table before counting, since a concurrent slot move could hide a secret.
         guard let table = await self.meta.ask(GroupTableQuery(), of: .system, .linearizable),
             table.moves.isEmpty
         else { return }
         var needed = Set(system.secrets.map(\.key))
         for group in self.settings.groups where group != .system {
-            // A group that has not applied the choice still takes secrets under older keys.
+            // A group that has not applied the rotation still accepts secrets under older keys.
             guard let keys = await self.masterKeysAnywhere(of: group),
                 keys.generation == system.generation
             else { return }
@@ -178,12 +178,12 @@ struct MasterKeyRotation: Sendable {
             if case .masterKeyRetired = await self.meta.decide(
                 RetireMasterKey(key: key, tableVersion: table.version), in: .system)
             {
-                self.logger.info("a master key is needed no more", ["key": "\(key)"])
+                self.logger.info("master key retired", ["key": "\(key)"])
             }
         }
     }
 
-    /// The keys as a group's leader has them. Nil when no leader answers.
+    /// Returns the key state from a group's leader, or `nil` if no leader answers.
     private func masterKeysAnywhere(of group: GroupID) async -> MasterKeys? {
         if await self.meta.leads(group) {
             return await self.meta.ask(MasterKeysQuery(), of: group, .linearizable)
@@ -195,7 +195,7 @@ struct MasterKeyRotation: Sendable {
             do throws(CallError) {
                 let response = try await self.meta.peers.call(
                     node, PeerRequest(kind: MetaCallKind.query, head: head), lane: .control,
-                    deadline: self.environment.now + Self.askTimeout)
+                    deadline: self.environment.now + Self.callTimeout)
                 do throws(FormatError) {
                     let answer = try QueryAnswer(decoding: response.fittedMessage)
                     if case .answer(let found, _) = answer,

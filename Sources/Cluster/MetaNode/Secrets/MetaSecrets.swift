@@ -5,22 +5,22 @@ import Primitives
 import Signing
 import Synchronization
 
-/// The operations that need the master keys, which only meta nodes have: they unwrap the secrets
-/// that the groups store, and use each of them for one purpose.
+/// The operations that need the master keys, which only meta nodes have. Each unwraps a stored
+/// secret and uses it for a single purpose.
 package final class MetaSecrets: Sendable {
-    let signIns = SignInDesk()
-    /// The contexts that secrets are wrapped for. This text is in stored envelopes and never
-    /// changes.
+    let signIns = SignInCalls()
+    /// The associated data of wrapped secrets. **Never change these strings**, or stored secrets
+    /// can no longer be unwrapped.
     package enum Context {
         package static func accessKey(_ id: AccessKeyID) -> String { "secret of access key \(id)" }
         package static func bucket(_ name: BucketName) -> String { "key of bucket \(name)" }
         package static func linkKey(_ id: String) -> String { "private key of link key \(id)" }
 
         package static func twoFactor(of user: UserName) -> String {
-            "second factor of \(user)"
+            "second factor of \(user)"  // A legacy name: it is associated data.
         }
 
-        static func of(_ place: SecretPlace) -> String {
+        static func of(_ place: SecretLocation) -> String {
             switch place {
             case .bucket(let name): Self.bucket(name)
             case .accessKey(let id), .firstAccessKey(let id): Self.accessKey(id)
@@ -31,28 +31,28 @@ package final class MetaSecrets: Sendable {
     }
 
     private let ring: Mutex<MasterKeyRing>
-    /// The keys in the last report of each matter that is checked regularly.
-    private let reported = Mutex<[Matter: [MasterKeyID]]>([:])
+    /// The keys in the last log line on each topic.
+    private let reported = Mutex<[Topic: [MasterKeyID]]>([:])
 
     package init(_ ring: MasterKeyRing) { self.ring = Mutex(ring) }
 
-    /// What a node reports about master keys, once until it changes.
-    enum Matter {
+    /// The recurring conditions that are logged only when they change.
+    enum Topic {
         case missing
         case goneFromFile
         case waitsForNodes
         case outdated
     }
 
-    /// Whether the last report of the matter was about other keys. Always false without keys.
-    func isNews(_ keys: [MasterKeyID], of matter: Matter) -> Bool {
+    /// Returns whether `keys` is nonempty and differs from the last report on the topic.
+    func shouldReport(_ keys: [MasterKeyID], of topic: Topic) -> Bool {
         self.reported.withLock { reported in
-            let before = reported.updateValue(keys, forKey: matter)
+            let before = reported.updateValue(keys, forKey: topic)
             return !keys.isEmpty && before != keys
         }
     }
 
-    /// The keys that this process works with.
+    /// The keys that this process holds.
     package var masterKeys: MasterKeyRing { self.ring.withLock { $0 } }
 
     func replace(_ ring: MasterKeyRing) { self.ring.withLock { $0 = ring } }
@@ -65,8 +65,8 @@ package final class MetaSecrets: Sendable {
             using: OpenSSLPrimitives())
     }
 
-    /// Whether a signature of version 2 is that of the key's secret.
-    func holds(
+    /// Returns whether a SigV2 signature matches the access key's secret.
+    func verify(
         _ signature: [UInt8], over text: [UInt8], by key: AccessKey
     ) throws(UnwrapError) -> Bool {
         let secret = try self.masterKeys.unwrap(
@@ -74,7 +74,7 @@ package final class MetaSecrets: Sendable {
         return ConstantTime.equal(HMACSHA1.authenticate(text, key: secret), signature)
     }
 
-    /// What a code proves; nil for a wrong one.
+    /// Verifies a TOTP or recovery code. Returns `nil` if it is wrong.
     func proof(
         _ code: String, of user: UserName, by factor: TwoFactor, at time: Timestamp
     ) throws(UnwrapError) -> TwoFactorProof? {
@@ -83,7 +83,7 @@ package final class MetaSecrets: Sendable {
         if let step = TOTP(secret: secret).step(of: code, at: time) {
             return .code(step: step)
         }
-        let hash = SessionToken(sha256: SHA256.hash(Array(code.lowercased().utf8)))
+        let hash = TokenHash(sha256: SHA256.hash(Array(code.lowercased().utf8)))
         return hash.flatMap { factor.recoveryCodes.contains($0) ? .recoveryCode($0) : nil }
     }
 
@@ -91,9 +91,11 @@ package final class MetaSecrets: Sendable {
         try self.masterKeys.unwrap(bucket.wrappedKey, context: Context.bucket(bucket.name))
     }
 
-    /// - Parameter wrapping: the key in force. Nil before the first was chosen; then the oldest key
-    ///   wraps.
-    func makeBucketKey(
+    /// Generates and wraps a bucket key.
+    ///
+    /// - Parameter wrapping: The current master key, or `nil` to use the oldest before one is
+    ///   chosen.
+    func generateBucketKey(
         for name: BucketName, under wrapping: MasterKeyID?, randomness: (Int) -> [UInt8]
     ) throws(UnwrapError) -> WrappedKey {
         WrappedKey(
@@ -102,31 +104,31 @@ package final class MetaSecrets: Sendable {
                 under: wrapping, randomness: randomness))
     }
 
-    /// - Parameter wrapping: as for `makeBucketKey`.
-    func make(
+    /// Generates and wraps a credential. `wrapping` is as for `generateBucketKey`.
+    func generate(
         _ credential: NewCredential, under wrapping: MasterKeyID?, randomness: (Int) -> [UInt8]
-    ) throws(UnwrapError) -> MadeCredential {
-        let (secret, told, context): ([UInt8], [UInt8], String)
+    ) throws(UnwrapError) -> GeneratedCredential {
+        let (secret, revealed, context): ([UInt8], [UInt8], String)
         switch credential {
         case .accessKey(let id):
             secret = Array(Base64.encodeForURL(randomness(Self.accessSecretEntropyBytes)).utf8)
-            (told, context) = (secret, Context.accessKey(id))
+            (revealed, context) = (secret, Context.accessKey(id))
         case .linkKey(let id):
             secret = randomness(Ed25519PrivateKey.seedSizeBytes)
             guard let privateKey = Ed25519PrivateKey(seed: secret) else {
                 brokenInvariant("a link key's seed has \(Ed25519PrivateKey.seedSizeBytes) bytes")
             }
-            (told, context) = (privateKey.publicKeyBytes, Context.linkKey(id))
+            (revealed, context) = (privateKey.publicKeyBytes, Context.linkKey(id))
         case .twoFactor(let user, let known):
-            (secret, told, context) = (known, [], Context.twoFactor(of: user))
+            (secret, revealed, context) = (known, [], Context.twoFactor(of: user))
         }
-        return MadeCredential(
+        return GeneratedCredential(
             wrapped: try self.wrap(
                 secret, context: context, under: wrapping, randomness: randomness),
-            told: told)
+            revealed: revealed)
     }
 
-    /// They make the 40 characters that clients of S3 know of a secret.
+    /// In base64, these are the 40 characters that S3 clients expect.
     private static let accessSecretEntropyBytes = 30
 
     private func wrap(
@@ -149,10 +151,10 @@ package final class MetaSecrets: Sendable {
         var policy = policy
         policy.keyID = LinkKeyID(number)
         let signer = LinkSigner { privateKey.sign($0) }
-        return signer.link(for: policy).map { .signed(query: $0.query) } ?? .unsound
+        return signer.link(for: policy).map { .signed(query: $0.query) } ?? .invalidPolicy
     }
 
-    /// The same secret under another key.
+    /// Rewraps a secret with another master key.
     func rewrap(
         _ secret: StoredSecret, under wrapping: MasterKeyID, randomness: (Int) -> [UInt8]
     ) throws(UnwrapError) -> RewrappedSecret {

@@ -7,28 +7,28 @@ import PeerTransport
 import Primitives
 import Wire
 
-/// Why a call that needs a secret is not answered here.
+/// An error from serving a call that needs a secret.
 private enum SecretError: Error {
     case state(StoreError)
     case unwrap(UnwrapError)
 
-    /// The node that asked tries another one.
-    var refusal: PeerAnswer {
+    /// The refusal, after which the caller tries another node.
+    var refusal: PeerReply {
         switch self {
         case .state(let error):
             .refused(
-                code: MetaCallRefusal.state, message: "the state cannot be read: \(error)")
+                code: MetaCallRefusal.state, message: "cannot read the group's state: \(error)")
         case .unwrap(.keyMissing(let id)):
             .refused(
                 code: MetaCallRefusal.masterKeyMissing,
-                message: "master key \(id) is not held here")
+                message: "this node does not have master key \(id)")
         case .unwrap(.damaged):
-            .refused(code: MetaCallRefusal.state, message: "a stored secret does not open")
+            .refused(code: MetaCallRefusal.state, message: "cannot unwrap a stored secret")
         }
     }
 }
 
-/// Answers the calls that need the master keys.
+/// Serves the calls that need the master keys.
 struct SecretCalls: Sendable {
     private let meta: MetaNode
 
@@ -37,19 +37,21 @@ struct SecretCalls: Sendable {
     private var secrets: MetaSecrets { self.meta.secrets }
     private var environment: any Environment { self.meta.environment }
 
-    func answer(_ request: PeerRequest) async throws(FormatError) -> PeerAnswer {
+    func answer(_ request: PeerRequest) async throws(FormatError) -> PeerReply {
         let outcome: Result<any WireMessage, SecretError>
         switch request.kind {
         case MetaCallKind.signingKey:
             outcome = await self.signingKey(try SigningKeyRequest(decoding: request.head))
-        case MetaCallKind.sigV2Proof:
-            outcome = await self.sigV2Proof(try SigV2ProofRequest(decoding: request.head))
+        case MetaCallKind.checkSigV2:
+            outcome = await self.checkSigV2(try SigV2CheckRequest(decoding: request.head))
         case MetaCallKind.bucketKey:
             outcome = await self.bucketKey(try BucketKeyRequest(decoding: request.head))
-        case MetaCallKind.makeBucketKey:
-            outcome = await self.makeBucketKey(try MakeBucketKeyRequest(decoding: request.head))
-        case MetaCallKind.makeCredential:
-            outcome = await self.makeCredential(try MakeCredentialRequest(decoding: request.head))
+        case MetaCallKind.generateBucketKey:
+            outcome = await self.generateBucketKey(
+                try GenerateBucketKeyRequest(decoding: request.head))
+        case MetaCallKind.generateCredential:
+            outcome = await self.generateCredential(
+                try GenerateCredentialRequest(decoding: request.head))
         case MetaCallKind.signLink:
             outcome = await self.signLink(try SignLinkRequest(decoding: request.head))
         case MetaCallKind.heldMasterKeys:
@@ -57,7 +59,7 @@ struct SecretCalls: Sendable {
         default:
             return .refused(
                 code: MetaCallRefusal.unknownKind,
-                message: "a meta node does not answer calls of kind \(request.kind)")
+                message: "a meta node does not support call \(request.kind)")
         }
         switch outcome {
         case .success(let message): return .response(PeerResponse(head: message.encoded))
@@ -84,20 +86,20 @@ struct SecretCalls: Sendable {
         }
     }
 
-    private func sigV2Proof(
-        _ request: SigV2ProofRequest
+    private func checkSigV2(
+        _ request: SigV2CheckRequest
     ) async -> Result<any WireMessage, SecretError> {
         await self.read(request.group, AccessKeyQuery(request.accessKey)) {
             outcome throws(UnwrapError) in
             switch outcome {
-            case .answer(.slotNotOwned, _): return SigV2ProofAnswer.slotNotOwned
+            case .answer(.slotNotOwned, _): return SigV2CheckAnswer.slotNotOwned
             case .answer(let answer, _):
                 guard let key = answer.found(by: AccessKeyQuery.self), key.state == .active else {
-                    return SigV2ProofAnswer.absent
+                    return SigV2CheckAnswer.absent
                 }
-                return try self.secrets.holds(request.signature, over: request.text, by: key)
-                    ? SigV2ProofAnswer.holds(key.withoutSecret) : SigV2ProofAnswer.differs
-            case .refused(let refusal): return SigV2ProofAnswer.refused(refusal)
+                return try self.secrets.verify(request.signature, over: request.text, by: key)
+                    ? SigV2CheckAnswer.valid(key.withoutSecret) : SigV2CheckAnswer.invalid
+            case .refused(let refusal): return SigV2CheckAnswer.refused(refusal)
             }
         }
     }
@@ -119,39 +121,38 @@ struct SecretCalls: Sendable {
         }
     }
 
-    /// Wrapped by the key that is in force in group 0 now. The read is linearizable, so a deposed
-    /// leader cannot use a former key.
-    private func makeBucketKey(
-        _ request: MakeBucketKeyRequest
+    /// Reads the current master key linearizably, so that a deposed leader cannot use a former one.
+    private func generateBucketKey(
+        _ request: GenerateBucketKeyRequest
     ) async -> Result<any WireMessage, SecretError> {
         await self.read(.system, MasterKeysQuery()) { outcome throws(UnwrapError) in
             switch outcome {
             case .answer(let answer, _):
-                MakeBucketKeyAnswer.made(
-                    try self.secrets.makeBucketKey(
+                GenerateBucketKeyAnswer.made(
+                    try self.secrets.generateBucketKey(
                         for: request.bucket, under: answer.wrappingKey,
                         randomness: self.environment.randomBytes))
-            case .refused(let refusal): MakeBucketKeyAnswer.refused(refusal)
+            case .refused(let refusal): GenerateBucketKeyAnswer.refused(refusal)
             }
         }
     }
 
-    private func makeCredential(
-        _ request: MakeCredentialRequest
+    private func generateCredential(
+        _ request: GenerateCredentialRequest
     ) async -> Result<any WireMessage, SecretError> {
         await self.read(.system, MasterKeysQuery()) { outcome throws(UnwrapError) in
             switch outcome {
             case .answer(let answer, _):
-                MakeCredentialAnswer.made(
-                    try self.secrets.make(
+                GenerateCredentialAnswer.made(
+                    try self.secrets.generate(
                         request.credential, under: answer.wrappingKey,
                         randomness: self.environment.randomBytes))
-            case .refused(let refusal): MakeCredentialAnswer.refused(refusal)
+            case .refused(let refusal): GenerateCredentialAnswer.refused(refusal)
             }
         }
     }
 
-    /// Signs with the newest link key that this replica has, so any meta node can answer.
+    /// Signs with the local replica's newest link key, so that any meta node can answer.
     private func signLink(
         _ request: SignLinkRequest
     ) async -> Result<any WireMessage, SecretError> {
@@ -190,7 +191,7 @@ struct SecretCalls: Sendable {
 }
 
 extension CatalogAnswer {
-    /// The master key in force. Nil before the first was chosen.
+    /// The current master key, or `nil` before one is chosen.
     fileprivate var wrappingKey: MasterKeyID? {
         self.found(by: MasterKeysQuery.self)?.wrapping
     }

@@ -5,17 +5,17 @@ import OrderedStorage
 import PeerTransport
 import Primitives
 
-/// A copy of a state, made below `outgoing/`. All calls block.
+/// A point-in-time copy of a state in `outgoing/`. All calls block.
 struct Checkpoint: Sendable {
     let state: GroupState
-    /// The last entry that the state has applied.
+    /// The state's applied index.
     let applied: LogIndex
     let truncated: LogAnchor
     let tables: RaftLogTables
     let files: any FileSystem
     let directory: String
 
-    /// Copies the state. Returns the entry that the copy ends with.
+    /// Creates the checkpoint and returns its last entry.
     func make() throws(SnapshotError) -> LogAnchor {
         let anchor: LogAnchor?
         do throws(RaftLogTables.Failure) {
@@ -41,7 +41,7 @@ struct Checkpoint: Sendable {
         }
     }
 
-    /// Reads the whole file.
+    /// Reads a file to compute its size and checksum.
     func file(_ name: String) throws(SnapshotError) -> SnapshotManifest.File {
         do throws(FileError) {
             let (size, checksum) = try self.files.checksum(of: "\(self.directory)/\(name)")
@@ -50,30 +50,43 @@ struct Checkpoint: Sendable {
     }
 }
 
-/// Why a state could not be copied or fetched.
+/// An error from creating, fetching or installing a snapshot.
 enum SnapshotError: Error, Equatable, Sendable {
     case store(StoreError)
     case file(FileError)
     case log(RaftLogTables.Failure)
-    /// The state's last entry is not in the log.
     case noAnchor(LogIndex)
-    /// The node that holds the copy refused, or could not be reached for too long.
+    /// The sender refused, or stayed unreachable.
     case call(CallError)
     case malformed(FormatError)
-    /// The manifest describes another state than the one that was offered.
     case otherState
-    /// A file still has the wrong checksum after it was fetched again.
+    /// A file's checksum is still wrong after it was fetched again.
     case checksum(file: String)
-    /// A majority contradicts the state that was copied.
     case fenced
-    /// The leader offered a newer state.
     case superseded
-    /// The node stops.
     case stopped
 }
 
+extension SnapshotError: CustomStringConvertible {
+    var description: String {
+        switch self {
+        case .store(let error): "\(error)"
+        case .file(let error): "\(error)"
+        case .log(let error): "\(error)"
+        case .noAnchor(let index): "entry \(index) is not in the log"
+        case .call(let error): "\(error)"
+        case .malformed(let error): "malformed response: \(error)"
+        case .otherState: "the snapshot does not match the offer"
+        case .checksum(let file): "checksum mismatch in \(file)"
+        case .fenced: "the replica is fenced"
+        case .superseded: "a newer snapshot was offered"
+        case .stopped: "the node is stopping"
+        }
+    }
+}
+
 extension FileSystem {
-    /// The size of a file and the CRC-32C of all its bytes. Blocking.
+    /// Returns a file's size and CRC-32C. Blocking.
     func checksum(of path: String) throws(FileError) -> (sizeBytes: UInt64, checksum: UInt32) {
         let file = try self.open(path, .read)
         defer { file.close() }

@@ -3,13 +3,12 @@ import IORuntime
 import Primitives
 import Telemetry
 
-/// The directories `outgoing/` and `incoming/`: states that are being copied to or from other
-/// nodes.
+/// The `outgoing/` and `incoming/` directories, which hold snapshots in transfer.
 struct SnapshotDirectories: Sendable {
     static let outgoing = "outgoing"
     static let incoming = "incoming"
 
-    /// The directory of the metadata.
+    /// The meta directory.
     private let root: String
     private let environment: any Environment
     private let logger: Logger
@@ -28,7 +27,7 @@ struct SnapshotDirectories: Sendable {
         "\(self.root)/\(Self.incoming)/\(GroupState.name(of: group, generation))"
     }
 
-    /// Removes a copy that is not needed any more, or that failed.
+    /// Removes a snapshot's directory, and logs a failure.
     func discard(_ directory: String) async {
         let files = self.environment.files
         let failure = await self.environment.blocking(.disk) { () -> FileError? in
@@ -39,7 +38,7 @@ struct SnapshotDirectories: Sendable {
         }
         guard let failure else { return }
         self.logger.warning(
-            "files of a snapshot stay until the next start",
+            "cannot remove snapshot files; will retry at the next start",
             ["directory": directory, "reason": "\(failure)"])
     }
 }

@@ -6,12 +6,10 @@ import Primitives
 import Telemetry
 import Wire
 
-/// Copies the files of a state that another node holds into a directory here, piece by piece and at
-/// a bounded rate. It continues where an earlier fetch ended.
+/// Downloads a snapshot's files at a bounded rate, resuming any earlier download.
 ///
-/// Files in the directory are trusted only by their checksums. A file that a crash has torn, or
-/// that belongs to another state, is completed or removed according to the manifest. So a newer
-/// state of the same node costs only the files that are new in it.
+/// Existing files are trusted only by their checksums, and are completed or removed to match the
+/// manifest. So a newer snapshot from the same node costs only its new files.
 struct SnapshotFetch: Sendable {
     let group: GroupID
     let offered: OfferedSnapshot
@@ -21,15 +19,15 @@ struct SnapshotFetch: Sendable {
     let peers: any Peers
     let settings: SnapshotSettings
     let counters: SnapshotCounters
-    /// Why the fetch must end: the node stops, or a newer state is offered. Nil to continue.
-    let mayGoOn: @Sendable () async -> SnapshotError?
+    /// Returns an error if the node is stopping or a newer snapshot was offered.
+    let abortReason: @Sendable () async -> SnapshotError?
 
-    /// When the next piece may be requested, so that the rate is kept.
+    /// The earliest time at which the rate limit allows the next request.
     private var nextPiece: Instant
 
     init(
         _ group: GroupID, _ offered: OfferedSnapshot, into directory: String, _ meta: MetaNode,
-        mayGoOn: @escaping @Sendable () async -> SnapshotError?
+        abortReason: @escaping @Sendable () async -> SnapshotError?
     ) {
         self.group = group
         self.offered = offered
@@ -39,11 +37,11 @@ struct SnapshotFetch: Sendable {
         self.peers = meta.peers
         self.settings = meta.settings.log.snapshots
         self.counters = meta.counters.snapshots
-        self.mayGoOn = mayGoOn
+        self.abortReason = abortReason
         self.nextPiece = meta.environment.now
     }
 
-    /// Returns when every file is complete, durable and verified by its checksum.
+    /// Returns once every file is complete, verified and durable.
     mutating func run() async throws(SnapshotError) -> SnapshotManifest {
         let manifest = try await self.manifest()
         try await self.prepare(for: manifest)
@@ -66,7 +64,7 @@ struct SnapshotFetch: Sendable {
         return manifest
     }
 
-    /// Makes the directory, and removes files from it that do not belong to this state.
+    /// Creates the directory, and removes the files that cannot belong to this snapshot.
     private func prepare(for manifest: SnapshotManifest) async throws(SnapshotError) {
         let directory = self.directory
         let sizes = Dictionary(
@@ -109,14 +107,14 @@ struct SnapshotFetch: Sendable {
                 checksum = CRC32C.of(bytes, after: checksum)
                 size += UInt64(bytes.count)
             }
-            let isWhole = size == file.sizeBytes && checksum == file.checksum
+            let isComplete = size == file.sizeBytes && checksum == file.checksum
             try await self.onDisk { (files) throws(FileError) in
-                guard isWhole else { return try files.remove(path) }
+                guard isComplete else { return try files.remove(path) }
                 let file = try files.open(path, .openOrCreate)
                 defer { file.close() }
                 try file.sync()
             }
-            if isWhole { return }
+            if isComplete { return }
         }
         throw .checksum(file: file.name)
     }
@@ -146,8 +144,7 @@ struct SnapshotFetch: Sendable {
         return bytes
     }
 
-    /// Waits so that the rate is not exceeded. Time that was spent elsewhere does not allow a
-    /// burst.
+    /// Sleeps to keep the rate limit. Idle time does not allow a later burst.
     private mutating func keepRate(_ count: Int) async throws(SnapshotError) {
         let now = self.environment.now
         if self.nextPiece > now {
@@ -159,11 +156,11 @@ struct SnapshotFetch: Sendable {
 
     // MARK: Calls and files
 
-    /// Calls the other node, and retries for a bounded time while it cannot be reached.
+    /// Calls the sender, retrying for a bounded time while it is unreachable.
     private func call(_ request: PeerRequest) async throws(SnapshotError) -> PeerResponse {
         var attempt = 1
         while true {
-            if let reason = await self.mayGoOn() { throw reason }
+            if let reason = await self.abortReason() { throw reason }
             do throws(CallError) {
                 return try await self.peers.call(
                     self.offered.from, request, lane: .bulk,

@@ -3,30 +3,28 @@ import Consensus
 import Primitives
 import Wire
 
-/// The calls by which a state is fetched. Raw values never change.
+/// The calls that transfer a snapshot. The values are part of the wire protocol.
 package enum SnapshotFormat {
-    /// The files of the state: `SnapshotManifestRequest`, answered by a `SnapshotManifest`.
+    /// A `SnapshotManifestRequest`, answered with a `SnapshotManifest`.
     package static let manifestKind: UInt16 = 0x0130
-    /// A piece of a file: `SnapshotPieceRequest`, answered by the piece's CRC-32C and its bytes.
+    /// A `SnapshotPieceRequest`, answered with the piece's CRC-32C and its bytes.
     package static let pieceKind: UInt16 = 0x0131
 
-    /// For a replica that has lost its state but not its log: `SnapshotWantedRequest`, answered by
-    /// an offer, or by none while a copy is being made.
+    /// A `SnapshotWantedRequest` from a replica that has lost its state but not its log.
     package static let wantedKind: UInt16 = 0x0132
 
     package static let maxPieceBytes = 1 << 20
     package static let maxFiles = 65_536
-    package static let longestNameBytes = 255
+    package static let maxNameBytes = 255
 
-    /// Why a node refuses such a call. Raw values never change.
+    /// The codes with which these calls are refused.
     package enum Refusal {
-        /// The node does not hold this copy any more, or never did.
+        /// The node does not hold this snapshot.
         package static let unknown: UInt16 = 0x0130
-        /// There is no such file, or it is shorter.
+        /// The file does not exist, or ends before the requested range.
         package static let outOfBounds: UInt16 = 0x0131
-        /// The file cannot be read.
         package static let unreadable: UInt16 = 0x0132
-        /// Another node leads the group, or the node that asks is not a member.
+        /// The node is not the leader, or the caller is not a member.
         package static let notHere: UInt16 = 0x0133
     }
 }
@@ -53,8 +51,7 @@ package struct SnapshotManifestRequest: WireMessage, Equatable {
     }
 }
 
-/// Asks the leader for a state that ends at an entry or after it, because the log of the node that
-/// asks continues from there.
+/// Asks the leader for a snapshot that reaches at least `notBefore`, where the caller's log starts.
 package struct SnapshotWantedRequest: WireMessage, Equatable {
     package let group: GroupID
     package let notBefore: LogIndex
@@ -79,7 +76,7 @@ package struct SnapshotWantedRequest: WireMessage, Equatable {
 
 /// The leader's answer to `SnapshotWantedRequest`.
 package struct SnapshotWantedAnswer: WireMessage, Equatable {
-    /// Nil while the copy is being made.
+    /// The offer, or `nil` while the snapshot is being created.
     package let offer: SnapshotOffer?
 
     package init(offer: SnapshotOffer?) { self.offer = offer }
@@ -107,13 +104,13 @@ package struct SnapshotWantedAnswer: WireMessage, Equatable {
     }
 }
 
-/// The files of a state, in the order in which they are fetched.
+/// The files of a snapshot, in transfer order.
 package struct SnapshotManifest: WireMessage, Equatable {
     package struct File: Equatable, Sendable {
         /// A file name without a path.
         package let name: String
         package let sizeBytes: UInt64
-        /// CRC-32C of all its bytes.
+        /// The CRC-32C of the whole file.
         package let checksum: UInt32
 
         package init(name: String, sizeBytes: UInt64, checksum: UInt32) {
@@ -123,9 +120,9 @@ package struct SnapshotManifest: WireMessage, Equatable {
         }
     }
 
-    /// The last entry that is in the state.
+    /// The snapshot's last entry.
     package let anchor: LogAnchor
-    /// With distinct names, sorted.
+    /// The files, sorted by their unique names.
     package let files: [File]
 
     package init(anchor: LogAnchor, files: [File]) {
@@ -158,8 +155,8 @@ package struct SnapshotManifest: WireMessage, Equatable {
             reader throws(FormatError) in
             let at = reader.offset
             let name = try reader.readString(
-                field: "file", limit: SnapshotFormat.longestNameBytes)
-            // A name that leads out of the directory, or comes twice, is never accepted.
+                field: "file", limit: SnapshotFormat.maxNameBytes)
+            // Reject duplicates and path traversal.
             guard name > last, !name.containsByte("/"), !name.utf8.contains(0), name != ".",
                 name != ".."
             else { throw .invalid(field: "file", offset: at) }

@@ -7,41 +7,37 @@ import Primitives
 import Telemetry
 import Wire
 
-/// A follower's side of snapshots. A crash can come after each of these steps:
+/// The follower's side of snapshots. It is safe to crash after any step:
 ///
-/// 1. The files are fetched into `incoming/<group>-<generation + 1>/`, each synced and verified by
-///    its checksum (`SnapshotFetch`). After a crash the next fetch continues with them.
-/// 2. The directory is renamed into `state/`. No row names it yet, so the next start after a crash
-///    removes it.
-/// 3. The state is opened there, and must end with the entry that was offered.
-/// 4. The group is halted. If its log has reached that entry meanwhile, the new state is dropped.
-/// 5. One synced write in `raft/` makes the exchange: term, vote, a log that begins after the
-///    state, and the state's generation. Before it the old log and state are valid, after it the
-///    new ones.
-/// 6. A new replica and the new state replace the old ones, and the group resumes.
-/// 7. The old state's directory is removed once nothing reads it. After a crash the next start
-///    removes what no row names.
+/// 1. Fetch the files into `incoming/<group>-<generation + 1>/`, syncing and verifying each
+///    (`SnapshotFetch`). After a crash, the next fetch resumes.
+/// 2. Rename the directory into `state/`. Nothing refers to it yet, so a restart removes it.
+/// 3. Open the state, and check that it ends with the offered entry.
+/// 4. Halt the group. If its log has caught up meanwhile, discard the snapshot.
+/// 5. Commit with one synced write to `raft/`: term, vote, an empty log after the snapshot, and the
+///    new generation.
+/// 6. Replace the replica and the state, and resume the group.
+/// 7. Remove the old state once nothing reads it, or at the next start.
 ///
-/// One state is fetched at a time, over all groups. Of two offers for a group the newer one counts.
+/// A node fetches one snapshot at a time. A newer offer for the same group supersedes an older one.
 ///
-/// A state that is found to be wrong is fetched again in the same way, while the log stays: the
-/// replica still holds and votes for all that it has acknowledged. Until the leader's state is
-/// installed, the replica neither leads, nor answers, nor applies. Its row says so, so a restart
-/// changes nothing.
+/// A diverged state is replaced in the same way, but the log is kept, so the replica still holds
+/// everything that it acknowledged. Until then it votes, but does not lead, serve reads or apply
+/// entries. The log metadata records this across restarts.
 final class SnapshotInstaller {
-    private static let askingPause: Duration = .seconds(1)
+    private static let requestPause: Duration = .seconds(1)
 
-    /// A state that is being fetched or installed.
+    /// The snapshot being fetched or installed.
     private struct Fetched {
         let group: GroupID
         let offered: OfferedSnapshot
-        /// A later offer of a newer state.
+        /// A newer offer that arrived meanwhile.
         var newer: OfferedSnapshot?
-        /// The state is complete, so a newer one doesn't supersede it any more.
+        /// Whether the fetch is complete, so that a newer offer no longer supersedes it.
         var isInstalling = false
     }
 
-    private var underWay: Fetched?
+    private var inProgress: Fetched?
     private let directories: SnapshotDirectories
     private let settings: MetaSettings
     private let services: MetaServices
@@ -59,28 +55,28 @@ final class SnapshotInstaller {
 
     // MARK: Fetching
 
-    /// The leader holds a state for this node. It repeats the offer for as long as it holds the
-    /// state, so an offer that cannot be taken now is dropped.
+    /// Handles a snapshot offer. The leader repeats it, so one that cannot be accepted now is
+    /// dropped.
     func take(_ offered: OfferedSnapshot, _ driver: GroupDriver, on meta: isolated MetaNode) {
-        if let current = self.underWay {
+        if let current = self.inProgress {
             guard current.group == driver.group, !current.isInstalling,
                 offered.offer.snapshot != current.offered.offer.snapshot,
                 offered.offer.anchor.index > current.offered.offer.anchor.index
             else { return }
-            self.underWay?.newer = offered
+            self.inProgress?.newer = offered
             return
         }
         guard meta.isRunning, !driver.isHalted, meta.disk.space == .ample,
             driver.snapshotResumes.map({ $0 <= self.environment.now }) ?? true
         else { return }
         let group = driver.group
-        self.underWay = Fetched(group: group, offered: offered)
+        self.inProgress = Fetched(group: group, offered: offered)
         meta.spawn { meta in await meta.snapshotInstaller.fetchAndInstall(for: group, on: meta) }
     }
 
     private func fetchAndInstall(for group: GroupID, on meta: isolated MetaNode) async {
-        while let current = self.underWay, let driver = meta.groups[group] {
-            let generation = driver.standing.stateGeneration + 1
+        while let current = self.inProgress, let driver = meta.groups[group] {
+            let generation = driver.metadata.stateGeneration + 1
             self.logger.info(
                 "fetching a snapshot",
                 [
@@ -90,34 +86,36 @@ final class SnapshotInstaller {
             do throws(SnapshotError) {
                 var fetch = SnapshotFetch(
                     group, current.offered, into: self.directories.incoming(group, generation),
-                    meta, mayGoOn: { [meta] in await Self.reasonToEndFetch(on: meta) })
+                    meta, abortReason: { [meta] in await Self.reasonToEndFetch(on: meta) })
                 let manifest = try await fetch.run()
-                self.underWay?.isInstalling = true
+                self.inProgress?.isInstalling = true
                 try await self.install(manifest, in: group, as: generation, on: meta)
                 break
             } catch {
-                guard await self.canGoOn(after: error, group, generation, on: meta) else { break }
+                guard await self.shouldRetry(after: error, group, generation, on: meta) else {
+                    break
+                }
             }
         }
-        self.underWay = nil
+        self.inProgress = nil
     }
 
     private static func reasonToEndFetch(on meta: isolated MetaNode) -> SnapshotError? {
         guard meta.isRunning else { return .stopped }
-        return meta.snapshotInstaller.underWay?.newer == nil ? nil : .superseded
+        return meta.snapshotInstaller.inProgress?.newer == nil ? nil : .superseded
     }
 
-    /// Whether another state is to be fetched at once. The next fetch continues with the files that
-    /// this one has fetched, unless the disk has no room for them.
-    private func canGoOn(
+    /// Handles a failed attempt, and returns whether to fetch a newer snapshot at once. Fetched
+    /// files are kept for the next attempt unless the disk is full.
+    private func shouldRetry(
         after error: SnapshotError, _ group: GroupID, _ generation: UInt64,
         on meta: isolated MetaNode
     ) async -> Bool {
         switch error {
         case .stopped: return false
         case .superseded:
-            guard let newer = self.underWay?.newer else { return false }
-            self.underWay = Fetched(group: group, offered: newer)
+            guard let newer = self.inProgress?.newer else { return false }
+            self.inProgress = Fetched(group: group, offered: newer)
             return true
         case .store(.full), .file(.full):
             await self.directories.discard(self.directories.incoming(group, generation))
@@ -128,7 +126,7 @@ final class SnapshotInstaller {
         meta.groups[group]?.snapshotResumes =
             self.environment.now + self.settings.log.snapshots.pause
         self.logger.warning(
-            "no snapshot was installed", ["group": "\(group)", "reason": "\(error)"])
+            "cannot install a snapshot", ["group": "\(group)", "reason": "\(error)"])
         return false
     }
 
@@ -138,38 +136,38 @@ final class SnapshotInstaller {
         _ manifest: SnapshotManifest, in group: GroupID, as generation: UInt64,
         on meta: isolated MetaNode
     ) async throws(SnapshotError) {
-        let arrival = SnapshotArrival(
+        let fetched = FetchedSnapshot(
             group: group, generation: generation, manifest: manifest, settings: self.settings,
             stores: self.services.stores, files: self.environment.files)
         let (state, position, members): (GroupState, AppliedPosition, Configuration)
         do throws(SnapshotError) {
             (state, position, members) = try await self.environment.blocking(.metadata) {
-                () throws(SnapshotError) in try arrival.open()
+                () throws(SnapshotError) in try fetched.open()
             }
         } catch {
-            await self.directories.discard(arrival.place)
+            await self.directories.discard(fetched.place)
             throw error
         }
         guard let driver = await meta.halt(group) else {
             await meta.removeWhenUnused(state)
             throw .stopped
         }
-        guard driver.standing.stateGeneration + 1 == generation,
+        guard driver.metadata.stateGeneration + 1 == generation,
             let exchange = await self.exchange(of: driver, at: manifest.anchor, meta.tables)
         else {
             meta.resume(driver)
             self.counters.dropped.add()
             self.logger.info(
-                "the log has caught up with a snapshot",
+                "discarding a snapshot because the log has caught up",
                 ["group": "\(group)", "through": "\(manifest.anchor)"])
-            // Awaited, because the next state may need the same directory.
+            // Wait for the removal, because the next snapshot may need the same directory.
             return await meta.removeWhenUnused(state)
         }
         guard await meta.changeRows(of: group, exchange.rows) else {
             throw .stopped
         }
         let former = driver.state
-        driver.goOn(from: exchange, with: state, members, self.settings, self.environment)
+        driver.resume(from: exchange, with: state, members, self.settings, self.environment)
         meta.comparison.restart(driver, digest: position.digest, on: meta)
         meta.states.put(state)
         meta.resume(driver)
@@ -183,9 +181,8 @@ final class SnapshotInstaller {
         meta.retire(former)
     }
 
-    /// How the replica continues from a state that ends at `anchor`. Usually the state is further
-    /// than the log, and a new log begins after it. Where the former state was refused, the log
-    /// stays. Nil when the state is of no use.
+    /// Returns how the replica continues from a snapshot that ends at `anchor`, or `nil` if the
+    /// snapshot is useless. The log is reset, unless the snapshot replaces a rejected state.
     private func exchange(
         of driver: GroupDriver, at anchor: LogAnchor, _ tables: RaftLogTables
     ) async -> StateExchange? {
@@ -194,7 +191,7 @@ final class SnapshotInstaller {
                 rows: .reset(.init(restart)), hardState: restart.hardState, log: restart.log,
                 applied: restart.applied, logSizes: LogSizes())
         }
-        guard driver.standing.isStateRefused, anchor.index >= driver.standing.truncated.index
+        guard driver.metadata.isStateRejected, anchor.index >= driver.metadata.truncated.index
         else { return nil }
         let group = driver.group
         let restored = await self.environment.blocking(.metadata) {
@@ -203,40 +200,40 @@ final class SnapshotInstaller {
                 return try tables.restore(group, applied: anchor.index)
             } catch { return nil }
         }
-        // The log must continue from this very state, which its chain proves.
-        guard let restored, restored.finding == .whole, restored.log.before == anchor
+        // The chain hash proves that the log continues from exactly this snapshot.
+        guard let restored, restored.finding == .intact, restored.log.before == anchor
         else { return nil }
         return StateExchange(
-            rows: .nextState, hardState: restored.standing.hardState, log: restored.log,
+            rows: .nextState, hardState: restored.metadata.hardState, log: restored.log,
             applied: anchor.index, logSizes: restored.logSizes)
     }
 
-    // MARK: Asking for a state
+    // MARK: Requesting a snapshot
 
-    /// At the start: asks for the states that were refused before.
-    func askForRefusedStates(on meta: isolated MetaNode) {
-        for group in meta.groupOrder where meta.groups[group]?.standing.isStateRefused == true {
-            self.askForState(of: group, on: meta)
+    /// Requests snapshots for the states that were rejected before this start.
+    func requestRejectedStates(on meta: isolated MetaNode) {
+        for group in meta.groupOrder where meta.groups[group]?.metadata.isStateRejected == true {
+            self.requestState(of: group, on: meta)
         }
     }
 
-    /// Asks the leader again and again, until another state has replaced the refused one.
-    func askForState(of group: GroupID, on meta: isolated MetaNode) {
+    /// Keeps requesting a snapshot from the leader until the rejected state is replaced.
+    func requestState(of group: GroupID, on meta: isolated MetaNode) {
         meta.spawn { meta in
-            while await meta.snapshotInstaller.askOnce(for: group, on: meta) {
-                do { try await meta.loop.sleep(for: Self.askingPause) } catch { return }
+            while await meta.snapshotInstaller.requestOnce(for: group, on: meta) {
+                do { try await meta.loop.sleep(for: Self.requestPause) } catch { return }
             }
         }
     }
 
     /// Returns whether to ask again.
-    private func askOnce(for group: GroupID, on meta: isolated MetaNode) async -> Bool {
-        guard meta.isRunning, let driver = meta.groups[group], driver.standing.isStateRefused
+    private func requestOnce(for group: GroupID, on meta: isolated MetaNode) async -> Bool {
+        guard meta.isRunning, let driver = meta.groups[group], driver.metadata.isStateRejected
         else { return false }
-        guard self.underWay == nil, let leader = driver.replica.leader, leader != meta.node
+        guard self.inProgress == nil, let leader = driver.replica.leader, leader != meta.node
         else { return true }
         let request = SnapshotWantedRequest(
-            group: group, notBefore: driver.standing.truncated.index)
+            group: group, notBefore: driver.metadata.truncated.index)
         do throws(CallError) {
             let response = try await self.services.peers.call(
                 leader, PeerRequest(kind: SnapshotFormat.wantedKind, head: request.encoded),
@@ -247,11 +244,11 @@ final class SnapshotInstaller {
                 self.take(OfferedSnapshot(offer: offer, from: leader), driver, on: meta)
             } catch {
                 self.logger.warning(
-                    "an offer cannot be read", ["from": "\(leader)", "reason": "\(error)"])
+                    "cannot decode a snapshot offer", ["from": "\(leader)", "reason": "\(error)"])
             }
         } catch {
             self.logger.info(
-                "the leader has no state to offer yet",
+                "the leader has no snapshot to offer yet",
                 ["group": "\(group)", "leader": "\(leader)", "reason": "\(error)"])
         }
         return true

@@ -5,14 +5,14 @@ import Primitives
 import Telemetry
 import Wire
 
-/// A leader's side of snapshots.
+/// The leader's side of snapshots.
 ///
-/// The state is copied below `outgoing/` while no entry is applied. The copy is offered again after
-/// every heartbeat that a follower in need of it answers. The follower fetches it at its own pace,
-/// one group after the other (`SnapshotInstaller`). The leader keeps the copy, and the log after
-/// it, until no node has fetched it or waited for it for as long as the lease.
+/// The state is checkpointed into `outgoing/` while no entry is applied. The snapshot is offered
+/// after each heartbeat response from a follower that needs it, and the follower fetches it at its
+/// own pace (`SnapshotInstaller`). The leader keeps the snapshot and the log after it until its
+/// lease expires.
 final class SnapshotSender: Sendable {
-    let shelf: SnapshotShelf
+    let registry: SnapshotRegistry
     private let directories: SnapshotDirectories
     private let settings: MetaLogSettings
     private let environment: any Environment
@@ -20,7 +20,7 @@ final class SnapshotSender: Sendable {
     private let logger: Logger
 
     init(_ settings: MetaSettings, _ services: MetaServices, _ counters: SnapshotCounters) {
-        self.shelf = SnapshotShelf(services.environment, settings.log.snapshots, counters)
+        self.registry = SnapshotRegistry(services.environment, settings.log.snapshots, counters)
         self.directories = SnapshotDirectories(settings, services)
         self.settings = settings.log
         self.environment = services.environment
@@ -30,13 +30,13 @@ final class SnapshotSender: Sendable {
 
     // MARK: Offering
 
-    /// A follower needs entries from before the log's beginning. It is offered the copy that this
-    /// node holds. Otherwise a copy is made, once for all followers that need it.
+    /// Offers the held snapshot to a follower that needs truncated entries, or requests a new one,
+    /// which all such followers share.
     func offer(to peer: NodeID, _ driver: GroupDriver, on meta: isolated MetaNode) {
         guard !driver.isFenced else { return }
         let group = driver.group
-        if let held = self.shelf[group],
-            held.manifest.anchor.index >= driver.standing.truncated.index
+        if let held = self.registry[group],
+            held.manifest.anchor.index >= driver.metadata.truncated.index
         {
             if let offer = self.offer(of: held, to: peer, driver, on: meta) {
                 meta.post(.input(group, .offerSnapshot(offer, to: peer)))
@@ -46,31 +46,31 @@ final class SnapshotSender: Sendable {
         let isReachable = driver.replica.status.peers.contains {
             $0.node == peer && $0.isRecentlyActive
         }
-        // A follower asks with every heartbeat, and a large state takes many heartbeats to copy.
-        if isReachable, meta.disk.space == .ample, !driver.copying.isUnderWay {
+        // This is called for every heartbeat, and a large checkpoint takes many of them.
+        if isReachable, meta.disk.space == .ample, !driver.copying.isInProgress {
             driver.copying.isWanted = true
         }
     }
 
-    /// A member of a group that this node leads has lost its state. Refused when another node leads
-    /// the group.
+    /// Answers a member that has lost its state. Refused unless this node is the leader.
     func answer(
         _ wanted: SnapshotWantedRequest, from peer: NodeID, on meta: isolated MetaNode
-    ) -> PeerAnswer {
+    ) -> PeerReply {
         guard meta.isRunning, let driver = meta.groups[wanted.group],
             driver.replica.role == .leader, !driver.isFenced,
             driver.replica.status.peers.contains(where: { $0.node == peer })
         else {
-            return .refused(code: SnapshotFormat.Refusal.notHere, message: "led by another node")
+            return .refused(
+                code: SnapshotFormat.Refusal.notHere, message: "this node is not the leader")
         }
         var offer: SnapshotOffer?
-        if let held = self.shelf[wanted.group],
+        if let held = self.registry[wanted.group],
             held.manifest.anchor.index
-                >= max(wanted.notBefore, driver.standing.truncated.index)
+                >= max(wanted.notBefore, driver.metadata.truncated.index)
         {
             offer = self.offer(of: held, to: peer, driver, on: meta)
         } else if meta.disk.space == .ample, driver.applied >= wanted.notBefore,
-            !driver.copying.isUnderWay
+            !driver.copying.isInProgress
         {
             driver.copying.isWanted = true
             self.copyIfWanted(driver, on: meta)
@@ -78,9 +78,8 @@ final class SnapshotSender: Sendable {
         return .response(PeerResponse(head: SnapshotWantedAnswer(offer: offer).encoded))
     }
 
-    /// An offer to a follower that has just sent a message. The follower may be busy with another
-    /// group's state for longer than the lease, so the offer extends the lease. Nil when the
-    /// follower has to wait for the next copy.
+    /// Returns an offer, or `nil` if the follower must wait for the next snapshot. An offer extends
+    /// the lease, because the follower may be busy with another group's snapshot.
     private func offer(
         of held: HeldSnapshot, to peer: NodeID, _ driver: GroupDriver, on meta: isolated MetaNode
     ) -> SnapshotOffer? {
@@ -89,9 +88,9 @@ final class SnapshotSender: Sendable {
             && driver.logSizes.mayWait(
                 forCopyOf: held.manifest.sizeBytes, endingAt: held.manifest.anchor.index,
                 keptAnyway: self.settings.bytesKeptForSlow)
-        let isOffered = self.shelf.offer(
+        let isOffered = self.registry.offer(
             held.id, of: driver.group, to: peer,
-            leaseEnd: mayWait ? self.shelf.nextLeaseEnd : nil)
+            leaseEnd: mayWait ? self.registry.nextLeaseEnd : nil)
         guard isOffered else { return nil }
         self.counters.offered.add()
         return SnapshotOffer(snapshot: held.id, anchor: held.manifest.anchor)
@@ -99,17 +98,17 @@ final class SnapshotSender: Sendable {
 
     // MARK: Copying
 
-    /// Begins the copy that is wanted, unless an entry is being applied: the copy must end with a
-    /// known entry.
+    /// Starts a requested checkpoint, unless an entry is being applied: it must end at a known
+    /// index.
     func copyIfWanted(_ driver: GroupDriver, on meta: isolated MetaNode) {
-        guard driver.copying.isWanted, !driver.isApplying, !driver.copying.isHoldingUp,
-            !driver.isHalted, !driver.isFenced, !driver.standing.isStateRefused
+        guard driver.copying.isWanted, !driver.isApplying, !driver.copying.isBlockingApply,
+            !driver.isHalted, !driver.isFenced, !driver.metadata.isStateRejected
         else { return }
         driver.copying.begin(at: driver.applied)
         let id = SnapshotID(
             self.environment.randomBytes(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) })
         let checkpoint = Checkpoint(
-            state: driver.state, applied: driver.applied, truncated: driver.standing.truncated,
+            state: driver.state, applied: driver.applied, truncated: driver.metadata.truncated,
             tables: meta.tables, files: self.environment.files,
             directory: self.directories.outgoing(driver.group, id))
         meta.spawn { meta in await self.copy(checkpoint, as: id, on: meta) }
@@ -123,7 +122,7 @@ final class SnapshotSender: Sendable {
             let anchor = try await self.environment.blocking(.metadata) {
                 () throws(SnapshotError) in try checkpoint.make()
             }
-            // The copy does not change any more, so entries may be applied again.
+            // The checkpoint is immutable now.
             self.copied(group, on: meta)
             var files: [SnapshotManifest.File] = []
             for name in try await self.environment.blocking(
@@ -138,22 +137,22 @@ final class SnapshotSender: Sendable {
             guard !meta.isFenced(group) else { throw .fenced }
             let snapshot = HeldSnapshot(
                 group: group, id: id, manifest: SnapshotManifest(anchor: anchor, files: files),
-                directory: checkpoint.directory, leaseEnd: self.shelf.nextLeaseEnd)
+                directory: checkpoint.directory, leaseEnd: self.registry.nextLeaseEnd)
             self.hold(snapshot, on: meta)
         } catch {
             self.copied(group, on: meta)
             meta.groups[group]?.copying.failed()
             self.counters.failed.add()
             self.logger.warning(
-                "no snapshot can be made", ["group": "\(group)", "reason": "\(error)"])
+                "cannot create a snapshot", ["group": "\(group)", "reason": "\(error)"])
             await self.directories.discard(checkpoint.directory)
         }
     }
 
-    /// Entries may be applied again.
+    /// Resumes applying entries after a checkpoint.
     private func copied(_ group: GroupID, on meta: isolated MetaNode) {
-        guard let driver = meta.groups[group], driver.copying.isHoldingUp else { return }
-        driver.copying.isHoldingUp = false
+        guard let driver = meta.groups[group], driver.copying.isBlockingApply else { return }
+        driver.copying.isBlockingApply = false
         meta.applyIfIdle(group)
         meta.resumeHaltsOfQuietGroups()
     }
@@ -161,12 +160,12 @@ final class SnapshotSender: Sendable {
     // MARK: Holding
 
     private func hold(_ snapshot: HeldSnapshot, on meta: isolated MetaNode) {
-        let replaced = self.shelf[snapshot.group]
-        self.shelf.put(snapshot)
-        meta.groups[snapshot.group]?.copying.isUnderWay = false
+        let replaced = self.registry[snapshot.group]
+        self.registry.put(snapshot)
+        meta.groups[snapshot.group]?.copying.isInProgress = false
         self.counters.made.add()
         self.logger.info(
-            "snapshot made",
+            "snapshot created",
             [
                 "group": "\(snapshot.group)", "through": "\(snapshot.manifest.anchor)",
                 "bytes": snapshot.manifest.sizeBytes, "files": snapshot.manifest.files.count,
@@ -180,7 +179,7 @@ final class SnapshotSender: Sendable {
     private func keepUntilLeaseEnds(_ snapshot: HeldSnapshot, on meta: isolated MetaNode) async {
         while true {
             let now = self.environment.now
-            switch self.shelf.expire(snapshot.id, of: snapshot.group, at: now) {
+            switch self.registry.expire(snapshot.id, of: snapshot.group, at: now) {
             case .gone: return
             case .later(let end):
                 do { try await meta.loop.sleep(for: end - now) } catch { return }
@@ -191,11 +190,10 @@ final class SnapshotSender: Sendable {
         }
     }
 
-    /// Drops the copy that is held and the one that is wanted: the state that they are made of is
-    /// wrong.
+    /// Drops the held and the requested snapshot of a diverged state.
     func drop(_ driver: GroupDriver, on meta: isolated MetaNode) {
         driver.copying.isWanted = false
-        guard let held = self.shelf.drop(driver.group) else { return }
+        guard let held = self.registry.drop(driver.group) else { return }
         driver.copying.dropped()
         meta.loop.spawn { await self.directories.discard(held.directory) }
     }

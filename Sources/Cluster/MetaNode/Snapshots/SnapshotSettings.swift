@@ -1,38 +1,35 @@
 import Primitives
 import Telemetry
 
-/// How states are sent to replicas that need entries from before the beginning of the leader's log.
+/// The configuration of snapshot transfers.
 package struct SnapshotSettings: Sendable, Equatable {
-    /// The bytes per second that this node fetches, over all groups. So a state of many gigabytes
-    /// neither fills the network nor keeps the disk from syncing the log.
+    /// The rate limit for fetching, so that a large snapshot neither saturates the network nor
+    /// delays the log's syncs.
     package var bytesPerSecond = 64 << 20
-    /// Bytes of one piece; at most `SnapshotFormat.maxPieceBytes`.
+    /// The size of one request. At most `SnapshotFormat.maxPieceBytes`.
     package var pieceBytes = 1 << 20
-    /// How long the leader holds a copy, and the log after it, once no node fetches it or waits for
-    /// it.
+    /// How long the leader keeps a snapshot, and the log after it, once no node needs it.
     package var lease: Duration = .seconds(60)
-    /// The pause after a fetch that failed.
+    /// The pause after a failed fetch.
     package var pause: Duration = .seconds(2)
 
     package init() {}
 }
 
-/// Fixed limits of a fetch.
+/// The fixed limits of a fetch.
 enum SnapshotLimits {
-    /// How long one call may take.
     static let callTimeout: Duration = .seconds(10)
-    /// How often a call is retried while the other node cannot be reached, and the pause between.
-    /// Together some ten seconds, in which a broken connection is restored.
+    /// Retries while the sender is unreachable: about ten seconds, enough to reconnect.
     static let callAttempts = 20
     static let callPause: Duration = .milliseconds(500)
-    /// How often a file is fetched that has the wrong checksum.
+    /// The number of attempts at a file whose checksum is wrong.
     static let fileAttempts = 2
-    /// How often one node may fetch the same copy. It may crash each time, or find a file that the
-    /// holder's disk has damaged. After that it waits for another copy.
+    /// How often one node may fetch the same snapshot, which may be corrupt on the sender's disk or
+    /// crash the receiver. After that it waits for a new one.
     static let fetchesOfOneCopy = 4
 }
 
-/// Counts the states that are sent and installed.
+/// The snapshot metrics.
 package struct SnapshotCounters: Sendable {
     package let made: Counter
     package let offered: Counter
@@ -40,35 +37,34 @@ package struct SnapshotCounters: Sendable {
     package let bytesSent: Counter
     package let piecesReceived: Counter
     package let bytesReceived: Counter
-    /// Bytes that a fetch found already there, from an earlier one.
     package let bytesResumed: Counter
     package let installed: Counter
-    /// States that were fetched and then not needed any more.
     package let dropped: Counter
     package let failed: Counter
 
     package init(_ registry: MetricsRegistry) {
         self.made = registry.counter(
-            "holdfast_snapshots_made_total", help: "States held ready for replicas far behind.")
+            "holdfast_snapshots_created_total", help: "Snapshots created for other replicas.")
         self.offered = registry.counter(
-            "holdfast_snapshots_offered_total", help: "Times that a replica was told of one.")
+            "holdfast_snapshots_offered_total", help: "Snapshot offers sent.")
         self.piecesSent = registry.counter(
-            "holdfast_snapshot_pieces_sent_total", help: "Pieces of states that were sent.")
+            "holdfast_snapshot_pieces_sent_total", help: "Snapshot pieces sent.")
         self.bytesSent = registry.counter(
-            "holdfast_snapshot_bytes_sent_total", help: "Bytes of states that were sent.")
+            "holdfast_snapshot_sent_bytes_total", help: "Snapshot bytes sent.")
         self.piecesReceived = registry.counter(
-            "holdfast_snapshot_pieces_received_total", help: "Pieces of states that came.")
+            "holdfast_snapshot_pieces_received_total", help: "Snapshot pieces received.")
         self.bytesReceived = registry.counter(
-            "holdfast_snapshot_bytes_received_total", help: "Bytes of states that came.")
+            "holdfast_snapshot_received_bytes_total", help: "Snapshot bytes received.")
         self.bytesResumed = registry.counter(
-            "holdfast_snapshot_bytes_resumed_total",
-            help: "Bytes of states that were there from a fetch before.")
+            "holdfast_snapshot_resumed_bytes_total",
+            help: "Snapshot bytes reused from an earlier transfer.")
         self.installed = registry.counter(
-            "holdfast_snapshots_installed_total", help: "States installed in place of older ones.")
+            "holdfast_snapshots_installed_total", help: "Snapshots installed.")
         self.dropped = registry.counter(
             "holdfast_snapshots_dropped_total",
-            help: "States fetched that the log had caught up with.")
+            help: "Fetched snapshots discarded because the log had caught up.")
         self.failed = registry.counter(
-            "holdfast_snapshots_failed_total", help: "Fetches of states that came to nothing.")
+            "holdfast_snapshots_failed_total",
+            help: "Failures to create, fetch or install a snapshot.")
     }
 }

@@ -7,35 +7,32 @@ import Primitives
 import Telemetry
 import Wire
 
-/// A replica that its group may not need any more.
+/// Decides whether a replica that its group may have removed can be deleted.
 ///
-/// When group 0's table does not want this node in a group, and the replica has heard no leader for
-/// a while, the group may have removed this node. Time alone proves nothing: a voter that still has
-/// an earlier configuration may need this node's vote to elect a leader, and after a power cut it
-/// may have that configuration again. So this node asks the voters in the current table, and all
-/// voters that they name. It removes its replica once a majority of the voters of *one*
-/// configuration, which is not joint and does not name this node, confirm that
+/// The group table no longer lists this node, and the replica has seen no leader for a while. That
+/// alone proves nothing: a voter with an earlier configuration, perhaps after a power failure, may
+/// still need this node's vote. So the node asks the voters in the table, and all voters that they
+/// name. It deletes its replica once a majority of *one* configuration, which is not joint and
+/// excludes this node, confirms that
 ///
-/// 1. it is the last configuration that they have applied, and durable, and
-/// 2. their logs are whole and have no later one.
+/// 1. it is the last configuration that they applied, and is durable, and
+/// 2. their logs are intact and contain no later one.
 ///
-/// A later configuration is committed only once a majority of these same voters have it in their
-/// logs (thesis §4.3), and one of the voters that were asked would have known it. So there was
-/// none. A change that began meanwhile makes this node a voter only once it has caught up, and it
-/// has heard no leader. And a majority that holds its configuration durably can always elect one of
-/// its own.
+/// A later configuration commits only with a majority of these voters (Raft thesis §4.3), so one of
+/// them would know of it. A change that started meanwhile makes this node a voter only after it has
+/// caught up, but it has seen no leader. And a majority that holds its configuration durably can
+/// always elect one of its own.
 ///
-/// All this keeps the group able to decide. Its data is safe in any case: a node that removes a
-/// replica keeps its term, its vote and where its log ended, and recovers before it votes again.
+/// All this protects availability. Data is safe regardless, because a removed replica keeps its
+/// term, its vote and its log's end, and recovers before it votes again.
 struct FormerReplica: Sendable {
-    /// One question to one voter.
-    private static let askTimeout: Duration = .seconds(1)
+    private static let callTimeout: Duration = .seconds(1)
 
     let group: GroupID
-    /// Since when the replica has heard no leader.
-    let unledSince: Instant
+    /// Since when the replica has seen no leader.
+    let leaderlessSince: Instant
 
-    /// Removes the replica, if the current voters can do without it permanently.
+    /// Removes the replica if the current voters confirm that they will never need it.
     func leaveIfCertain(_ meta: isolated MetaNode) async {
         defer { meta.groups[self.group]?.membership.isLeaving = false }
         var answers: [NodeID: Configuration] = [:]
@@ -51,27 +48,27 @@ struct FormerReplica: Sendable {
             }
         }
         guard meta.isRunning, let driver = meta.groups[self.group] else { return }
-        guard MayLeaveAnswer.areProof(answers), driver.membership.unledSince == self.unledSince
+        guard MayLeaveAnswer.allowRemoval(answers),
+            driver.membership.leaderlessSince == self.leaderlessSince
         else {
-            // The voters are asked again after the same time.
-            driver.membership.unledSince = nil
+            // Ask again after another grace period.
+            driver.membership.leaderlessSince = nil
             return
         }
         meta.logger.info(
-            "a group does without this node",
-            ["group": "\(self.group)", "known": "\(driver.replica.members)"])
+            "this node is no longer a member of the group",
+            ["group": "\(self.group)", "last_members": "\(driver.replica.members)"])
         await meta.removeGroup(self.group)
     }
 
-    /// The group's members, as a voter reports them. Nil when the voter is not certain, or when
-    /// this node is among them.
+    /// Asks a voter for the group's members. Returns `nil` if it is unsure or lists this node.
     private func members(by voter: NodeID, _ services: MetaServices) async -> Configuration? {
         let request = PeerRequest(
             kind: MayLeaveRequest.kind, head: MayLeaveRequest(group: self.group).encoded)
         let response: PeerResponse
         do throws(CallError) {
             response = try await services.peers.call(
-                voter, request, deadline: services.environment.now + Self.askTimeout)
+                voter, request, deadline: services.environment.now + Self.callTimeout)
         } catch { return nil }
         do throws(FormatError) {
             return try MayLeaveAnswer(decoding: response.head).members
@@ -80,8 +77,7 @@ struct FormerReplica: Sendable {
 }
 
 extension MayLeaveRequest {
-    /// Answers with the members that this node's replica holds durably, if they are certain and
-    /// `peer` is not among them.
+    /// Answers with the local replica's members if they are certain, durable and exclude `peer`.
     func answer(to peer: NodeID, on meta: isolated MetaNode) async -> MayLeaveAnswer {
         guard let driver = meta.groups[self.group], let members = driver.certainMembers,
             !members.members.contains(peer)
@@ -92,7 +88,7 @@ extension MayLeaveRequest {
                 try state.store.flush()
                 return true
             } catch {
-                // The replica that asked stays, which does no harm.
+                // The caller keeps its replica, which is harmless.
                 return false
             }
         }
@@ -102,19 +98,19 @@ extension MayLeaveRequest {
 }
 
 extension GroupDriver {
-    /// The configuration in force, unless it is joint or this replica may lack a later one.
+    /// The current configuration, unless it is joint or this replica may lack a later one.
     fileprivate var certainMembers: Configuration? {
         let members = self.replica.members
         let isCertain =
-            !self.isHalted && !self.isFenced && !self.isLogWrong && !self.replica.isRecovering
-            && !self.standing.isStateRefused && !self.replica.status.isChanging
+            !self.isHalted && !self.isFenced && !self.hasLogDiverged && !self.replica.isRecovering
+            && !self.metadata.isStateRejected && !self.replica.status.isChanging
         return isCertain && !members.isJoint && members != .unknown ? members : nil
     }
 }
 
-/// A node asks a voter of a group whether it may remove its own replica.
+/// Asks a voter whether the caller may remove its replica of the group.
 package struct MayLeaveRequest: WireMessage, Equatable {
-    /// The kind of the call. Raw values never change.
+    /// The call kind, which is part of the wire protocol.
     static let kind: UInt16 = 0x0113
 
     package let group: GroupID
@@ -132,12 +128,12 @@ package struct MayLeaveRequest: WireMessage, Equatable {
     }
 }
 
-/// Version 1 was only yes or no. A node that gets another version than its own keeps its replica.
+/// The answer to `MayLeaveRequest`. A node that gets another version, such as the boolean version
+/// 1, keeps its replica.
 package struct MayLeaveAnswer: WireMessage, Equatable {
     private static let version: UInt8 = 2
 
-    /// The last configuration, as the voter holds it durably. Nil when the node that asks may be
-    /// needed.
+    /// The voter's latest durable configuration, or `nil` if the caller may still be needed.
     package let members: Configuration?
 
     package init(members: Configuration?) { self.members = members }
@@ -155,9 +151,8 @@ package struct MayLeaveAnswer: WireMessage, Equatable {
         }
     }
 
-    /// Whether the answers of voters prove that none of them needs the node that asked: a majority
-    /// of the voters of one configuration have no later one.
-    package static func areProof(_ answers: [NodeID: Configuration]) -> Bool {
+    /// Returns whether a majority of some configuration's voters reported that configuration.
+    package static func allowRemoval(_ answers: [NodeID: Configuration]) -> Bool {
         answers.values.contains { members in
             members.quorum.verdict { answers[$0] == members } == .won
         }

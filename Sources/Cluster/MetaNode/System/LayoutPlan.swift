@@ -2,47 +2,46 @@ import Catalog
 import Placement
 import Primitives
 
-/// Which stores should hold chunks. The leader of group 0 computes it from the nodes' records and
-/// which nodes it hears from. `LayoutBuilder` then assigns the partitions.
+/// Decides which stores should hold chunks, from the node records and liveness. The leader of group
+/// 0 runs it, and `LayoutBuilder` then assigns the partitions.
 ///
-/// A store that joined gets its share once it is heard. A store that is drained or removed loses
-/// its share. So does a store that has been silent for long, until it is heard again. But where too
-/// few other stores are left, or fewer than are silent, the silent ones keep their shares: then the
-/// network has probably failed, and not the stores.
+/// A new store gets a share once it has been seen. A store loses its share when it is drained or
+/// removed, or while it is unreachable for long. But unreachable stores keep their shares if too
+/// few others remain, or no more than are unreachable, because the network has then probably
+/// failed.
 ///
-/// Shares are proportional to the sizes of the disks. The new size of a replaced disk counts once
-/// it changes the store's share by a tenth.
+/// Shares are proportional to disk size. A resized disk counts once it changes a share by 10%.
 package enum LayoutPlan {
-    /// Fewer stores cannot hold three copies.
-    private static let fewestStores = 3
+    /// Three copies need three stores.
+    private static let minStores = 3
 
-    /// The nodes as the next layout should have them. Nil when this layout has them so.
+    /// Returns the nodes for the next layout, or `nil` if no change is needed.
     ///
     /// - Parameters:
-    ///   - diskBytes: the disk sizes of the stores that were heard lately.
-    ///   - silent: nodes that have been silent for long.
+    ///   - diskBytes: The disk sizes of the stores seen recently.
+    ///   - silent: The nodes that have been unreachable for long.
     package static func nodes(
         after layout: Layout, for records: [NodeRecord], diskBytes: [NodeID: UInt64],
         silent: Set<NodeID>
     ) -> [NodeDescriptor]? {
-        // Used until the disk sizes of other stores are known too.
-        let usual = layout.nodes.map(\.weight).max() ?? 1
+        // The weight of a new store until disk sizes are known.
+        let defaultWeight = layout.nodes.map(\.weight).max() ?? 1
         var nodes: [NodeDescriptor] = []
         for record in records.sorted(by: { $0.id < $1.id }) where record.roles.contains(.store) {
             let known = layout.descriptor(of: record.id)
-            let node = record.descriptor.with(weight: known?.weight ?? usual)
+            let node = record.descriptor.with(weight: known?.weight ?? defaultWeight)
             switch (node.state, known?.state) {
             case (.active, .active):
                 nodes.append(node.with(silent.contains(record.id) ? .silent : .active))
             case (.active, _) where diskBytes[record.id] != nil: nodes.append(node)
-            // The store is still silent, or has not been heard yet.
+            // The store is still unreachable, or has not been seen yet.
             case (.active, let known?): nodes.append(node.with(known))
             case (_, nil): break
             case (_, _): nodes.append(node)
             }
         }
         var active = nodes.count { $0.state == .active }
-        if active < Self.fewestStores || active <= nodes.count(where: { $0.state == .silent }) {
+        if active < Self.minStores || active <= nodes.count(where: { $0.state == .silent }) {
             nodes = nodes.map { node in
                 guard node.state == .silent, layout.descriptor(of: node.id)?.state == .active else {
                     return node
@@ -51,14 +50,13 @@ package enum LayoutPlan {
             }
             active = nodes.count { $0.state == .active }
         }
-        guard active == 1 || active >= Self.fewestStores || Self.isUrgent(nodes, after: layout)
+        guard active == 1 || active >= Self.minStores || Self.isUrgent(nodes, after: layout)
         else { return nil }
         let weighed = Self.weighed(nodes, after: layout, diskBytes: diskBytes)
         return Self.isNear(weighed, to: layout.nodes) ? nil : weighed
     }
 
-    /// The nodes with the sizes of their disks, in GiB, as their weights. A node with an unknown
-    /// disk size keeps its weight in proportion to the others.
+    /// Weights the nodes by disk size in GiB. A node of unknown size keeps its relative weight.
     private static func weighed(
         _ nodes: [NodeDescriptor], after layout: Layout, diskBytes: [NodeID: UInt64]
     ) -> [NodeDescriptor] {
@@ -77,7 +75,7 @@ package enum LayoutPlan {
         }
     }
 
-    /// Whether the nodes have the same states, and no share would change by more than a tenth.
+    /// Returns whether all states are equal and no share changes by more than 10%.
     private static func isNear(_ nodes: [NodeDescriptor], to others: [NodeDescriptor]) -> Bool {
         guard nodes.map({ $0.with(weight: 1) }) == others.map({ $0.with(weight: 1) }) else {
             return false
@@ -93,15 +91,16 @@ package enum LayoutPlan {
         }
     }
 
-    /// Whether copies are lost, because nodes that should hold chunks do not count any more. Such a
-    /// change does not wait for anything.
+    /// Returns whether homes no longer count, so that copies are lost and the change cannot wait.
     package static func isUrgent(_ nodes: [NodeDescriptor], after layout: Layout) -> Bool {
         let homes = Set(layout.homeSets.joined())
         return nodes.contains { !$0.state.isCounted && homes.contains($0.id) }
     }
 
-    /// The layout that gives these nodes their shares. If too few are left to hold all copies, the
-    /// chunks keep their homes, and the lost copies count as owed until another store joins.
+    /// Builds the layout for these nodes. If too few remain to hold all copies, chunks keep their
+    /// homes, and the lost copies stay pending until another store joins.
+    ///
+    /// - Throws: `LayoutError` if the nodes are invalid.
     package static func layout(
         after layout: Layout, for nodes: [NodeDescriptor]
     ) throws(LayoutError) -> Layout {

@@ -1,45 +1,45 @@
 import Consensus
 import Primitives
 
-/// A step of a group's leader towards the voters that the group should have.
+/// One step towards a group's desired voters.
 enum MembershipStep: Equatable {
     case change(voters: [NodeID], learners: [NodeID])
-    /// The leader itself should leave. A voter that stays takes over first.
+    /// The leader must leave, so a remaining voter takes over first.
     case handOver(to: NodeID)
 }
 
-/// Plans the steps from a group's members to the voters in group 0's table. New nodes are learners
-/// first (Raft thesis §4.2.1). Once all of them have caught up, one joint change adds them and
-/// removes the others, so that no voter is missing in between.
+/// Plans the steps from a group's members to the voters in the group table. New nodes join as
+/// learners (Raft thesis §4.2.1). Once all have caught up, one joint change promotes them and
+/// removes the old voters, so the group is never short of voters.
 enum MembershipPlan {
-    /// How many committed entries a learner may lack when it is promoted. It gets them within a
-    /// heartbeat or two.
+    /// The maximum lag at which a learner is promoted. It catches up in a heartbeat or two.
     static let lagEntries: UInt64 = 256
 
-    /// Nil when there is nothing to do, or something to wait for.
-    static func step(towards wish: [NodeID], from status: RaftStatus) -> MembershipStep? {
+    /// Returns the next step, or `nil` if the leader is done or must wait.
+    static func step(towards desired: [NodeID], from status: RaftStatus) -> MembershipStep? {
         let members = status.members
-        guard status.role == .leader, !wish.isEmpty, !members.isJoint, !status.isChanging else {
+        guard status.role == .leader, !desired.isEmpty, !members.isJoint, !status.isChanging else {
             return nil
         }
-        let wish = wish.sorted()
-        let newcomers = wish.filter { !members.voters.contains($0) }
+        let desired = desired.sorted()
+        let newcomers = desired.filter { !members.voters.contains($0) }
         guard members.learners == newcomers else {
             return .change(voters: members.voters, learners: newcomers)
         }
-        guard wish != members.voters, newcomers.allSatisfy({ Self.hasCaughtUp($0, status) }) else {
+        guard desired != members.voters, newcomers.allSatisfy({ Self.hasCaughtUp($0, status) })
+        else {
             return nil
         }
-        if wish.contains(status.node) { return .change(voters: wish, learners: []) }
-        // A node can lead only if it votes already.
-        let heirs = wish.filter { node in
+        if desired.contains(status.node) { return .change(voters: desired, learners: []) }
+        // Only a current voter can take over.
+        let successors = desired.filter { node in
             members.voters.contains(node) && Self.hasCaughtUp(node, status)
                 && status.peers.contains { $0.node == node && $0.mayTakeOver }
         }
-        if let heir = heirs.first { return .handOver(to: heir) }
-        // All voters should leave, so the new nodes are added first.
-        guard members.voters.allSatisfy({ !wish.contains($0) }) else { return nil }
-        return .change(voters: wish + [status.node], learners: [])
+        if let successor = successors.first { return .handOver(to: successor) }
+        // If all voters must leave, promote the new nodes first.
+        guard members.voters.allSatisfy({ !desired.contains($0) }) else { return nil }
+        return .change(voters: desired + [status.node], learners: [])
     }
 
     private static func hasCaughtUp(_ node: NodeID, _ status: RaftStatus) -> Bool {

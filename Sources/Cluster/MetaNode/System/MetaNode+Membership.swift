@@ -6,23 +6,22 @@ import OrderedStorage
 import Primitives
 import Telemetry
 
-/// The voters of each group follow group 0's table. The leader of group 0 keeps the table
-/// (`SystemPlanner`), each group's leader changes the group's members towards it, and each node
-/// adds the replicas that it should have and removes the others.
+/// Reconciles the groups' members with the group table. The leader of group 0 maintains the table
+/// (`SystemPlanner`), each group's leader changes its members to match, and each node adds and
+/// removes its own replicas.
 extension MetaNode {
-    /// The pause between two attempts of a leader to hand over before it leaves.
+    /// The pause between a leaving leader's attempts to transfer leadership.
     private static let handOverPause: Duration = .seconds(5)
 
-    // MARK: What is wanted
+    // MARK: The desired state
 
-    /// Where a group's leader should be.
+    /// Returns the node that should lead a group.
     nonisolated func preferredLeader(of group: GroupID) -> NodeID? {
         guard let table = self.groupTable() else { return self.settings.preferredLeaders[group] }
         return table.descriptor(of: group)?.preferredLeader
     }
 
-    /// The group table in this node's replica of group 0. Without one, the latest that its process
-    /// knows.
+    /// Returns the group table from the local replica of group 0 or, without one, the cached table.
     package nonisolated func knownGroupTable() async -> GroupTable? {
         guard let state = self.states[.system] else { return self.cluster.groupTable }
         return await self.environment.blocking(.metadata) { () -> GroupTable? in
@@ -33,7 +32,7 @@ extension MetaNode {
         }
     }
 
-    /// The nodes that vote somewhere, in order.
+    /// The nodes that vote in any group, sorted.
     nonisolated var metaNodes: [NodeID] {
         let voters = Set((self.groupTable()?.groups ?? []).flatMap(\.voters)).sorted()
         return voters.isEmpty ? self.settings.voters : voters
@@ -41,22 +40,22 @@ extension MetaNode {
 
     // MARK: Groups
 
-    /// Takes one step from the group's voters towards those in the table, where this node leads.
-    /// True while a step is to be taken or waited for.
+    /// Takes one step towards the voters in the table if this node leads. Returns whether a change
+    /// is in progress.
     func changeMembersIfDue(_ driver: GroupDriver) -> Bool {
         self.noteMembers(of: driver)
         let status = driver.replica.status
         guard status.role == .leader,
-            let wish = self.groupTable()?.descriptor(of: driver.group)?.voters
+            let desired = self.groupTable()?.descriptor(of: driver.group)?.voters
         else { return false }
         let now = self.environment.now
         guard driver.membership.stepResumes.map({ $0 <= now }) ?? true else { return true }
-        switch MembershipPlan.step(towards: wish, from: status) {
+        switch MembershipPlan.step(towards: desired, from: status) {
         case nil:
             return status.members.isJoint
         case .change(let voters, let learners):
             self.logger.info(
-                "changing who takes part",
+                "changing group membership",
                 [
                     "group": "\(driver.group)", "from": "\(status.members)",
                     "to": "\(Configuration(voters: voters, learners: learners))",
@@ -66,11 +65,12 @@ extension MetaNode {
             self.step(
                 driver.group,
                 .changeConfiguration(voters: voters, learners: learners, ticket: ticket))
-        case .handOver(let heir):
+        case .handOver(let successor):
             self.logger.info(
-                "handing over before leaving", ["group": "\(driver.group)", "to": "\(heir)"])
+                "transferring leadership before leaving the group",
+                ["group": "\(driver.group)", "to": "\(successor)"])
             driver.membership.stepResumes = now + Self.handOverPause
-            self.post(.transfer(driver.group, to: heir))
+            self.post(.transfer(driver.group, to: successor))
         }
         return true
     }
@@ -80,16 +80,16 @@ extension MetaNode {
         guard members != driver.membership.known else { return }
         if driver.membership.known != nil {
             self.logger.info(
-                "members changed", ["group": "\(driver.group)", "members": "\(members)"])
+                "group membership changed", ["group": "\(driver.group)", "members": "\(members)"])
         }
         driver.membership.known = members
     }
 
     // MARK: Replicas
 
-    /// Adds replicas that this node should have and lacks. Removes those that it should not have,
-    /// once they have heard no leader for a while and their group can do without them permanently.
-    func tendReplicas() {
+    /// Adds missing replicas, and starts removing unwanted ones that have long been without a
+    /// leader.
+    func reconcileReplicas() {
         guard let table = self.groupTable() else { return }
         let now = self.environment.now
         for descriptor in table.groups
@@ -100,17 +100,17 @@ extension MetaNode {
             guard let driver = self.groups[group], !driver.isHalted else { continue }
             let isWanted = table.descriptor(of: group)?.voters.contains(self.node) ?? true
             guard !isWanted, driver.replica.leader == nil else {
-                driver.membership.unledSince = nil
+                driver.membership.leaderlessSince = nil
                 continue
             }
-            let since = driver.membership.unledSince ?? now
-            driver.membership.unledSince = since
+            let since = driver.membership.leaderlessSince ?? now
+            driver.membership.leaderlessSince = since
             guard now - since >= self.settings.formerReplicaGrace, !driver.membership.isLeaving
             else {
                 continue
             }
             driver.membership.isLeaving = true
-            let replica = FormerReplica(group: group, unledSince: since)
+            let replica = FormerReplica(group: group, leaderlessSince: since)
             self.loop.spawn { await replica.leaveIfCertain(self) }
         }
     }
@@ -118,18 +118,17 @@ extension MetaNode {
     func beginReplica(of group: GroupID) async {
         do throws(MetaError) { try await self.addGroup(group) } catch {
             self.logger.error(
-                "a replica cannot begin", ["group": "\(group)", "reason": "\(error)"])
+                "cannot start a replica", ["group": "\(group)", "reason": "\(error)"])
         }
     }
 
-    /// A replica whose log a majority contradicts drops its log and its state, and starts again
-    /// without them. It has to recover then, because entries that it had acknowledged are gone. Its
-    /// term and its vote stay. Returns true while that is to be done or under way.
+    /// Rebuilds a replica whose log differs from the majority's. It keeps its term and vote, and
+    /// must recover the entries that it had acknowledged. Returns whether a rebuild is needed.
     ///
-    /// Where the group is halted for another exchange, the next check tries again. If the process
-    /// ends before the new replica is added, group 0's table makes the next process add it.
-    func startAgainIfWrong(_ driver: GroupDriver) -> Bool {
-        guard driver.isLogWrong else { return false }
+    /// If the group is halted, the next check retries. If the process exits after the removal, the
+    /// next one adds the replica from the group table.
+    func rebuildIfLogDiverged(_ driver: GroupDriver) -> Bool {
+        guard driver.hasLogDiverged else { return false }
         guard !driver.isHalted else { return true }
         let group = driver.group
         self.loop.spawn {

@@ -7,36 +7,35 @@ import Placement
 import Primitives
 import Telemetry
 
-/// What the leader of group 0 does for the whole cluster: it keeps the table of voters, and the
-/// layout of the stores, by the nodes' records and by which nodes it hears from.
+/// Maintains the group table and the layout from the node records and liveness, on the leader of
+/// group 0.
 ///
-/// The layout changes one step at a time: a chunk whose homes change again before it has reached
-/// them was copied for nothing. Only a change after a loss of copies does not wait.
+/// The layout changes one step at a time, so that no chunk is copied to a home that is already
+/// obsolete. Only a change after a loss of copies does not wait.
 final class SystemPlanner {
-    /// The longest time between two checks on a machine that runs.
-    private static let longestPause: Duration = .seconds(5)
+    /// A longer gap between checks means that the machine was stalled.
+    private static let maxPause: Duration = .seconds(5)
 
     private let node: NodeID
     private let settings: MetaSettings
     private let services: MetaServices
-    private let news: NodeNews
+    private let activity: PeerActivity
     private let repair: RepairGauges
 
-    private var isUnderWay = false
-    /// Since when this node has led group 0 and listened to the others for it, and when it last
-    /// did.
+    private var isInProgress = false
+    /// Since when this node has observed its peers as the leader of group 0, and its last check.
     private var listening: (since: Instant, last: Instant)?
-    /// Since when this node, as group 0's leader, has wanted another layout.
+    /// Since when a layout change has been waiting.
     private var layoutWantedSince: Instant?
 
     init(
-        _ settings: MetaSettings, _ services: MetaServices, _ news: NodeNews,
+        _ settings: MetaSettings, _ services: MetaServices, _ activity: PeerActivity,
         _ repair: RepairGauges
     ) {
         self.node = settings.node
         self.settings = settings
         self.services = services
-        self.news = news
+        self.activity = activity
         self.repair = repair
     }
 
@@ -50,35 +49,34 @@ final class SystemPlanner {
             return
         }
         let now = self.environment.now
-        // A node that stood still heard no other node meanwhile, and others may have stood still as
-        // well.
-        let hasListened = self.listening.map { now - $0.last <= Self.longestPause } ?? false
+        // After a stall, silence proves nothing: this node heard nothing, and others may have
+        // stalled too.
+        let hasListened = self.listening.map { now - $0.last <= Self.maxPause } ?? false
         let since = hasListened ? self.listening?.since ?? now : now
         self.listening = (since, last: now)
-        guard !self.isUnderWay else { return }
-        self.isUnderWay = true
+        guard !self.isInProgress else { return }
+        self.isInProgress = true
         meta.spawn { meta in await meta.systemPlanner.plan(listeningSince: since, on: meta) }
     }
 
     private func plan(listeningSince since: Instant, on meta: isolated MetaNode) async {
         await self.planVoters(listeningSince: since, meta)
         await self.planLayout(listeningSince: since, meta)
-        self.isUnderWay = false
+        self.isInProgress = false
     }
 
-    /// The nodes that were not heard for as long as `timeout`.
+    /// Returns the other nodes that have not been seen for `timeout`.
     private func silent(
         among nodes: [NodeID], for timeout: Duration, listeningSince since: Instant
     ) -> Set<NodeID> {
-        self.news.silent(
+        self.activity.silent(
             among: nodes.filter { $0 != self.node }, for: timeout, at: self.environment.now,
             listeningSince: since)
     }
 
     // MARK: Voters
 
-    /// The table may have changed since it was read, so it is replaced only if it is still the
-    /// same.
+    /// Updates the voters with a compare-and-set, since the table was read locally.
     private func planVoters(listeningSince since: Instant, _ meta: MetaNode) async {
         guard let nodes = await meta.ask(NodesQuery(), of: .system, .local),
             let table = await meta.ask(GroupTableQuery(), of: .system, .local)
@@ -89,9 +87,9 @@ final class SystemPlanner {
         let set = SetGroupTable(expected: table.version, table: next)
         if case .groupTableSet(let version) = await meta.decide(set, in: .system) {
             self.logger.info(
-                "others are to vote",
+                "voter assignment changed",
                 [
-                    "table": "\(version)", "silent": "\(silent.sorted())",
+                    "table": "\(version)", "unreachable": "\(silent.sorted())",
                     "voters": next.groups.map { "\($0.id): \($0.voters)" }
                         .joined(separator: ", "),
                 ])
@@ -104,7 +102,7 @@ final class SystemPlanner {
         let records = self.cluster.nodes
         guard let layout = self.services.layout(), !records.isEmpty else { return }
         let stores = records.filter { $0.roles.contains(.store) && !$0.isRemoved }.map(\.id)
-        let diskBytes = await self.diskBytes(of: self.heardLately.intersection(stores))
+        let diskBytes = await self.diskBytes(of: self.recentlySeen.intersection(stores))
         let now = self.environment.now
         let wanted = LayoutPlan.nodes(
             after: layout, for: records, diskBytes: diskBytes,
@@ -130,7 +128,8 @@ final class SystemPlanner {
             }
         } catch {
             return self.logger.error(
-                "these stores make no layout", ["reason": "\(error)", "stores": "\(nodes.count)"])
+                "cannot compute a layout for these stores",
+                ["reason": "\(error)", "stores": "\(nodes.count)"])
         }
         await self.set(next, after: layout, meta)
     }
@@ -140,25 +139,25 @@ final class SystemPlanner {
         guard case .layoutSet(let version) = await meta.decide(set, in: .system) else { return }
         self.repair.layoutsSet.add()
         self.logger.info(
-            "chunks are to be held by others",
+            "layout changed",
             [
                 "layout": "\(version)",
                 "stores": next.nodes.filter { $0.state == .active }.map { "\($0.id)" }
                     .joined(separator: ","),
             ])
-        // So that the next check uses the new layout. If this fails, that check changes nothing.
+        // Refresh so that the next check sees the new layout. Otherwise its command is a no-op.
         do throws(ClusterError) {
             try await self.cluster.refreshTables(
                 by: self.environment.now + self.cluster.settings.attemptTimeout)
         } catch {}
     }
 
-    /// Whether every chunk has all the copies that a layout wants, as the groups' leaders report.
+    /// Returns whether all groups report that their chunks have every copy of this layout.
     private func isSettled(by version: LayoutVersion) async -> Bool {
         for group in self.cluster.dataGroups {
             do throws(ClusterError) {
                 let answer = try await self.cluster.query(
-                    RepairLedgerQuery(), in: group, freshness: .led,
+                    RepairLedgerQuery(), in: group, freshness: .leaderLocal,
                     deadline: self.environment.now + self.cluster.settings.attemptTimeout)
                 guard let report = answer.found,
                     report.ledger.isSettled(by: version)
@@ -168,27 +167,26 @@ final class SystemPlanner {
         return true
     }
 
-    /// The disk sizes of stores. A reported size is used for a while. A store that has never
-    /// reported one is left out.
+    /// Returns the stores' disk sizes, cached where possible. Omits stores that never reported one.
     private func diskBytes(of stores: Set<NodeID>) async -> [NodeID: UInt64] {
         var sizes: [NodeID: UInt64] = [:]
         for store in stores.sorted() {
-            let known = self.news.diskSize(of: store)
+            let known = self.activity.diskSize(of: store)
             sizes[store] = known?.bytes
             let now = self.environment.now
             if let known, now - known.time < self.settings.placement.diskSizeLifetime { continue }
             let status = await self.cluster.storeStatus(
                 of: store, by: now + self.cluster.settings.attemptTimeout)
             guard let bytes = status?.diskBytes, bytes > 0 else { continue }
-            self.news.note(diskSize: bytes, of: store, at: now)
+            self.activity.note(diskSize: bytes, of: store, at: now)
             sizes[store] = bytes
         }
         return sizes
     }
 
-    /// The nodes that were heard lately, and this one.
-    private var heardLately: Set<NodeID> {
-        let lifetime = self.settings.placement.newsLifetime
-        return self.news.nodes(heardSince: self.environment.now - lifetime).union([self.node])
+    /// The nodes seen recently, including this one.
+    private var recentlySeen: Set<NodeID> {
+        let lifetime = self.settings.placement.livenessTimeout
+        return self.activity.nodes(heardSince: self.environment.now - lifetime).union([self.node])
     }
 }

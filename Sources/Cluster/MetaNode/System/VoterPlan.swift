@@ -2,21 +2,19 @@ import Catalog
 import Placement
 import Primitives
 
-/// Which nodes should vote in which group. The leader of group 0 computes it from the nodes'
-/// records when nodes join, are drained, or are removed.
+/// Decides which nodes vote in each group. The leader of group 0 runs it.
 ///
-/// Voters that may stay do stay. A voter that is drained or removed leaves. Where a group has too
-/// few voters, other nodes join, from the zone with the fewest voters of the group. A group never
-/// loses its last voter. It keeps an even number of voters rather than remove a good one, because
-/// an even number is no worse than the odd number below it. A voter that has been silent for long
-/// is replaced by a node that is heard, and stays if there is none.
+/// Voters stay unless they are drained or removed. A group with too few voters gets new ones from
+/// its least represented zone, and never loses its last. An even number of voters is kept, since it
+/// is no worse than one fewer. A voter that has long been unreachable is replaced if a reachable
+/// spare exists.
 package enum VoterPlan {
-    /// Two of five may fail. With more, every write would wait for more nodes.
+    /// Five voters tolerate two failures. More would slow down every write.
     package static let maxVoters = 5
 
-    /// The next table. Nil when this one can stay.
+    /// Returns the next group table, or `nil` if no change is needed.
     ///
-    /// - Parameter silent: nodes that have been silent for long.
+    /// - Parameter silent: The nodes that have been unreachable for long.
     package static func next(
         after table: GroupTable, for nodes: [NodeRecord], silent: Set<NodeID> = []
     ) -> GroupTable? {
@@ -48,7 +46,7 @@ package enum VoterPlan {
         var chosen = able.filter { voters.contains($0.id) }
         let spares = able.filter { !voters.contains($0.id) && !silent.contains($0.id) }
         guard !chosen.isEmpty || !spares.isEmpty else { return voters }
-        // The largest odd number.
+        // Aim for the largest odd number.
         let count = (min(Self.maxVoters, chosen.count + spares.count) - 1) / 2 * 2 + 1
         let replaced = chosen.map(\.id).filter(silent.contains).prefix(spares.count)
         chosen.removeAll { replaced.contains($0.id) }

@@ -3,12 +3,12 @@ import Cryptography
 import IORuntime
 import Primitives
 
-/// Slows the guessing of passwords. Nobody is locked out: a wait ends by itself, and an address from which a
-/// user has signed in is not slowed by wrong passwords that come from elsewhere.
+/// Throttles password guessing without locking users out. Every delay expires, and failures
+/// elsewhere don't slow down an address from which the user has signed in.
 package struct SignInAttempts {
     private struct Source: Hashable {
         let user: UserName
-        /// Empty for all addresses together.
+        /// Empty for the total over all addresses.
         let network: ClientNetwork
 
         init(user: UserName, address: String) {
@@ -17,19 +17,19 @@ package struct SignInAttempts {
         }
     }
 
-    private var delays = GuessDelays<Source>()
-    /// From where users have signed in lately.
+    private var delays = GuessThrottle<Source>()
+    /// The sources of recent successful sign-ins.
     private var known: Set<Source> = []
 
-    /// Wrong passwords without a wait.
+    /// The number of failures allowed without a delay.
     static let freePerAddress = 5
     static let freePerUser = 50
-    /// If there are more, all are forgotten.
+    /// The size at which `known` is cleared.
     private static let maxKnown = 100_000
 
     package init() {}
 
-    /// How long the next attempt must wait; nil: it may come now.
+    /// Returns how long the next attempt must wait, or `nil` if it may proceed.
     package mutating func wait(for user: UserName, at address: String, now: Instant)
         -> Duration?
     {
@@ -41,7 +41,7 @@ package struct SignInAttempts {
         return [own, all].compactMap { $0 }.max()
     }
 
-    /// Counts an attempt as failed, unless it must wait. Returns how long.
+    /// Returns the required wait if there is one, and otherwise counts the attempt as failed.
     package mutating func begin(
         for user: UserName, at address: String, guess: GuessFingerprint? = nil, now: Instant
     ) -> Duration? {
@@ -50,7 +50,7 @@ package struct SignInAttempts {
         return nil
     }
 
-    /// Takes back a failure that was none.
+    /// Undoes the failure that `begin` counted.
     package mutating func forgive(
         _ user: UserName, at address: String, guess: GuessFingerprint? = nil
     ) {

@@ -2,18 +2,18 @@ internal import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Something that happened in a drive or to an account, and who did it. Kept for 90 days.
+/// An event in a drive or an account, and the user who caused it. Entries are kept for 90 days.
 package struct AuditEntry: Equatable, Sendable {
     package let time: Timestamp
     package let user: UserName
     package let origin: RequestOrigin
     package let action: AuditAction
-    /// Nil for what is about an account.
+    /// The affected item, or `nil` for an account event.
     package let item: ItemNumber?
-    /// Of the item, as it was called then; or of the account that was changed.
+    /// The item's name at the time of the event, or the name of the affected account.
     package let name: String
-    /// How often, within an hour. Reads are counted together, and so are the files that one command stores in a
-    /// folder: then `item` and `name` are those of the folder.
+    /// The number of events that this entry aggregates. Reads are aggregated, and so are the files
+    /// that one command stores in a folder; in that case `item` and `name` identify the folder.
     package let count: UInt32
 
     package init(
@@ -31,14 +31,15 @@ package struct AuditEntry: Equatable, Sendable {
     }
 }
 
-/// Raw values never change.
+/// The kind of an audit event. Raw values are stored and never change. The files API exposes the
+/// case names.
 package enum AuditAction: UInt8, CaseIterable, Sendable {
     case read = 1
     case created = 2
     case changed = 3
     case moved = 4
     case deleted = 5
-    case deletedForGood = 6
+    case permanentlyDeleted = 6
     case shared = 7
     case unshared = 8
     case linkCreated = 9
@@ -54,31 +55,32 @@ package enum AuditAction: UInt8, CaseIterable, Sendable {
     case passwordReset = 37
     case accessKeyCreated = 38
     case accessKeyDeleted = 39
-    /// A user got a role in the team that owns the drive.
+    /// A user was given a role in the team that owns the drive.
     case memberAdded = 40
     case memberRemoved = 41
-    /// An administrator deleted the drive's owner, and gave the drive to the named user or team.
+    /// An administrator deleted the drive's owner and transferred the drive to the named user or
+    /// team.
     case driveTransferred = 42
 }
 
-/// What happened in a drive, in the order of time.
+/// The audit logs of drives, newest entry first.
 enum AuditRows: SlotRowKind {
     static let section: UInt8 = 29
     static let firstByte: CatalogKeys.Kind? = .audit
-    static let leavesTraces = true
+    static let isIndexed = true
 
-    static func end(of value: [UInt8]) throws(FormatError) -> Timestamp? {
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
         try AuditEntry(decoding: value).time + CatalogLimits.auditLifetime
     }
 }
 
 extension OpenEntry {
-    /// Writes what the current command did, if the request says from where it came.
+    /// Writes an audit entry for the current command, unless the subject has no origin.
     ///
-    /// - Parameter place: among the entries that the command writes.
+    /// - Parameter ordinal: Distinguishes the entries that one command writes.
     func audit(
         _ action: AuditAction, by subject: Subject, item: ItemNumber? = nil, name: String,
-        in drive: BucketName, count: UInt32 = 1, place: UInt16 = 0
+        in drive: BucketName, count: UInt32 = 1, ordinal: UInt16 = 0
     ) throws(StoreError) {
         guard let origin = subject.origin else { return }
         let entry = AuditEntry(
@@ -86,7 +88,7 @@ extension OpenEntry {
             count: count)
         try self.slotRows.add(
             AuditRows.self,
-            CatalogKeys.audit(at: self.now, self.version, place: place, in: drive),
+            CatalogKeys.audit(at: self.now, self.version, ordinal: ordinal, in: drive),
             entry.encoded)
     }
 }

@@ -2,19 +2,19 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for one page of a drive's audit log, the latest first. Only managers of the whole drive may.
+/// Returns one page of a drive's audit log, newest first. Requires the manager role on the root.
 package struct AuditQuery: Query {
     package static let rules = QueryRules(tag: 80, answerTag: 80, mayAnswerFromMemory: false)
 
     package let drive: BucketName
     package let subject: Subject
-    /// Where the page before ended; nil: the first page.
-    package let after: AuditPlace?
+    /// The previous page's `next`, or `nil` for the first page.
+    package let after: AuditPosition?
     /// At most `CatalogLimits.listPage`.
     package let limit: Int
 
     package init(
-        of drive: BucketName, for subject: some SubjectConvertible, after: AuditPlace? = nil,
+        of drive: BucketName, for subject: some SubjectConvertible, after: AuditPosition? = nil,
         limit: Int = CatalogLimits.listPage
     ) {
         self.drive = drive
@@ -40,7 +40,7 @@ package struct AuditQuery: Query {
             page.entries.append(
                 try CatalogView.decode(row.value, of: CatalogFamilies.rows, row.key))
             guard page.entries.count < self.limit else {
-                page.next = AuditPlace(bytes: Array(row.key.dropFirst(prefix.count)))
+                page.next = AuditPosition(bytes: Array(row.key.dropFirst(prefix.count)))
                 break
             }
         }
@@ -50,16 +50,16 @@ package struct AuditQuery: Query {
 
 package struct AuditPage: Equatable, Sendable {
     package fileprivate(set) var entries: [AuditEntry] = []
-    /// Where the next page begins; nil: there is none.
-    package fileprivate(set) var next: AuditPlace?
+    /// The start of the next page, or `nil` if this is the last one.
+    package fileprivate(set) var next: AuditPosition?
 }
 
-/// The place of an entry in its log.
-package struct AuditPlace: Equatable, Sendable {
+/// The position of an entry in its audit log.
+package struct AuditPosition: Equatable, Sendable {
     package static let sizeBytes = 18
     package let bytes: [UInt8]
 
-    /// Nil for what is no place.
+    /// Returns `nil` unless there are exactly `sizeBytes` bytes.
     package init?(bytes: [UInt8]) {
         guard bytes.count == Self.sizeBytes else { return nil }
         self.bytes = bytes
@@ -95,14 +95,14 @@ extension AuditPage: WireMessage {
     }
 }
 
-extension AuditPlace: WireMessage {
+extension AuditPosition: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.writeRaw(self.bytes) }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
-        guard let place = Self(bytes: Array(try reader.readRaw(Self.sizeBytes))) else {
-            throw .invalid(field: "place", offset: at)
+        guard let position = Self(bytes: Array(try reader.readRaw(Self.sizeBytes))) else {
+            throw .invalid(field: "position", offset: at)
         }
-        self = place
+        self = position
     }
 }

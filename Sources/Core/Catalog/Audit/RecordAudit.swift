@@ -2,8 +2,8 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Adds to the audit log of a drive what no command of its group did: reads, which edges collect for a minute, and
-/// changes of accounts.
+/// Appends events to a drive's audit log that no command in its group records itself: reads, which
+/// edges aggregate for a minute, and account changes.
 package struct RecordAudit: Command {
     package static let rules = CommandRules(
         tag: 83, scope: .dataGroups, proposer: .anyNode)
@@ -24,14 +24,14 @@ package struct RecordAudit: Command {
 
     package var slot: Slot? { self.drive.slot }
 
-    /// Changes to accounts work on a full cluster, so they must be audited there too.
+    /// Account changes are accepted on a full cluster, so their audit entries must be too.
     package var grows: Bool { self.entries.contains { $0.action == .read } }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard try entry.anyBucket(self.drive) != nil else { return .noSuchBucket }
-        for (place, event) in self.entries.enumerated() {
+        for (ordinal, event) in self.entries.enumerated() {
             let key = CatalogKeys.audit(
-                at: event.time, entry.version, place: UInt16(clamping: place), in: self.drive)
+                at: event.time, entry.version, ordinal: UInt16(clamping: ordinal), in: self.drive)
             try entry.slotRows.set(AuditRows.self, key, to: event.encoded)
         }
         return .auditRecorded

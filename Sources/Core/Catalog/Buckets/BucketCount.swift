@@ -1,7 +1,7 @@
 package import OrderedStorage
 internal import Primitives
 
-/// Adds up what a bucket holds in one snapshot, a bounded number of rows at a time.
+/// Computes a bucket's size from a snapshot, in steps of a bounded number of rows.
 package struct BucketCount: Sendable {
     private static let maxRowsPerStep = 2_000
 
@@ -10,10 +10,10 @@ package struct BucketCount: Sendable {
     private let view: CatalogView
     private let bucket: BucketName
     private var parts = Part.allCases[...]
-    /// The last key that was counted in the first of `parts`.
+    /// The last key counted in the first of `parts`.
     private var last: [UInt8]?
-    /// What `BucketUsage` lacks. Later commands don't change the difference, so it can be added
-    /// at any time. Valid when `isDone`.
+    /// The actual size minus the size recorded in `BucketUsage`, valid once `isDone`. Later
+    /// commands don't change the difference, so it can be applied at any time.
     package private(set) var correctionBytes: Int64
 
     package var isDone: Bool { self.parts.isEmpty }
@@ -32,9 +32,9 @@ package struct BucketCount: Sendable {
         let family = part == .heads ? CatalogFamilies.heads : CatalogFamilies.rows
         let prefix =
             switch part {
-            case .heads: CatalogKeys.members(of: self.bucket)
+            case .heads: CatalogKeys.bucketPrefix(of: self.bucket)
             case .versions: CatalogKeys.versions(of: self.bucket)
-            case .uploads: CatalogKeys.key(.uploadProgress) { $0.write(membersOf: self.bucket) }
+            case .uploads: CatalogKeys.key(.uploadProgress) { $0.write(bucketPrefix: self.bucket) }
             }
         let cursor = self.view.scan(family, KeyRange(prefix: prefix))
         if let last { cursor.seek(last + [0]) }

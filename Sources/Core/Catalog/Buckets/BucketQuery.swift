@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for a bucket.
+/// Returns a bucket's row.
 package struct BucketQuery: Query {
     package static let rules = QueryRules(
         tag: 3, answerTag: 6, mayAnswerFromMemory: true)

@@ -5,14 +5,14 @@ internal import Wire
 enum BucketRows: SlotRowKind {
     static let section: UInt8 = 1
     static let firstByte: CatalogKeys.Kind? = .bucket
-    static let leavesTraces = true
+    static let isIndexed = true
 
-    static func traces(
+    static func indexEntries(
         of key: [UInt8], _ value: [UInt8]
-    ) throws(FormatError) -> SlotRowTraces {
+    ) throws(FormatError) -> IndexEntries {
         let bucket = try Bucket(decoding: value)
         try self.check(key, is: CatalogKeys.bucket(bucket.name))
-        return SlotRowTraces(
-            index: [CatalogKeys.bucket(bucket.name, of: bucket.owner)], secret: bucket.wrappedKey)
+        return IndexEntries(
+            keys: [CatalogKeys.bucket(bucket.name, of: bucket.owner)], secret: bucket.wrappedKey)
     }
 }

@@ -2,20 +2,21 @@ internal import OrderedStorage
 internal import Primitives
 internal import Wire
 
-/// A setting of a bucket that has its own row. Every request reads the bucket's row, which must
-/// stay small. Older settings (CORS, versioning) are still in the bucket's row.
+/// A bucket setting stored in its own row, because every request reads the bucket's row, which must
+/// stay small. Older settings (CORS, versioning) remain in the bucket's row.
 ///
-/// No door offers policies and locks yet. Their raw values are reserved, and never change.
+/// No API exposes policies or Object Lock yet. Their raw values are reserved, and never change.
 package enum BucketSetting: UInt8, CaseIterable, Sendable {
-    /// Who may do what with the bucket and its objects (Amazon S3, "Bucket policies").
+    /// The access policy (Amazon S3, "Bucket policies").
     case policy = 1
     /// Amazon S3, "Using cost allocation S3 bucket tags".
     case tags = 2
-    /// For how long new versions can't be deleted (Amazon S3, "S3 Object Lock").
+    /// The retention period during which new versions can't be deleted (Amazon S3, "S3 Object
+    /// Lock").
     case objectLock = 3
 }
 
-/// The settings of buckets, which the catalog stores without reading them.
+/// Bucket settings, which the catalog treats as opaque bytes.
 enum BucketSettingRows: SlotRowKind {
     static let section: UInt8 = 16
     static let firstByte: CatalogKeys.Kind? = .bucketSetting
@@ -56,9 +57,9 @@ extension ByteReader {
 }
 
 extension CatalogKeys {
-    /// The prefix of the row keys of all settings of a bucket.
+    /// Returns the row prefix of all of a bucket's settings.
     static func settings(of bucket: BucketName) -> [UInt8] {
-        Self.key(.bucketSetting) { $0.write(membersOf: bucket) }
+        Self.key(.bucketSetting) { $0.write(bucketPrefix: bucket) }
     }
 
     static func setting(_ setting: BucketSetting, of bucket: BucketName) -> [UInt8] {

@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for a setting of a bucket. Absent if the bucket doesn't have this setting.
+/// Returns a bucket setting, or `.absent` if it isn't set.
 package struct BucketSettingQuery: Query {
     package static let rules = QueryRules(tag: 115, answerTag: 115, mayAnswerFromMemory: true)
 

@@ -2,11 +2,11 @@ internal import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// What a bucket stores, and how much of its owner's quota it may use.
+/// A bucket's size and its share of its owner's quota.
 ///
-/// The quota belongs to the owner's drive, which may be in another group. So commands check
-/// `limitBytes`, and the group's leader regularly charges the bucket to the drive (`ChargeBucket`)
-/// and renews the limit (`SetBucketLimit`). The row outlives its bucket until the charge is gone.
+/// The quota belongs to the owner's drive, which may be in another group. Commands therefore check
+/// `limitBytes`, while the leader periodically charges the bucket to the drive (`ChargeBucket`) and
+/// renews the limit (`SetBucketLimit`). The row outlives its bucket until the charge is removed.
 package struct BucketUsage: Equatable, Sendable {
     package let bucket: BucketName
     package let owner: OwnerID
@@ -15,11 +15,11 @@ package struct BucketUsage: Equatable, Sendable {
     package internal(set) var isDeleted = false
     /// Bytes added minus bytes removed since the row was created.
     var balance: Int64 = 0
-    /// The most that the bucket may hold: `UInt64.max` without a quota, and `nil` if the owner has
-    /// no drive, so that nothing is charged.
+    /// The bucket's maximum size. It is `UInt64.max` without a quota, and `nil` if the owner has no
+    /// drive to charge.
     package internal(set) var limitBytes: UInt64?
 
-    /// The sizes of all object versions, and of the parts of unfinished multipart uploads.
+    /// The total size of all object versions and of the parts of open multipart uploads.
     package var sizeBytes: UInt64 { UInt64(clamping: self.balance) }
 }
 
@@ -29,7 +29,7 @@ enum BucketUsageRows: SlotRowKind {
 
     static func key(of bucket: BucketName, ownedBy owner: OwnerID) -> [UInt8] {
         CatalogKeys.key(.bucketUsage) {
-            $0.write(membersOf: bucket)
+            $0.write(bucketPrefix: bucket)
             $0.writeRaw(owner.text.utf8)
         }
     }

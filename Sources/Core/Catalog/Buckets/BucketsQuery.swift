@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for one page of the buckets that the group holds.
+/// Returns one page of the group's buckets.
 package struct BucketsQuery: Query {
     package static let rules = QueryRules(
         tag: 4, answerTag: 7, mayAnswerFromMemory: false)
@@ -20,7 +20,7 @@ package struct BucketsQuery: Query {
     }
 
     package static func withoutSecrets(_ answer: BucketPage) -> BucketPage {
-        // Lists don't show CORS rules, and a page of a thousand buckets has no room for them.
+        // Listings don't show CORS rules, and those of a thousand buckets wouldn't fit in a page.
         BucketPage(
             answer.buckets.map { $0.withoutKey.with(crossOrigin: []) }, of: answer.slots)
     }
@@ -38,7 +38,7 @@ extension BucketsQuery: WireMessage {
 
 package struct BucketPage: Equatable, Sendable {
     package let buckets: [Bucket]
-    /// The slots that the group owned when it answered. No bucket of these slots is missing.
+    /// The slots that the group owned when it answered. The listing is complete for them.
     package let slots: SlotTally
 
     package init(_ buckets: [Bucket], of slots: SlotTally) {

@@ -1,9 +1,9 @@
 package import OrderedStorage
 package import Primitives
 
-/// Settings and revoked links, which belong to a bucket and have their own rows.
+/// Per-bucket state that has its own rows.
 extension CatalogView {
-    /// The bytes of a setting. Nil if the bucket doesn't have this setting.
+    /// Returns a setting's value, or `nil` if it isn't set.
     package func setting(
         _ setting: BucketSetting, of bucket: BucketName
     ) throws(StoreError) -> [UInt8]? {
@@ -12,7 +12,7 @@ extension CatalogView {
             as: BucketSettingValue.self)?.bytes
     }
 
-    /// The links of a bucket that were revoked one by one, in the order in which they expire.
+    /// Returns a bucket's individually revoked links, in order of expiry.
     package func revokedLinks(
         of bucket: BucketName, limit: Int
     ) throws(StoreError) -> [RevokedLink] {
@@ -20,18 +20,15 @@ extension CatalogView {
             CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.revokedLinks(of: bucket)))
         var revoked: [RevokedLink] = []
         while revoked.count < limit, let pair = try cursor.next() {
-            do throws(FormatError) {
-                revoked.append(try CatalogKeys.revokedLink(ofKey: pair.key))
-            } catch {
-                throw .corrupt("rows \(Hex.encode(pair.key)) is no revoked link: \(error)")
-            }
+            revoked.append(try Self.parse(pair.key, with: CatalogKeys.revokedLink(ofKey:)))
         }
         return revoked
     }
 
     // MARK: Quota
 
-    /// The usage of a bucket. It is not counted yet if an earlier release created the bucket.
+    /// Returns a bucket's usage. If an earlier release created the bucket, it may not be counted
+    /// yet.
     package func usage(
         of bucket: BucketName, ownedBy owner: OwnerID
     ) throws(StoreError) -> BucketUsage {
@@ -39,7 +36,7 @@ extension CatalogView {
             ?? BucketUsage(bucket: bucket, owner: owner)
     }
 
-    /// One page of the usage rows in the slots that the group owns.
+    /// Returns one page of the usage rows in the group's slots.
     package func usages(after last: BucketUsage?, limit: Int) throws(StoreError) -> [BucketUsage] {
         let rows = CatalogFamilies.rows
         let cursor = self.scan(rows, KeyRange(prefix: [CatalogKeys.Kind.bucketUsage.rawValue]))
@@ -58,13 +55,11 @@ extension CatalogView {
 
     // MARK: Versions that end by time
 
-    /// The first buckets whose versions the leader should look at now.
+    /// Returns the first buckets that are due for a scan for expired versions.
     package func bucketsToExpire(by time: Timestamp) throws(StoreError) -> [BucketName] {
         let section = SlotSection(of: VersionExpiryRows.self)
-        return try self.endings(by: time) { $0 == section }.map { (row) throws(StoreError) in
-            do throws(FormatError) { return try CatalogKeys.drive(ofRow: row.key) } catch {
-                throw .corrupt("\(Hex.encode(row.key)) names no bucket: \(error)")
-            }
+        return try self.expiredRows(by: time) { $0 == section }.map { (row) throws(StoreError) in
+            try Self.parse(row.key, with: CatalogKeys.drive(ofRow:))
         }
     }
 

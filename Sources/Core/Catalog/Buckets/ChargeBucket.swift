@@ -5,7 +5,7 @@ internal import Wire
 /// Counts a bucket's size against the quota of its owner's drive. See `BucketUsage`.
 package struct ChargeBucket: Command {
     package static let rules = CommandRules(
-        tag: 236, scope: .dataGroups, proposer: .metaNode, mayRepeat: true)
+        tag: 236, scope: .dataGroups, proposer: .metaNode, isIdempotent: true)
 
     package let bucket: BucketName
     package let owner: UserName
@@ -21,7 +21,7 @@ package struct ChargeBucket: Command {
     package enum Outcome: UInt8, CommandOutcome {
         case bucketCharged = 236
         case noSuchDrive = 93
-        /// `BucketCharges.maxBuckets` other buckets are charged.
+        /// `BucketCharges.maxBuckets` other buckets are already charged to the drive.
         case limitReached = 5
     }
 
@@ -44,7 +44,7 @@ package struct ChargeBucket: Command {
 
 /// The sizes of the non-empty buckets of a drive's owner. `Drive.reservedBytes` includes their sum.
 package struct BucketCharges: Equatable, Sendable {
-    /// An owner with a quota can store data in this many buckets.
+    /// The maximum number of non-empty buckets of an owner with a quota.
     fileprivate static let maxBuckets = 1_000
     /// Keeps the sum from overflowing.
     fileprivate static let maxChargeBytes: UInt64 = 1 << 52
@@ -65,8 +65,8 @@ package struct BucketCharges: Equatable, Sendable {
     }
 }
 
-extension DriveUse {
-    /// What the quota leaves for one bucket of the drive's owner, or `UInt64.max` without a quota.
+extension DriveUsage {
+    /// Returns the quota left for one of the owner's buckets, or `UInt64.max` without a quota.
     package func limitBytes(for bucket: BucketName) -> UInt64 {
         let charged = self.buckets.sizeBytes(of: bucket)
         var others = self.row
@@ -81,7 +81,7 @@ enum BucketChargeRows: SlotRowKind {
     static let firstByte: CatalogKeys.Kind? = .bucketCharges
 
     static func key(of drive: BucketName) -> [UInt8] {
-        CatalogKeys.key(.bucketCharges) { $0.write(membersOf: drive) }
+        CatalogKeys.key(.bucketCharges) { $0.write(bucketPrefix: drive) }
     }
 }
 

@@ -2,14 +2,14 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Creates a bucket, if no other bucket has the name.
+/// Creates a bucket if its name is available.
 package struct CreateBucket: Command {
     package static let rules = CommandRules(
         tag: 4, scope: .dataGroups, proposer: .anyNode, grows: true)
 
     package let name: BucketName
     package let owner: OwnerID
-    /// The bucket's own key, sealed under the master key.
+    /// The bucket's key, wrapped by the master key.
     package let wrappedKey: [UInt8]
     /// See `BucketUsage.limitBytes`.
     package let limitBytes: UInt64?
@@ -23,9 +23,9 @@ package struct CreateBucket: Command {
 
     package enum Outcome: UInt8, CommandOutcome, SecretOutcome {
         case bucketCreated = 16
-        /// The owner has this bucket already. Nothing changed.
+        /// The owner already has this bucket. Nothing changed.
         case bucketAlreadyOwned = 17
-        /// Another owner has a bucket of this name, or the name belongs to a drive.
+        /// The name belongs to another owner's bucket or to a drive.
         case bucketTaken = 18
         case wrongMasterKey = 192
         case limitReached = 5

@@ -1,20 +1,19 @@
 package import Primitives
 internal import Wire
 
-/// Which web pages may send requests to a bucket and read its responses (Amazon S3, "CORSRule";
-/// Fetch standard, "CORS protocol"). The strings are stored as the owner wrote them.
+/// A CORS rule: which origins may send requests to a bucket and read its responses (Amazon S3,
+/// "CORSRule"; Fetch standard, "CORS protocol"). Strings are stored verbatim.
 package struct CrossOriginRule: Equatable, Sendable {
     package let id: String?
-    /// Origins such as `https://app.example`. Each may contain one `*`, which matches any text.
+    /// The allowed origins, such as `https://app.example`. Each may contain one `*` wildcard.
     package let origins: [String]
-    /// `GET`, `HEAD`, `PUT`, `POST`, `DELETE`.
+    /// The allowed methods, out of `GET`, `HEAD`, `PUT`, `POST` and `DELETE`.
     package let methods: [String]
-    /// Headers that a request may have besides the safelisted ones. Each may contain one `*`, which
-    /// matches any text.
+    /// The allowed request headers beyond the safelisted ones. Each may contain one `*` wildcard.
     package let requestHeaders: [String]
-    /// Response headers that the page's scripts may read besides the safelisted ones.
+    /// The response headers that scripts may read beyond the safelisted ones.
     package let exposedHeaders: [String]
-    /// How long a browser may cache the answer to a preflight request. Nil: the browser's default.
+    /// How long a browser may cache a preflight response, or `nil` for the browser's default.
     package let maxAgeSeconds: UInt32?
 
     package init(
@@ -29,7 +28,7 @@ package struct CrossOriginRule: Equatable, Sendable {
         self.maxAgeSeconds = maxAgeSeconds
     }
 
-    /// Whether one bucket may have all these rules.
+    /// Returns whether the rules fit within a bucket's limits on count and size.
     package static func areWithinLimits(_ rules: [CrossOriginRule]) -> Bool {
         var writer = ByteWriter()
         writer.writeMessages(rules)

@@ -2,8 +2,8 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Deletes a bucket that has no objects. Also ends its open uploads, because their parts can only
-/// be decrypted with the bucket's key.
+/// Deletes an empty bucket. It also aborts open uploads, whose parts can't be decrypted without the
+/// bucket's key.
 package struct DeleteBucket: Command {
     package static let rules = CommandRules(tag: 5, scope: .dataGroups, proposer: .anyNode)
 
@@ -21,10 +21,10 @@ package struct DeleteBucket: Command {
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.bucket(self.name) else { return .noSuchBucket }
         guard try !entry.view.hasObjects(self.name) else { return .bucketNotEmpty }
-        let most = CatalogLimits.uploadsEndedWithBucket
-        let uploads = try entry.view.uploads(of: self.name, limit: most + 1)
-        guard uploads.count <= most else { return .bucketNotEmpty }
-        for upload in uploads { try entry.uploads.end(upload) }
+        let maxCount = CatalogLimits.uploadsAbortedWithBucket
+        let uploads = try entry.view.uploads(of: self.name, limit: maxCount + 1)
+        guard uploads.count <= maxCount else { return .bucketNotEmpty }
+        for upload in uploads { try entry.uploads.abort(upload) }
         if bucket.links.revokedCount > 0 { try entry.links.deleteRevokedLinks(of: self.name) }
         try self.deleteSettings(in: entry)
         var usage = try entry.view.usage(of: self.name, ownedBy: bucket.owner)

@@ -2,10 +2,10 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Says when the leader looks next at a bucket for versions whose time is over.
+/// Schedules the leader's next scan of a bucket for expired versions.
 package struct QueueVersionExpiry: Command {
     package static let rules = CommandRules(
-        tag: 118, scope: .dataGroups, proposer: .leader, mayRepeat: true)
+        tag: 118, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
     package let bucket: BucketName
     package let pauseSeconds: UInt32
@@ -27,15 +27,15 @@ package struct QueueVersionExpiry: Command {
     }
 }
 
-/// Buckets whose versions end by time, and when the leader looks at each next. They are part of the group's queue of
-/// endings, so the leader never has to go over all buckets.
+/// The time of the next scan of each bucket that has a version lifetime. These rows are in the
+/// group's expiry queue, so the leader never has to iterate over all buckets.
 enum VersionExpiryRows: SlotRowKind {
     static let section: UInt8 = 28
     static let firstByte: CatalogKeys.Kind? = .versionExpiry
-    static let leavesTraces = true
-    static let isEndedByDuty = true
+    static let isIndexed = true
+    static let isExpiredByDuty = true
 
-    static func end(of value: [UInt8]) throws(FormatError) -> Timestamp? {
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
         var reader = ByteReader(value)
         let time = try reader.readTimestamp()
         try reader.finish()
@@ -44,7 +44,7 @@ enum VersionExpiryRows: SlotRowKind {
 }
 
 extension OpenEntry {
-    /// Queues a bucket if its versions end by time. Takes it out of the queue if they don't.
+    /// Queues the bucket if it has a version lifetime, and dequeues it otherwise.
     func queueExpiry(of bucket: BucketName, after pause: Duration) throws(StoreError) {
         var value: [UInt8]?
         if try self.bucket(bucket)?.versionLifetime != nil {
@@ -59,7 +59,7 @@ extension OpenEntry {
 
 extension CatalogKeys {
     static func versionExpiry(of bucket: BucketName) -> [UInt8] {
-        Self.key(.versionExpiry) { $0.write(membersOf: bucket) }
+        Self.key(.versionExpiry) { $0.write(bucketPrefix: bucket) }
     }
 }
 

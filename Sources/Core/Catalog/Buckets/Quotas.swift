@@ -6,7 +6,7 @@ internal import Wire
 struct Quotas {
     let entry: OpenEntry
 
-    /// Whether the owner's quota allows a bucket or a drive to grow by this many bytes.
+    /// Returns whether the owner's quota allows a bucket or drive to grow by `growthBytes`.
     func hasQuota(for growthBytes: Int64, in bucket: Bucket) throws(StoreError) -> Bool {
         guard growthBytes > 0 else { return true }
         guard bucket.isDrive else {
@@ -18,7 +18,7 @@ struct Quotas {
         return UInt64(growthBytes) <= tree.drive.freeBytes(beside: root) ?? .max
     }
 
-    /// Counts bytes against the quota: in a bucket's usage, or as reserved in a drive.
+    /// Adds bytes to a bucket's usage, or to a drive's reserved bytes.
     func addUsage(_ bytes: Int64, to name: BucketName) throws(StoreError) {
         guard bytes != 0, let bucket = try self.entry.anyBucket(name) else { return }
         guard bucket.isDrive else {

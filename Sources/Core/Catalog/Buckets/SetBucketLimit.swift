@@ -7,12 +7,12 @@ internal import Wire
 /// For a deleted bucket, a `nil` limit removes the usage row.
 package struct SetBucketLimit: Command {
     package static let rules = CommandRules(
-        tag: 235, scope: .dataGroups, proposer: .leader, mayRepeat: true)
+        tag: 235, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
     package let bucket: BucketName
     package let owner: OwnerID
     package let limitBytes: UInt64?
-    /// The result of a `BucketCount`. It is ignored if the bucket has been counted before.
+    /// The result of a `BucketCount`. It is ignored if the bucket has already been counted.
     package let correctionBytes: Int64?
 
     package init(

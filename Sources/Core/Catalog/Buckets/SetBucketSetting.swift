@@ -2,13 +2,13 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Replaces a setting of a bucket, or removes it.
+/// Sets or removes a bucket setting.
 package struct SetBucketSetting: Command {
     package static let rules = CommandRules(tag: 116, scope: .dataGroups, proposer: .anyNode)
 
     package let bucket: BucketName
     package let setting: BucketSetting
-    /// At most `CatalogLimits.bucketSettingBytes`; nil removes the setting.
+    /// The new value of at most `CatalogLimits.bucketSettingBytes`, or `nil` to remove the setting.
     package let value: [UInt8]?
 
     package init(bucket: BucketName, setting: BucketSetting, value: [UInt8]?) {

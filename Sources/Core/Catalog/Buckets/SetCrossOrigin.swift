@@ -7,7 +7,7 @@ package struct SetCrossOrigin: Command {
     package static let rules = CommandRules(tag: 112, scope: .dataGroups, proposer: .anyNode)
 
     package let bucket: BucketName
-    /// If empty, pages of other origins can't read anything.
+    /// The new rules. An empty list denies all cross-origin access.
     package let rules: [CrossOriginRule]
 
     package init(bucket: BucketName, rules: [CrossOriginRule]) {

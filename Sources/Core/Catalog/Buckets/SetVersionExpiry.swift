@@ -2,14 +2,14 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Chooses how long a bucket keeps versions that were replaced, and queues the bucket for the leader, which looks for
-/// such versions regularly. Release 0.1 had `SetVersionLifetime`, which queues nothing.
+/// Sets how long a bucket keeps noncurrent versions, and queues it for the leader's periodic expiry
+/// scan. It supersedes `SetVersionLifetime`.
 package struct SetVersionExpiry: Command {
     package static let rules = CommandRules(
-        tag: 117, scope: .dataGroups, proposer: .anyNode, mayRepeat: true)
+        tag: 117, scope: .dataGroups, proposer: .anyNode, isIdempotent: true)
 
     package let bucket: BucketName
-    /// Log time since another version took their place; nil: no limit.
+    /// The log time for which a noncurrent version is kept, or `nil` to keep it indefinitely.
     package let lifetime: Duration?
 
     package init(bucket: BucketName, lifetime: Duration?) {

@@ -2,12 +2,13 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Sets how long a bucket keeps versions that were replaced.
+/// The form of `SetVersionExpiry` from release 0.1, which doesn't queue the bucket. Old logs may
+/// contain it.
 package struct SetVersionLifetime: Command {
     package static let rules = CommandRules(tag: 115, scope: .dataGroups, proposer: .anyNode)
 
     package let bucket: BucketName
-    /// The log time for which a replaced version is kept. Nil: no limit.
+    /// The log time for which a noncurrent version is kept, or `nil` to keep it indefinitely.
     package let lifetime: Duration?
 
     package init(bucket: BucketName, lifetime: Duration?) {

@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Sets whether a bucket keeps versions that are overwritten or deleted from now on.
+/// Enables or suspends versioning for a bucket.
 package struct SetVersioning: Command {
     package static let rules = CommandRules(tag: 113, scope: .dataGroups, proposer: .anyNode)
 
@@ -17,7 +17,7 @@ package struct SetVersioning: Command {
     package enum Outcome: UInt8, CommandOutcome {
         case versioningSet = 113
         case noSuchBucket = 21
-        /// The command sets `.never`. Versioning can only be enabled or suspended.
+        /// The requested state is `.never`, to which a bucket can't return.
         case malformed = 1
     }
 

@@ -2,16 +2,15 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Tells the holders of condemned chunks to delete them, if their last references were removed long enough
-/// ago.
+/// Instructs nodes to delete marked chunks whose grace period has elapsed.
 package struct AuthoriseDeletions: Command {
     package static let rules = CommandRules(
-        tag: 129, scope: .dataGroups, proposer: .leader, mayRepeat: true)
+        tag: 129, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
-    /// The log time that must have passed since the last reference was removed.
+    /// The log time that must have elapsed since a chunk's last reference was removed.
     package let grace: Duration
-    /// At most `CatalogLimits.chunksPerSweep`. Each comes with its homes, which may have copies that the
-    /// chunk's row doesn't name.
+    /// At most `CatalogLimits.chunksPerSweep` chunks with their homes, which may hold copies that
+    /// the row doesn't list.
     package let chunks: [PlacedChunk]
 
     package init(grace: Duration, chunks: [PlacedChunk]) {
@@ -27,13 +26,13 @@ package struct AuthoriseDeletions: Command {
                 guard let before = try entry.view.chunk(key.name, in: key.slot) else {
                     return .absent
                 }
-                switch before.life {
-                case .referenced, .unreferenced: return .notCondemned
+                switch before.lifecycle {
+                case .referenced, .unreferenced: return .notMarked
                 case .authorised, .deleted: return .done
-                case .condemned(let since):
+                case .markedForDeletion(let since):
                     guard entry.now - since.time >= self.grace else { return .tooEarly }
                     var row = before
-                    row.life = .authorised(
+                    row.lifecycle = .authorised(
                         Set(self.chunks[position].homes + before.nodes).sorted())
                     row.holders = []
                     row.repair = nil
@@ -53,7 +52,7 @@ extension AuthoriseDeletions: WireMessage {
     package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         let milliseconds = try reader.read(Int64.self)
-        guard (0...Self.longestGraceMilliseconds).contains(milliseconds) else {
+        guard (0...Self.maxGraceMilliseconds).contains(milliseconds) else {
             throw .invalid(field: "grace", offset: at)
         }
         self.init(
@@ -63,5 +62,5 @@ extension AuthoriseDeletions: WireMessage {
     }
 
     /// 1,000 days.
-    private static let longestGraceMilliseconds: Int64 = 86_400_000_000
+    private static let maxGraceMilliseconds: Int64 = 86_400_000_000
 }

@@ -1,25 +1,24 @@
 internal import OrderedStorage
 internal import Primitives
 
-/// The keys of the rows of chunks, and of the rows that are derived from them: queues, deletions
-/// and owed copies.
+/// The keys of chunk rows and their index entries: queues, deletions and pending copies.
 extension CatalogKeys {
-    /// The rows of all chunks.
+    /// The range of all chunk rows.
     static let chunks = KeyRange(prefix: [Kind.chunk.rawValue])
 
-    /// The chunk in a key that `chunk` made.
+    /// Parses a `chunk` key.
     static func chunk(ofKey key: [UInt8]) throws(FormatError) -> ChunkKey {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         let slot = Slot(rawValue: try reader.read())
-        // The first bits of the name's hash, which aren't needed here.
+        // Skip the prefix of the name's hash.
         _ = try reader.read(UInt32.self)
         let name = ChunkName(incarnation: try reader.read(), counter: try reader.read())
         try reader.finish()
         return ChunkKey(slot: slot, name: name)
     }
 
-    /// All of a queue, in the order of log time.
+    /// Returns the range of a whole queue, which is ordered by log time.
     static func queue(_ queue: ChunkQueue) -> KeyRange {
         KeyRange(prefix: Self.key(.chunkQueue) { $0.write(queue.rawValue) })
     }
@@ -32,7 +31,7 @@ extension CatalogKeys {
         }
     }
 
-    /// The chunk and the time in a key that `queued` made.
+    /// Parses the chunk and time from a `queued` key.
     static func queued(ofKey key: [UInt8]) throws(FormatError) -> (ChunkKey, Timestamp) {
         var reader = KeyReader(key)
         _ = try reader.read(UInt16.self)
@@ -42,8 +41,7 @@ extension CatalogKeys {
         return (chunk, time)
     }
 
-    /// The deletions that the node was told to do, from the one after `after` on. They are ordered
-    /// by slot and name.
+    /// Returns the range of a node's deletions that follow `after`, ordered by slot and name.
     static func deletions(of node: NodeID, after: ChunkKey?) -> KeyRange {
         let all = KeyRange(prefix: Self.key(.deletion) { $0.write(node.rawValue) })
         guard let after else { return all }
@@ -57,41 +55,41 @@ extension CatalogKeys {
         }
     }
 
-    /// The copies that the node owes, from the one after `after` on. `OwedPlace` describes their
+    /// Returns the range of a node's pending copies that follow `after`, in `PendingCopyCursor`
     /// order.
-    static func owedCopies(of node: NodeID, after: OwedPlace?) -> KeyRange {
-        let all = KeyRange(prefix: Self.key(.owedCopy) { $0.write(node.rawValue) })
+    static func pendingCopies(of node: NodeID, after: PendingCopyCursor?) -> KeyRange {
+        let all = KeyRange(prefix: Self.key(.pendingCopy) { $0.write(node.rawValue) })
         guard let after else { return all }
-        return KeyRange(start: Self.owedCopy(after, by: node) + [0], end: all.end)
+        return KeyRange(start: Self.pendingCopy(after, by: node) + [0], end: all.end)
     }
 
-    static func owedCopy(_ place: OwedPlace, by node: NodeID) -> [UInt8] {
-        Self.key(.owedCopy) {
+    static func pendingCopy(_ place: PendingCopyCursor, by node: NodeID) -> [UInt8] {
+        Self.key(.pendingCopy) {
             $0.write(node.rawValue)
             $0.write(place.copyCount)
             $0.write(place.key)
         }
     }
 
-    /// The place in a key that `owedCopy` made.
-    static func owedPlace(ofKey key: [UInt8]) throws(FormatError) -> OwedPlace {
+    /// Parses a `pendingCopy` key.
+    static func pendingCopyCursor(ofKey key: [UInt8]) throws(FormatError) -> PendingCopyCursor {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         _ = try reader.read(UInt32.self)
         let copyCount = try reader.read(UInt8.self)
-        let place = OwedPlace(copyCount: copyCount, key: try reader.readChunkKey())
+        let place = PendingCopyCursor(copyCount: copyCount, key: try reader.readChunkKey())
         try reader.finish()
         return place
     }
 
-    /// The chunks after `key`, ordered by slot and then by the hash of their names.
+    /// Returns the range of the chunks that follow `key`, ordered by slot and name hash.
     static func chunks(after key: ChunkKey?) -> KeyRange {
         guard let key else { return Self.chunks }
         return KeyRange(
             start: Self.chunk(key.name, in: key.slot) + [0], end: Self.chunks.end)
     }
 
-    /// The chunk in a key that `deletion` made.
+    /// Parses the chunk from a `deletion` key.
     static func chunk(ofDeletion key: [UInt8]) throws(FormatError) -> ChunkKey {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)

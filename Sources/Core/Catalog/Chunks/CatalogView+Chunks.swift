@@ -5,25 +5,23 @@ internal import Wire
 extension CatalogView {
     // MARK: Deletion
 
+    /// Returns one page of the chunks that a node must delete.
     package func deletions(_ list: ListDeletions) throws(StoreError) -> DeletionPage {
         let cursor = self.scan(
             CatalogFamilies.rows, CatalogKeys.deletions(of: list.node, after: list.after))
         var chunks: [ChunkKey] = []
         var last: ChunkKey?
-        let owesCopies = try self.owesCopies(list.node)
+        let hasPendingCopies = try self.hasPendingCopies(list.node)
         for _ in 0..<min(max(1, list.limit), CatalogLimits.chunksPerSweep) {
             guard let pair = try cursor.next() else {
-                return DeletionPage(chunks: chunks, next: nil, owesCopies: owesCopies)
+                return DeletionPage(chunks: chunks, next: nil, hasPendingCopies: hasPendingCopies)
             }
-            let key = try Self.read(pair.key, "deletion") { (key) throws(FormatError) in
-                try CatalogKeys.chunk(ofDeletion: key)
-            }
+            let key = try Self.parse(pair.key, with: CatalogKeys.chunk(ofDeletion:))
             last = key
-            // If the slot has moved to another group, that group tells the node to delete the
-            // chunk.
+            // If the slot has moved, its new owner instructs the node.
             if case .owned = try self.ownership(of: key.slot) { chunks.append(key) }
         }
-        return DeletionPage(chunks: chunks, next: last, owesCopies: owesCopies)
+        return DeletionPage(chunks: chunks, next: last, hasPendingCopies: hasPendingCopies)
     }
 
     func state(of key: ChunkKey) throws(StoreError) -> ChunkState {
@@ -31,31 +29,19 @@ extension CatalogView {
         return try self.chunk(key.name, in: key.slot).map { .present($0) } ?? .absent
     }
 
-    /// The chunks that have waited longest in a queue, at most `limit`. Leaves out chunks that came
-    /// later than `time`, and those whose slots the group doesn't own.
+    /// Returns up to `limit` of the oldest chunks that entered a queue by `time`. Skips slots that
+    /// the group doesn't own.
     package func oldest(
         in queue: ChunkQueue, through time: Timestamp, limit: Int
     ) throws(StoreError) -> [ChunkKey] {
         let cursor = self.scan(CatalogFamilies.rows, CatalogKeys.queue(queue))
         var chunks: [ChunkKey] = []
         while chunks.count < limit, let pair = try cursor.next() {
-            let (key, since) = try Self.read(pair.key, "queue") { (key) throws(FormatError) in
-                try CatalogKeys.queued(ofKey: key)
-            }
+            let (key, since) = try Self.parse(pair.key, with: CatalogKeys.queued(ofKey:))
             guard since <= time else { break }
             if case .owned = try self.ownership(of: key.slot) { chunks.append(key) }
         }
         return chunks
-    }
-
-    static func read<Value>(
-        _ key: [UInt8], _ kind: String, _ body: ([UInt8]) throws(FormatError) -> Value
-    ) throws(StoreError) -> Value {
-        do throws(FormatError) {
-            return try body(key)
-        } catch {
-            throw .corrupt("rows \(Hex.encode(key)) is no \(kind): \(error)")
-        }
     }
 
     // MARK: Repair
@@ -64,53 +50,49 @@ extension CatalogView {
         try self.row(CatalogFamilies.rows, CatalogKeys.repairLedger) ?? RepairLedger()
     }
 
-    /// The log time when the oldest repair of a chunk that lacks copies began. Nil if no chunk
-    /// lacks any.
-    package func lackingSince() throws(StoreError) -> Timestamp? {
-        let cursor = self.scan(CatalogFamilies.rows, CatalogKeys.queue(.lacking))
+    /// Returns the log time at which the oldest repair of an under-replicated chunk began, or `nil`
+    /// if there is none.
+    package func underReplicatedSince() throws(StoreError) -> Timestamp? {
+        let cursor = self.scan(CatalogFamilies.rows, CatalogKeys.queue(.underReplicated))
         guard let pair = try cursor.next() else { return nil }
-        return try Self.read(pair.key, "queue") { (key) throws(FormatError) in
-            try CatalogKeys.queued(ofKey: key)
-        }.1
+        return try Self.parse(pair.key, with: CatalogKeys.queued(ofKey:)).1
     }
 
-    func owesCopies(_ node: NodeID) throws(StoreError) -> Bool {
+    func hasPendingCopies(_ node: NodeID) throws(StoreError) -> Bool {
         let cursor = self.scan(
-            CatalogFamilies.rows, CatalogKeys.owedCopies(of: node, after: nil))
+            CatalogFamilies.rows, CatalogKeys.pendingCopies(of: node, after: nil))
         return try cursor.next() != nil
     }
 
-    func owedCopies(_ list: ListOwedCopies) throws(StoreError) -> OwedCopyPage {
+    func pendingCopies(_ list: ListPendingCopies) throws(StoreError) -> PendingCopyPage {
         let asOf = try self.applied()?.index ?? .zero
         let cursor = self.scan(
-            CatalogFamilies.rows, CatalogKeys.owedCopies(of: list.node, after: list.after))
-        var copies: [OwedCopy] = []
-        var last: OwedPlace?
+            CatalogFamilies.rows, CatalogKeys.pendingCopies(of: list.node, after: list.after))
+        var copies: [PendingCopy] = []
+        var last: PendingCopyCursor?
         for _ in 0..<min(max(1, list.limit), CatalogLimits.chunksPerSweep) {
             guard let pair = try cursor.next() else {
-                return OwedCopyPage(asOf: asOf, copies: copies, next: nil)
+                return PendingCopyPage(asOf: asOf, copies: copies, next: nil)
             }
-            let place = try Self.read(pair.key, "owed copy") { (key) throws(FormatError) in
-                try CatalogKeys.owedPlace(ofKey: key)
-            }
+            let place = try Self.parse(pair.key, with: CatalogKeys.pendingCopyCursor(ofKey:))
             last = place
-            // If the slot has moved to another group, that group tells the node to make the copy.
+            // If the slot has moved, its new owner instructs the node.
             guard case .owned = try self.ownership(of: place.key.slot),
                 let row = try self.chunk(place.key.name, in: place.key.slot)
             else { continue }
-            // Each holder comes first for some chunks, so that all holders share the work.
+            // Rotate the sources by chunk, to spread the load over all holders.
             let turn = Int(place.key.name.counter % UInt64(max(1, row.holders.count)))
-            let others = (row.repair?.owing ?? []).filter { $0 != list.node }
+            let others = (row.repair?.pendingCopies ?? []).filter { $0 != list.node }
             copies.append(
-                OwedCopy(
+                PendingCopy(
                     key: place.key, sealedLength: row.sealedLength,
                     sources: row.holders[turn...] + row.holders[..<turn] + others))
         }
-        return OwedCopyPage(asOf: asOf, copies: copies, next: last)
+        return PendingCopyPage(asOf: asOf, copies: copies, next: last)
     }
 
-    /// The chunks after `last`, ordered by slot and then by the hash of their names. Reads at most
-    /// `limit` rows.
+    /// Returns the chunks that follow `last`, ordered by slot and name hash. Reads at most `limit`
+    /// rows.
     package func chunkRows(
         after last: ChunkKey?, limit: Int
     ) throws(StoreError) -> ChunkRowPage {
@@ -121,9 +103,7 @@ extension CatalogView {
                 page.next = nil
                 return page
             }
-            let key = try Self.read(pair.key, "chunk") { (key) throws(FormatError) in
-                try CatalogKeys.chunk(ofKey: key)
-            }
+            let key = try Self.parse(pair.key, with: CatalogKeys.chunk(ofKey:))
             page.next = key
             guard case .owned = try self.ownership(of: key.slot) else { continue }
             page.rows.append(
@@ -135,7 +115,7 @@ extension CatalogView {
     func holdings(_ list: ListHoldings) throws(StoreError) -> HoldingsPage {
         let page = try self.chunkRows(
             after: list.after, limit: min(max(1, list.limit), CatalogLimits.chunksPerSweep))
-        let held = page.rows.filter { $0.row.isLiving && $0.row.holders.contains(list.node) }
+        let held = page.rows.filter { $0.row.isLive && $0.row.holders.contains(list.node) }
         return HoldingsPage(chunks: held.map(\.key), next: page.next)
     }
 }

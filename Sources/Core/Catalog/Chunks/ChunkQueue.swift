@@ -1,47 +1,47 @@
 internal import Primitives
 
-/// The queues of a group, each in the order of log time. Raw values never change.
+/// A group's queues of chunks, each ordered by log time. Raw values never change.
 package enum ChunkQueue: UInt8, CaseIterable, Sendable {
-    /// Chunks without references, by the time when the last one was removed.
+    /// Unreferenced chunks, ordered by when they lost their last reference.
     case unreferenced = 1
-    /// Condemned chunks, by the time when their last reference was removed.
-    case condemned = 2
-    /// Chunks that no store holds any more, by the time when the last store confirmed it.
+    /// Chunks marked for deletion, ordered by when they lost their last reference.
+    case markedForDeletion = 2
+    /// Tombstones, ordered by when the last store confirmed the deletion.
     case deleted = 3
-    /// Chunks that the leader must compare with the layout, by the time when that became necessary.
+    /// Chunks that the leader must check against the layout, ordered by when their repair began.
     case unplaced = 4
-    /// Chunks that lack copies, by the time when their repair began.
-    case lacking = 5
+    /// Chunks with pending copies, ordered by when their repair began.
+    case underReplicated = 5
 }
 
 extension ChunkRow {
-    /// The keys of all rows that are derived from this one. They are in the family `rows` and have
-    /// no value.
-    func traces(of key: ChunkKey) -> [[UInt8]] {
-        switch self.life {
+    /// Returns the keys of the row's index entries, which are empty rows in the `rows` family.
+    func indexKeys(of key: ChunkKey) -> [[UInt8]] {
+        switch self.lifecycle {
         case .referenced where self.repair == nil: []
-        case .referenced: self.tracesOfRepair(of: key)
+        case .referenced: self.repairIndexKeys(of: key)
         case .unreferenced(let since):
-            [CatalogKeys.queued(key, in: .unreferenced, since.time)] + self.tracesOfRepair(of: key)
-        case .condemned(let since):
-            [CatalogKeys.queued(key, in: .condemned, since.time)] + self.tracesOfRepair(of: key)
+            [CatalogKeys.queued(key, in: .unreferenced, since.time)] + self.repairIndexKeys(of: key)
+        case .markedForDeletion(let since):
+            [CatalogKeys.queued(key, in: .markedForDeletion, since.time)]
+                + self.repairIndexKeys(of: key)
         case .authorised(let holders): holders.map { CatalogKeys.deletion(of: key, by: $0) }
         case .deleted(let time): [CatalogKeys.queued(key, in: .deleted, time)]
         }
     }
 
-    /// A condemned chunk needs no new copies. Copies that were to be deleted still are.
-    private func tracesOfRepair(of key: ChunkKey) -> [[UInt8]] {
+    /// A chunk that is marked for deletion needs no new copies, but its pending deletions remain.
+    private func repairIndexKeys(of key: ChunkKey) -> [[UInt8]] {
         guard let repair = self.repair else { return [] }
-        var traces = repair.leaving.map { CatalogKeys.deletion(of: key, by: $0) }
-        guard self.isLiving else { return traces }
-        if repair.isUnplaced { traces.append(CatalogKeys.queued(key, in: .unplaced, repair.since)) }
-        guard !repair.owing.isEmpty else { return traces }
-        traces.append(CatalogKeys.queued(key, in: .lacking, repair.since))
-        // A node first deletes its old copy, and makes the new one after that.
-        for node in repair.owing where !repair.leaving.contains(node) {
-            traces.append(CatalogKeys.owedCopy(OwedPlace(self, key), by: node))
+        var keys = repair.pendingDeletions.map { CatalogKeys.deletion(of: key, by: $0) }
+        guard self.isLive else { return keys }
+        if repair.isUnplaced { keys.append(CatalogKeys.queued(key, in: .unplaced, repair.since)) }
+        guard !repair.pendingCopies.isEmpty else { return keys }
+        keys.append(CatalogKeys.queued(key, in: .underReplicated, repair.since))
+        // A node must delete its old copy before it creates a new one.
+        for node in repair.pendingCopies where !repair.pendingDeletions.contains(node) {
+            keys.append(CatalogKeys.pendingCopy(PendingCopyCursor(self, key), by: node))
         }
-        return traces
+        return keys
     }
 }

@@ -1,104 +1,111 @@
 package import Primitives
 internal import Wire
 
-/// What is left to do until the copies of a chunk are where the layout wants them.
+/// The work that remains until a chunk's copies match the layout.
 ///
-/// **The invariant.** A copy of a living chunk is deleted only after every home of the chunk has
-/// proven a durable copy. This rests on four facts. Each is decided when an entry is applied:
+/// **Invariant.** A copy of a live chunk is deleted only after every home of the chunk has a
+/// verified, durable copy. Four rules ensure this, each enforced when an entry is applied:
 ///
-/// 1. A node becomes a *holder* when a commit names it, after its store has synced the chunk. It
-///    also becomes one when it reports that it has read its copy back. It is no longer a holder as
-///    soon as any node reports that its copy is missing or damaged.
-/// 2. Only `PlaceChunks` tells holders to delete their copies, and only if every home that it names
-///    is a holder. The group refuses the command unless the homes come from the layout that the
-///    group follows. If no row names a store's copy, the group tells the store to delete it only
-///    while the chunk has all its copies.
-/// 3. A node that was told to delete its copy must confirm the deletion before it is asked for a
-///    new one. A store never deletes and copies chunks at the same time.
-/// 4. A node's report of a copy counts only if the node knew its latest instruction (`toldAt`) when
-///    it made the copy. So a report that the network delayed is never taken for one of a later
+/// 1. A node becomes a *holder* when a commit lists it, after its store has synced the chunk, or
+///    when it reports that it has read its copy back. It stops being a holder as soon as any node
+///    reports that copy as missing or corrupt.
+/// 2. Only `PlaceChunks` instructs holders to delete their copies, and only if every home is a
+///    holder. The group refuses the command unless the homes come from the layout that it follows.
+///    A stray copy, which no row lists, is deleted only while the chunk is fully replicated.
+/// 3. A node must confirm a pending deletion before it is asked for a new copy. A store never
+///    deletes and copies chunks concurrently.
+/// 4. A node's confirmation of a copy counts only if the node had seen its latest instruction
+///    (`instructedAt`). A delayed confirmation is therefore never mistaken for that of a later
 ///    copy.
 ///
-/// **The races.**
+/// **Races.**
 ///
-/// - *The layout changes while copies are made.* The leader compares the row with the new layout. A
-///   node that is no longer a home no longer owes a copy.
-/// - *The group tells a node to delete its copy, and then the node becomes a home again.* It deletes the copy first,
-///   and then makes a new one.
-/// - *An edge places chunks by an old layout.* Its commit names that layout, so the leader compares
-///   the chunks with the current one (`isUnplaced`).
-/// - *A slot moves.* Its rows move with it, and the new group compares them with its own layout.
-/// - *A chunk is condemned.* No node owes a copy of it any more. If an audit takes the chunk back,
-///   nodes owe copies again.
-/// - *A node is removed, or silent for long.* It is no longer a holder. When it comes back, no row
-///   names its copies, and its store asks the groups about them.
+/// - *The layout changes during copying.* The leader checks the row against the new layout, and
+///   cancels the pending copies of nodes that are no longer homes.
+/// - *A node with a pending deletion becomes a home again.* It deletes its copy first, then creates
+///   a new one.
+/// - *An edge places chunks by a stale layout.* Its commit states the layout version, so the leader
+///   checks the chunks against the current one (`isUnplaced`).
+/// - *A slot moves.* Its rows move with it, and the new group checks them against its own layout.
+/// - *The chunk is marked for deletion.* Its pending copies are suspended, and resume if an audit
+///   restores the chunk.
+/// - *A node is removed, or unreachable for a long time.* It stops being a holder. If it returns,
+///   its copies are strays, which its store reports to the groups.
 package struct ChunkRepair: Equatable, Sendable {
     /// The log time since which the chunk has needed repair.
     package var since: Timestamp
-    /// Nodes that must hold a copy and have not proven one yet, ascending.
-    package var owing: [NodeID] = []
-    /// Nodes that were told to delete their copy and have not confirmed it, ascending.
-    package var leaving: [NodeID] = []
-    /// The log index at which a node was last told to make, prove or delete a copy.
-    package var toldAt: LogIndex = .zero
-    /// Whether the leader must compare the chunk with the layout.
+    /// The nodes that must create or verify a copy, in ascending order.
+    package var pendingCopies: [NodeID] = []
+    /// The nodes that must delete their copy and haven't confirmed it yet, in ascending order.
+    package var pendingDeletions: [NodeID] = []
+    /// The log index at which a node was last instructed to create, verify or delete a copy.
+    package var instructedAt: LogIndex = .zero
+    /// Whether the leader must check the chunk against the layout.
     package var isUnplaced = false
 
     package init(since: Timestamp) { self.since = since }
 
-    /// Whether nothing is left to be done.
-    var isOver: Bool { self.owing.isEmpty && self.leaving.isEmpty && !self.isUnplaced }
+    var isComplete: Bool {
+        self.pendingCopies.isEmpty && self.pendingDeletions.isEmpty && !self.isUnplaced
+    }
 }
 
 extension ChunkRow {
-    /// Whether manifests name the chunk, or commands may still name it.
-    package var isLiving: Bool {
-        switch self.life {
+    /// Whether the chunk is referenced, or can still gain a reference.
+    package var isLive: Bool {
+        switch self.lifecycle {
         case .referenced, .unreferenced: true
-        case .condemned, .authorised, .deleted: false
+        case .markedForDeletion, .authorised, .deleted: false
         }
     }
 
-    /// Every node that may have a copy according to this row, ascending.
+    /// Every node that may have a copy according to this row, in ascending order.
     package var nodes: [NodeID] {
-        Set(self.holders + (self.repair?.owing ?? []) + (self.repair?.leaving ?? [])).sorted()
+        Set(
+            self.holders + (self.repair?.pendingCopies ?? [])
+                + (self.repair?.pendingDeletions ?? [])
+        ).sorted()
     }
 
-    /// The row after its copies were compared with the homes that should have them. It is the same
-    /// if nothing has to change. The leader uses this to find the chunks for a `PlaceChunks`, and
-    /// applying that command changes the rows.
+    /// Returns the row after reconciling its copies with the chunk's homes; it is unchanged if they
+    /// already match. The leader calls this to select chunks for `PlaceChunks`, which calls it
+    /// again to update the rows.
     ///
     /// - Parameters:
-    ///   - uncounted: nodes whose copies don't count, because the nodes were removed or have been
-    ///     silent for long.
-    ///   - index: the log index of the change; `time`: the log time.
+    ///   - uncounted: Nodes whose copies don't count, because they were removed or have long been
+    ///     unreachable.
+    ///   - index: The log index of the change.
+    ///   - time: The log time of the change.
     package func placed(
         at homes: [NodeID], without uncounted: [NodeID], index: LogIndex, time: Timestamp
     ) -> ChunkRow {
         var row = self
         var repair = self.repair ?? ChunkRepair(since: time)
         let counted = self.holders.filter { !uncounted.contains($0) }
-        let owing = homes.filter { !counted.contains($0) }.sorted()
-        var leaving = repair.leaving
-        if owing.isEmpty {
-            leaving = Set(leaving + counted.filter { !homes.contains($0) }).sorted()
+        let pendingCopies = homes.filter { !counted.contains($0) }.sorted()
+        var pendingDeletions = repair.pendingDeletions
+        if pendingCopies.isEmpty {
+            pendingDeletions = Set(pendingDeletions + counted.filter { !homes.contains($0) })
+                .sorted()
             row.holders = homes.sorted()
         } else {
             row.holders = counted
         }
-        if owing != repair.owing || leaving != repair.leaving { repair.toldAt = index }
-        repair.owing = owing
-        repair.leaving = leaving
+        if pendingCopies != repair.pendingCopies || pendingDeletions != repair.pendingDeletions {
+            repair.instructedAt = index
+        }
+        repair.pendingCopies = pendingCopies
+        repair.pendingDeletions = pendingDeletions
         repair.isUnplaced = false
-        row.repair = repair.isOver ? nil : repair
+        row.repair = repair.isComplete ? nil : repair
         return row
     }
 }
 
-/// A chunk and its homes, by the layout of the proposer.
+/// A chunk and its homes according to the proposer's layout.
 package struct PlacedChunk: Equatable, Sendable {
     package let key: ChunkKey
-    /// 1 to `CatalogLimits.homesPerChunk`.
+    /// Between 1 and `CatalogLimits.homesPerChunk` nodes.
     package let homes: [NodeID]
 
     package init(key: ChunkKey, homes: [NodeID]) {
@@ -110,17 +117,19 @@ package struct PlacedChunk: Equatable, Sendable {
 extension ChunkRepair: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.since)
-        writer.writeNodes(self.owing)
-        writer.writeNodes(self.leaving)
-        writer.write(self.toldAt.rawValue)
+        writer.writeNodes(self.pendingCopies)
+        writer.writeNodes(self.pendingDeletions)
+        writer.write(self.instructedAt.rawValue)
         writer.write(self.isUnplaced)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(since: try reader.readTimestamp())
-        self.owing = try reader.readNodes(field: "owing", limit: CatalogLimits.nodesPerChunk)
-        self.leaving = try reader.readNodes(field: "leaving", limit: CatalogLimits.nodesPerChunk)
-        self.toldAt = LogIndex(try reader.read())
+        self.pendingCopies = try reader.readNodes(
+            field: "pending copies", limit: CatalogLimits.nodesPerChunk)
+        self.pendingDeletions = try reader.readNodes(
+            field: "pending deletions", limit: CatalogLimits.nodesPerChunk)
+        self.instructedAt = LogIndex(try reader.read())
         self.isUnplaced = try reader.readBool(field: "unplaced")
     }
 }

@@ -1,8 +1,8 @@
 package import Primitives
 internal import Wire
 
-/// Identifies a chunk in commands, queries and stores. Every chunk belongs to one bucket, and so to
-/// one slot. The group that owns the slot counts the chunk's references.
+/// Identifies a chunk in commands, queries and stores. Each chunk belongs to one bucket and thus to
+/// one slot, whose owner counts its references.
 package struct ChunkKey: Hashable, Comparable, Sendable, CustomStringConvertible {
     package let slot: Slot
     package let name: ChunkName
@@ -16,28 +16,29 @@ package struct ChunkKey: Hashable, Comparable, Sendable, CustomStringConvertible
     package var description: String { "\(self.slot)/\(self.name)" }
 }
 
-/// What metadata knows of a chunk that stores hold.
+/// A chunk's metadata.
 package struct ChunkRow: Equatable, Sendable {
-    package var life: ChunkLife
-    /// 0 for a chunk that no manifest ever named.
+    package var lifecycle: ChunkLifecycle
+    /// The stored size in bytes, or 0 if no manifest ever referenced the chunk.
     package var sealedLength: UInt32
-    /// Nodes with a proven copy, ascending. For a condemned chunk, also stores that reported a
-    /// copy.
+    /// The nodes with a verified copy, in ascending order. For a marked chunk, this includes stores
+    /// that merely reported one.
     package var holders: [NodeID]
-    /// Nil if the copies are as they should be, as far as the group knows.
+    /// The outstanding repair, or `nil` if none is known to be needed.
     package var repair: ChunkRepair?
-    /// The log index at which the count of references was last corrected. The group refuses
-    /// corrections from audits of older states. Zero if the count was never corrected.
+    /// The log index at which the reference count was last corrected, or zero if it never was.
+    /// Corrections from audits of earlier states are refused.
     package var corrected: LogIndex
-    /// Identifies the chunk's plain bytes, if a client stated their hash. Nil once the chunk is
-    /// condemned.
+    /// The fingerprint of the plaintext, if the client supplied its hash. It is cleared when the
+    /// chunk is marked for deletion.
     package var fingerprint: ChunkFingerprint?
 
     package init(
-        life: ChunkLife, sealedLength: UInt32, holders: [NodeID], repair: ChunkRepair? = nil,
+        lifecycle: ChunkLifecycle, sealedLength: UInt32, holders: [NodeID],
+        repair: ChunkRepair? = nil,
         corrected: LogIndex = .zero, fingerprint: ChunkFingerprint? = nil
     ) {
-        self.life = life
+        self.lifecycle = lifecycle
         self.sealedLength = sealedLength
         self.holders = holders
         self.repair = repair
@@ -45,82 +46,76 @@ package struct ChunkRow: Equatable, Sendable {
         self.fingerprint = fingerprint
     }
 
-    /// How often manifests name the chunk. A manifest that names it twice counts twice.
+    /// The reference count. A manifest that lists the chunk twice counts twice.
     package var references: UInt64 {
-        switch self.life {
+        switch self.lifecycle {
         case .referenced(let count): count
-        case .unreferenced, .condemned, .authorised, .deleted: 0
+        case .unreferenced, .markedForDeletion, .authorised, .deleted: 0
         }
     }
 }
 
 /// The state of a chunk, from its first reference until its last copy is deleted.
 ///
-/// **The invariant.** The last copies of a chunk are deleted only if no manifest that a reader can
-/// reach names the chunk, then or later. (`ChunkRepair` describes when a living chunk may lose a
-/// copy that it doesn't need.) This rests on four facts. Each is decided when an entry is applied.
-/// So it is the same on every replica, and no leader, edge, store or clock can change it:
+/// **Invariant.** A chunk's last copies are deleted only if no reachable manifest references it,
+/// then or later. (`ChunkRepair` covers the deletion of a live chunk's surplus copies.) Four rules
+/// ensure this. Each is enforced when an entry is applied, so it holds on every replica regardless
+/// of any leader, edge, store or clock:
 ///
-/// 1. A chunk becomes `condemned` only if it was `unreferenced` or had no row. So no manifest of
-///    the group names it at that log index.
-/// 2. From then on the group refuses every command that names the chunk (`.chunkCondemned`). A
-///    manifest comes from such a command, or is shared with an existing version. So no later
-///    manifest can name the chunk.
-/// 3. A chunk becomes `authorised` only if it was `condemned`, or if a store reports another copy
-///    of a `deleted` chunk. A store deletes a chunk only if a row of the group tells it to, and it
-///    reads these rows itself.
-/// 4. No two chunks ever have the same name. So the chunk that is deleted is the one that was
-///    condemned.
+/// 1. A chunk becomes `markedForDeletion` only if it was `unreferenced` or had no row, so no
+///    manifest references it at that log index.
+/// 2. From then on, every command that references the chunk is refused with
+///    `.chunkMarkedForDeletion`. A manifest either comes from such a command or is shared with an
+///    existing version, so no later manifest can reference the chunk.
+/// 3. A chunk becomes `authorised` only if it was `markedForDeletion`, or if a store reports
+///    another copy of a `deleted` chunk. A store deletes a chunk only when instructed by a row,
+///    which it reads itself.
+/// 4. Chunk names are never reused, so the chunk that is deleted is the one that was marked.
 ///
-/// **The races.**
+/// **Races.**
 ///
-/// - *A commit and a condemnation.* Both are in one log. The group applies the first one and
-///   refuses the other.
-/// - *A copy of a version that was just replaced.* The group refuses it (`.sourceChanged`).
-/// - *A deduplicated reference to an `unreferenced` chunk.* The chunk is `referenced` again. If it
-///   was condemned before, the group refuses the command.
-/// - *A change of leader between two steps.* Every step is in these rows, and the next leader reads
-///   them.
-/// - *A clock that jumps.* This changes log time, which decides only how long a step waits, and
-///   never whether it is allowed.
-/// - *A store that was down.* It asks for its deletions when it is back.
-/// - *A store whose disk was replaced.* It confirms the deletion of chunks that it no longer holds.
-///   For a node that was removed permanently, the leader confirms.
-/// - *A put whose answer was lost.* A node may then have a copy that no row names. Its store
-///   reports the copy later (`CondemnChunks`), and the group tells the store to delete it if the
-///   chunk lacks nothing.
-/// - *A slot that moves.* The rows of its chunks move with it, in every state. Only the slot's
-///   owner condemns, authorises, confirms or answers for a chunk. A group adopts a slot only after
-///   it has imported all of its rows, so a row in transit is never taken for a missing one. If a
-///   store confirms a deletion to the old group too late, the new group tells it to delete the
-///   chunk again.
-/// - *A reader in the middle of a body.* The grace is for such readers: chunks are deleted only
-///   after that much log time without a reference. A slower reader finds no copy and ends the
-///   connection.
-/// - *A commit that comes very late.* If its process was stopped for hours, the group still has the
-///   row of the deleted chunk, since it remembers it far longer than an upload may take. If the
-///   process was stopped for days, there is no row, and the group refuses the commit because its
-///   chunks are too old (`CatalogLimits.newChunkLifetime`). Only this decision depends on a clock:
-///   that of the edge.
-package enum ChunkLife: Equatable, Sendable {
-    /// Manifests name the chunk. Ends when the last reference is removed.
+/// - *A commit races with marking.* Both are in the same log. The first is applied and the second
+///   refused.
+/// - *A version is copied just after being replaced.* The copy is refused with `.sourceChanged`.
+/// - *Deduplication references an `unreferenced` chunk.* The chunk becomes `referenced` again. If
+///   it was marked first, the command is refused.
+/// - *The leader changes between two steps.* Each step is recorded in these rows, where the next
+///   leader finds it.
+/// - *A clock jumps.* Log time determines only how long a step waits, never whether it is allowed.
+/// - *A store is down.* It fetches its deletions when it returns.
+/// - *A store's disk is replaced.* The store confirms the deletion of chunks that it no longer
+///   holds. The leader confirms on behalf of removed nodes.
+/// - *The response to a chunk write is lost.* The node may hold a stray copy. Its store later
+///   reports it (`MarkChunksForDeletion`), and is instructed to delete it if the chunk is fully
+///   replicated.
+/// - *A slot moves.* Its chunk rows move with it, in any state. Only the slot's owner marks,
+///   authorises, confirms or answers for a chunk. A group adopts a slot only after importing all
+///   its rows, so a row in transit is never mistaken for a missing one. If a confirmation reaches
+///   the old group too late, the new group requests the deletion again.
+/// - *A download is in progress.* Chunks are deleted only after a grace period without references.
+///   A download that takes longer finds no copy, and its connection is closed.
+/// - *A commit arrives very late.* If its process was suspended for hours, the tombstone still
+///   exists, since it outlasts any upload. After days there is no row, and the commit is refused
+///   because its chunks are too old (`CatalogLimits.newChunkLifetime`). This is the only decision
+///   that depends on a clock, namely the edge's.
+package enum ChunkLifecycle: Equatable, Sendable {
+    /// Manifests reference the chunk this many times. Ends when the last reference is removed.
     case referenced(UInt64)
-    /// No manifest names the chunk any more. Ends with a new reference, or when the chunk is
-    /// condemned.
+    /// No manifest references the chunk. Ends when it is referenced again or marked for deletion.
     case unreferenced(Unreferenced)
-    /// No command may name the chunk any more. Ends when its deletion is authorised, or when an
-    /// audit finds that a manifest names it after all.
-    case condemned(Unreferenced)
-    /// The nodes that were told to delete the chunk and have not confirmed it, ascending. Never
-    /// empty. Ends when the last node confirms.
+    /// No command may reference the chunk. Ends when its deletion is authorised, or when an audit
+    /// finds a reference after all.
+    case markedForDeletion(Unreferenced)
+    /// These nodes, in ascending order, must delete the chunk and haven't confirmed it yet. The
+    /// list is never empty. Ends with the last confirmation.
     case authorised([NodeID])
-    /// No copy is known. The row stays for `CatalogLimits.tombstoneLifetime`, so that no late
-    /// command can use the name again. Ends then, or when a store reports another copy.
+    /// No copy is known. The row remains as a tombstone for `CatalogLimits.tombstoneLifetime`, so
+    /// that a late command can't reference the chunk. Ends then, or when a store reports another
+    /// copy.
     case deleted(at: Timestamp)
 
     package struct Unreferenced: Equatable, Sendable {
-        /// The log index at which the last reference was removed, or at which a chunk without any
-        /// was condemned.
+        /// The log index at which the last reference was removed, or at which an orphan was marked.
         package let index: LogIndex
         package let time: Timestamp
         package init(index: LogIndex, time: Timestamp) {
@@ -143,14 +138,13 @@ extension ChunkKey: WireMessage {
 
 extension ChunkRow: WireMessage {
     private static let formatVersion: UInt8 = 2
-    /// Version 1 contained a layout, the holders that were not homes, and the nodes whose copies
-    /// readers had reported. The homes are missing in it, so the group asks the current ones for
-    /// proof.
+    /// Version 1 stored a layout, the holders that weren't homes, and the nodes with suspect
+    /// copies. It doesn't list the homes, so the current ones are asked to verify their copies.
     private static let versionWithExceptions: UInt8 = 1
 
     package func encode(into writer: inout ByteWriter) {
         writer.write(Self.formatVersion)
-        writer.write(self.life)
+        writer.write(self.lifecycle)
         writer.write(self.sealedLength)
         writer.writeNodes(self.holders)
         writer.writeOptionalMessage(self.repair)
@@ -163,7 +157,7 @@ extension ChunkRow: WireMessage {
         guard [Self.formatVersion, Self.versionWithExceptions].contains(version) else {
             throw .unknownVersion(Int(version))
         }
-        let life = try ChunkLife(from: &reader)
+        let lifecycle = try ChunkLifecycle(from: &reader)
         let sealedLength = try reader.read(UInt32.self)
         if version == Self.versionWithExceptions { _ = try reader.read(UInt64.self) }
         let holders = try reader.readNodes(field: "holders", limit: CatalogLimits.nodesPerChunk)
@@ -174,18 +168,18 @@ extension ChunkRow: WireMessage {
             repair = try reader.readOptionalMessage()
         }
         self.init(
-            life: life, sealedLength: sealedLength, holders: holders, repair: repair,
+            lifecycle: lifecycle, sealedLength: sealedLength, holders: holders, repair: repair,
             corrected: LogIndex(try reader.read()), fingerprint: try reader.readOptionalMessage())
     }
 }
 
-/// A tag and its fields. Tags never change.
-extension ChunkLife: WireMessage {
+/// The state is encoded as a tag followed by its fields. Tags never change.
+extension ChunkLifecycle: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         switch self {
         case .referenced(let count): writer.write(tag: 1) { $0.write(count) }
         case .unreferenced(let since): writer.write(tag: 2) { $0.write(since) }
-        case .condemned(let since): writer.write(tag: 3) { $0.write(since) }
+        case .markedForDeletion(let since): writer.write(tag: 3) { $0.write(since) }
         case .authorised(let holders): writer.write(tag: 4) { $0.writeNodes(holders) }
         case .deleted(let time): writer.write(tag: 5) { $0.write(time) }
         }
@@ -196,17 +190,17 @@ extension ChunkLife: WireMessage {
         switch try reader.read(UInt8.self) {
         case 1: self = .referenced(try reader.read())
         case 2: self = .unreferenced(try Unreferenced(from: &reader))
-        case 3: self = .condemned(try Unreferenced(from: &reader))
+        case 3: self = .markedForDeletion(try Unreferenced(from: &reader))
         case 4:
             self = .authorised(
                 try reader.readNodes(field: "holders", limit: CatalogLimits.holdersPerChunk))
         case 5: self = .deleted(at: try reader.readTimestamp())
-        default: throw .invalid(field: "chunk life", offset: at)
+        default: throw .invalid(field: "chunk lifecycle", offset: at)
         }
     }
 }
 
-extension ChunkLife.Unreferenced: WireMessage {
+extension ChunkLifecycle.Unreferenced: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.index.rawValue)
         writer.write(self.time)
@@ -218,7 +212,7 @@ extension ChunkLife.Unreferenced: WireMessage {
 }
 
 extension ByteWriter {
-    /// At most 255 nodes.
+    /// Writes a list of at most 255 nodes.
     mutating func writeNodes(_ nodes: [NodeID]) {
         self.write(UInt8(nodes.count))
         for node in nodes { self.write(node.rawValue) }

@@ -5,18 +5,18 @@ internal import Wire
 enum ChunkRows: SlotRowKind {
     static let section: UInt8 = 3
     static let firstByte: CatalogKeys.Kind? = .chunk
-    static let leavesTraces = true
+    static let isIndexed = true
 
-    static func traces(
+    static func indexEntries(
         of key: [UInt8], _ value: [UInt8]
-    ) throws(FormatError) -> SlotRowTraces {
+    ) throws(FormatError) -> IndexEntries {
         let name = try CatalogKeys.chunk(ofKey: key)
         let chunk = try ChunkRow(decoding: value)
-        return SlotRowTraces(index: chunk.traces(of: name), repairs: RepairCount(chunk))
+        return IndexEntries(keys: chunk.indexKeys(of: name), repairs: RepairCount(chunk))
     }
 }
 
-/// The chunk for each fingerprint: see `ChunkFingerprint`.
+/// Maps each `ChunkFingerprint` to its chunk.
 enum FingerprintRows: SlotRowKind {
     static let section: UInt8 = 10
     static let firstByte: CatalogKeys.Kind? = .fingerprint

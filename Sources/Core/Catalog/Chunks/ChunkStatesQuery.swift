@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks what the group knows about some chunks. The answer has the order of the query.
+/// Returns the state of each given chunk, in the same order.
 package struct ChunkStatesQuery: Query {
     package static let rules = QueryRules(
         tag: 129, answerTag: 129, mayAnswerFromMemory: false)

@@ -1,28 +1,28 @@
 internal import Primitives
 internal import Wire
 
-/// The outcome for one chunk of a command. Raw values never change.
+/// A command's outcome for one chunk. Raw values never change.
 package enum ChunkVerdict: UInt8, Sendable {
-    /// The chunk is in the state that the command asks for.
+    /// The chunk is in the requested state.
     case done = 1
-    /// A manifest names it.
+    /// A manifest references the chunk.
     case referenced = 2
-    /// No manifest names it, and the leader will condemn it.
+    /// The chunk is unreferenced, and the leader will mark it for deletion.
     case unreferenced = 3
-    /// The group does not own its slot.
+    /// The group doesn't own the chunk's slot.
     case slotNotOwned = 4
-    /// There is no row for it.
+    /// The chunk has no row.
     case absent = 5
-    /// It is not condemned.
-    case notCondemned = 7
-    /// Its grace, or the time for which it is remembered, is not over yet.
+    /// The chunk isn't marked for deletion or, for `ForgetChunks`, isn't deleted yet.
+    case notMarked = 7
+    /// The grace period or the tombstone's lifetime hasn't elapsed yet.
     case tooEarly = 8
-    /// The chunk's row would exceed a limit of `CatalogLimits`.
+    /// The chunk's row would exceed one of the `CatalogLimits`.
     case limitReached = 9
-    /// The chunk's count was corrected after the audited state, or can't be what the audit says. Or
-    /// a node was told something new after it had asked what to do.
+    /// The command is based on stale state: the reference count was corrected after the audit or
+    /// contradicts it, or a node has received a newer instruction.
     case outdated = 10
-    /// A manifest names it, but its holders were already told to delete it. Data may be lost.
+    /// A manifest references the chunk, but its deletion was already authorised. Data may be lost.
     case lost = 11
 }
 

@@ -3,15 +3,14 @@ internal import Placement
 package import Primitives
 internal import Wire
 
-/// The rows of chunks. They count the references of manifests, and other rows are derived from
-/// them.
+/// Updates chunk rows, with their reference counts and index entries.
 struct Chunks {
     let entry: OpenEntry
 
-    /// The first chunk that the command must not name, or nil. The chunk is condemned or deleted,
-    /// or is shared and has no row, or was sealed so long ago that its row may have been forgotten.
-    /// Must be called before anything is written.
-    func condemnedChunk(
+    /// Returns the first chunk that a command must not reference, if any: one that is no longer
+    /// live, a shared one without a row, or one so old that its tombstone may have been purged.
+    /// Call it before writing anything.
+    func markedChunk(
         in content: ObjectContent, of slot: Slot
     ) throws(StoreError) -> ChunkName? {
         guard case .chunks(let chunks) = content.manifest else { return nil }
@@ -24,25 +23,24 @@ struct Chunks {
                 if isShared || !mayBeNew { return chunk.name }
                 continue
             }
-            switch row.life {
+            switch row.lifecycle {
             case .referenced, .unreferenced:
-                // With another length it is not the chunk that the edge found.
+                // A different length means that this isn't the chunk that the edge found.
                 if isShared, row.sealedLength != chunk.sealedLength { return chunk.name }
-            case .condemned, .authorised, .deleted: return chunk.name
+            case .markedForDeletion, .authorised, .deleted: return chunk.name
             }
         }
         return nil
     }
 
-    /// Whether a chunk that was sealed then can't have been deleted and forgotten since. This
-    /// compares times, because the difference of two times from outside can overflow.
+    /// Returns whether a chunk sealed at this time is too young to have been deleted and forgotten.
+    /// It compares timestamps, because subtracting untrusted ones can overflow.
     private func isRecent(_ sealed: Timestamp?) -> Bool {
         guard let sealed else { return false }
         return sealed > self.entry.now + (.zero - CatalogLimits.newChunkLifetime)
     }
 
-    /// Adds a reference to each chunk. Later uploads can find chunks with a fingerprint by their
-    /// content.
+    /// Adds a reference to each chunk, and indexes those with a fingerprint for deduplication.
     func retain(_ content: ObjectContent, in slot: Slot) throws(StoreError) {
         guard case .chunks(let chunks) = content.manifest else { return }
         var entries = content.deduplication.entries[...]
@@ -64,31 +62,30 @@ struct Chunks {
         let key = ChunkKey(slot: slot, name: chunk.name)
         guard let before = try self.entry.view.chunk(chunk.name, in: slot) else {
             var row = ChunkRow(
-                life: .referenced(1), sealedLength: chunk.sealedLength,
+                lifecycle: .referenced(1), sealedLength: chunk.sealedLength,
                 holders: Set(chunk.holders).sorted())
-            // The walk that compares all chunks with the group's layout may have passed this
-            // chunk's key.
+            // The leader's placement scan may already have passed this chunk's key.
             let followed = try self.entry.repairLedger().layout
             if layout == .none || layout < followed {
                 var repair = ChunkRepair(since: self.entry.now)
                 repair.isUnplaced = true
                 row.repair = repair
             }
-            self.enterFingerprint(fingerprint, of: chunk, in: slot, &row)
+            self.indexFingerprint(fingerprint, of: chunk, in: slot, &row)
             return try self.setRow(of: key, to: row, from: nil)
         }
         var row = before
-        switch row.life {
-        case .referenced(let count): row.life = .referenced(count + 1)
-        case .unreferenced: row.life = .referenced(1)
-        case .condemned, .authorised, .deleted:
-            brokenInvariant("a command that names condemned chunk \(key) is refused before")
+        switch row.lifecycle {
+        case .referenced(let count): row.lifecycle = .referenced(count + 1)
+        case .unreferenced: row.lifecycle = .referenced(1)
+        case .markedForDeletion, .authorised, .deleted:
+            brokenInvariant("chunk \(key) was referenced after it was marked for deletion")
         }
-        self.enterFingerprint(fingerprint, of: chunk, in: slot, &row)
+        self.indexFingerprint(fingerprint, of: chunk, in: slot, &row)
         try self.setRow(of: key, to: row, from: before)
     }
 
-    private func enterFingerprint(
+    private func indexFingerprint(
         _ fingerprint: ChunkFingerprint?, of chunk: ChunkReference, in slot: Slot,
         _ row: inout ChunkRow
     ) {
@@ -98,21 +95,20 @@ struct Chunks {
             CatalogFamilies.rows, CatalogKeys.fingerprint(fingerprint, in: slot), chunk.row)
     }
 
-    /// Removes the chunk from the index by content. This is required before it is condemned.
+    /// Removes the chunk from the fingerprint index. This must precede marking it for deletion.
     func removeFingerprint(of key: ChunkKey, _ row: inout ChunkRow) throws(StoreError) {
         guard let fingerprint = row.fingerprint else { return }
         row.fingerprint = nil
         let place = CatalogKeys.fingerprint(fingerprint, in: key.slot)
-        // Another chunk with the same bytes may have taken its place.
+        // Another chunk with the same content may have replaced it in the index.
         let found = try self.entry.view.row(CatalogFamilies.rows, place, as: ChunkReference.self)
         if found?.name == key.name { self.entry.delete(CatalogFamilies.rows, place) }
     }
 
-    /// Removes a reference. A chunk that loses its last one waits to be condemned.
+    /// Removes a reference. A chunk that loses its last one is queued to be marked for deletion.
     ///
-    /// Does nothing if the chunk has no references: a wrong count must not stop all voters of a
-    /// group at the same entry, and again at each replay. The reference audit finds such counts and
-    /// corrects them.
+    /// Does nothing if the count is already zero: a wrong count must not crash every replica at the
+    /// same entry, and again on each replay. The reference audit finds and corrects such counts.
     func release(_ chunk: ChunkReference, in slot: Slot) throws(StoreError) {
         let key = ChunkKey(slot: slot, name: chunk.name)
         guard let before = try self.entry.view.chunk(chunk.name, in: slot), before.references > 0
@@ -122,29 +118,28 @@ struct Chunks {
         try self.setRow(of: key, to: row, from: before)
     }
 
-    /// Sets the count of references in the row of a living chunk.
+    /// Sets the reference count in a live chunk's row.
     func setReferences(to count: UInt64, _ row: inout ChunkRow) {
-        row.life =
+        row.lifecycle =
             count > 0
             ? .referenced(count)
             : .unreferenced(.init(index: self.entry.position.index, time: self.entry.now))
     }
 
-    /// Writes or deletes a chunk's row, and updates what is derived from it: the queues, the
-    /// instructions for nodes, and the ledger.
+    /// Writes or deletes a chunk's row, and updates its index entries and the repair ledger.
     func setRow(of key: ChunkKey, to row: ChunkRow?, from before: ChunkRow?) throws(StoreError) {
         let (entry, rows) = (self.entry, CatalogFamilies.rows)
         let place = CatalogKeys.chunk(key.name, in: key.slot)
         if let row { entry.put(rows, place, row.row) } else { entry.delete(rows, place) }
-        let (old, new) = (before?.traces(of: key) ?? [], row?.traces(of: key) ?? [])
-        for trace in old where !new.contains(trace) { entry.delete(rows, trace) }
-        for trace in new where !old.contains(trace) { entry.put(rows, trace, []) }
+        let (old, new) = (before?.indexKeys(of: key) ?? [], row?.indexKeys(of: key) ?? [])
+        for indexKey in old where !new.contains(indexKey) { entry.delete(rows, indexKey) }
+        for indexKey in new where !old.contains(indexKey) { entry.put(rows, indexKey, []) }
         try self.countRepairs(before.map { RepairCount($0) } ?? RepairCount(), isAdded: false)
         try self.countRepairs(row.map { RepairCount($0) } ?? RepairCount(), isAdded: true)
     }
 
-    /// The verdict on each chunk of a command, in its order. The group decides only on chunks whose slot
-    /// it owns.
+    /// Returns a verdict for each chunk, in order. `verdict` is called only for chunks in slots
+    /// that the group owns.
     func decide(
         _ chunks: [ChunkKey],
         _ verdict: (_ position: Int, ChunkKey) throws(StoreError) -> ChunkVerdict
@@ -163,7 +158,7 @@ struct Chunks {
 
     // The ledger.
 
-    /// Adds the repairs that some chunks need to the ledger, or subtracts them.
+    /// Adds repair counts to the ledger, or subtracts them.
     func countRepairs(_ count: RepairCount, isAdded: Bool) throws(StoreError) {
         guard count != RepairCount() else { return }
         var ledger = try self.entry.repairLedger()
@@ -171,31 +166,31 @@ struct Chunks {
         self.entry.setRepairLedger(ledger)
     }
 
-    /// Makes the leader compare all chunks with the layout. The group has adopted chunks that were
-    /// compared with the layout of another group, or with none.
-    func requestWalk() throws(StoreError) {
+    /// Makes the leader check all chunks against the layout. Adopted chunks were checked against
+    /// another group's layout, or against none.
+    func requestScan() throws(StoreError) {
         var ledger = try self.entry.repairLedger()
-        ledger.walkWantedFrom = self.entry.position.index
+        ledger.scanNeededFrom = self.entry.position.index
         self.entry.setRepairLedger(ledger)
     }
 
-    /// Asks a node for proof of its copy.
-    func requestProof(
+    /// Asks a node to verify its copy, and removes it from the holders until it has.
+    func requestVerification(
         of key: ChunkKey, from node: NodeID, _ before: ChunkRow
     ) throws(StoreError) {
         var row = before
         row.holders.removeAll { $0 == node }
         var repair = before.repair ?? ChunkRepair(since: self.entry.now)
-        repair.owing = (repair.owing + [node]).sorted()
-        repair.toldAt = self.entry.position.index
+        repair.pendingCopies = (repair.pendingCopies + [node]).sorted()
+        repair.instructedAt = self.entry.position.index
         row.repair = repair
         try self.setRow(of: key, to: row, from: before)
     }
 }
 
-/// The outcome of a command that decides on each of its chunks.
+/// The outcome of a command that handles each of its chunks separately.
 package enum ChunkOutcome: CommandOutcome {
-    /// The verdict on each chunk, in the order of the command.
+    /// One verdict per chunk, in the command's order.
     case chunks([ChunkVerdict])
 
     package var verdicts: [ChunkVerdict] {

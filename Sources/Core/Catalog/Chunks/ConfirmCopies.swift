@@ -2,13 +2,13 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// A store says that it holds each of these chunks durably and has read all of them back.
+/// Reports that a store holds durable copies of these chunks and has read them back.
 package struct ConfirmCopies: Command {
     package static let rules = CommandRules(
-        tag: 136, scope: .dataGroups, proposer: nil, mayRepeat: true)
+        tag: 136, scope: .dataGroups, proposer: nil, isIdempotent: true)
 
     package let node: NodeID
-    /// The log index of the state that told the store to make the copies.
+    /// The log index of the state from which the store read its instructions.
     package let asOf: LogIndex
     /// At most `CatalogLimits.chunksPerSweep`.
     package let chunks: [ChunkKey]
@@ -27,13 +27,14 @@ package struct ConfirmCopies: Command {
         .chunks(
             try entry.chunks.decide(self.chunks) { (_, key) throws(StoreError) in
                 guard let before = try entry.view.chunk(key.name, in: key.slot),
-                    before.isLiving, var repair = before.repair, repair.owing.contains(self.node),
-                    !repair.leaving.contains(self.node)
+                    before.isLive, var repair = before.repair,
+                    repair.pendingCopies.contains(self.node),
+                    !repair.pendingDeletions.contains(self.node)
                 else { return .done }
-                guard repair.toldAt <= self.asOf else { return .outdated }
-                repair.owing.removeAll { $0 == self.node }
-                // Once the last copy is made, others may no longer be needed.
-                if repair.owing.isEmpty { repair.isUnplaced = true }
+                guard repair.instructedAt <= self.asOf else { return .outdated }
+                repair.pendingCopies.removeAll { $0 == self.node }
+                // With the last copy in place, copies on other nodes may now be surplus.
+                if repair.pendingCopies.isEmpty { repair.isUnplaced = true }
                 var row = before
                 row.holders = (before.holders + [self.node]).sorted()
                 row.repair = repair

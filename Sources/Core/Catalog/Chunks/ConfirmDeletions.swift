@@ -2,10 +2,10 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// A store says that it durably holds none of these chunks any more.
+/// Reports that a store has durably deleted these chunks.
 package struct ConfirmDeletions: Command {
     package static let rules = CommandRules(
-        tag: 130, scope: .dataGroups, proposer: nil, mayRepeat: true)
+        tag: 130, scope: .dataGroups, proposer: nil, isIdempotent: true)
 
     package let node: NodeID
     /// At most `CatalogLimits.chunksPerSweep`.
@@ -27,12 +27,12 @@ package struct ConfirmDeletions: Command {
                     return .done
                 }
                 var row = before
-                if case .authorised(let holders) = before.life {
+                if case .authorised(let holders) = before.lifecycle {
                     let rest = holders.filter { $0 != self.node }
-                    row.life = rest.isEmpty ? .deleted(at: entry.now) : .authorised(rest)
+                    row.lifecycle = rest.isEmpty ? .deleted(at: entry.now) : .authorised(rest)
                 }
                 row.repair?.deleted(by: self.node, at: entry.position.index)
-                if row.repair?.isOver ?? false { row.repair = nil }
+                if row.repair?.isComplete ?? false { row.repair = nil }
                 if row != before { try entry.chunks.setRow(of: key, to: row, from: before) }
                 return .done
             })
@@ -51,11 +51,10 @@ extension ConfirmDeletions: WireMessage {
 }
 
 extension ChunkRepair {
-    /// Removes the copy that a node has deleted. If the layout wants a new copy there, the node can make it
-    /// from now on.
+    /// Completes a node's pending deletion. If it also has a pending copy, it may now create it.
     mutating func deleted(by node: NodeID, at index: LogIndex) {
-        guard self.leaving.contains(node) else { return }
-        self.leaving.removeAll { $0 == node }
-        if self.owing.contains(node) { self.toldAt = index }
+        guard self.pendingDeletions.contains(node) else { return }
+        self.pendingDeletions.removeAll { $0 == node }
+        if self.pendingCopies.contains(node) { self.instructedAt = index }
     }
 }

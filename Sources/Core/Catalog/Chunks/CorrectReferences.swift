@@ -2,11 +2,11 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Adds the differences that an audit found to the counts of references. Commands that were applied since
-/// the audit don't matter, because additions commute. A repeated proposal adds nothing.
+/// Applies the differences found by a reference audit. Additions commute, so commands applied since
+/// the audit don't matter. Repeating the command has no effect.
 package struct CorrectReferences: Command {
     package static let rules = CommandRules(
-        tag: 133, scope: .dataGroups, proposer: .leader, mayRepeat: true)
+        tag: 133, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
     /// The log index of the audited state.
     package let asOf: LogIndex
@@ -20,9 +20,10 @@ package struct CorrectReferences: Command {
 
     package struct Correction: Equatable, Sendable {
         package let key: ChunkKey
-        /// How often manifests name the chunk, minus the count in its row.
+        /// The actual number of references minus the count in the chunk's row.
         package let delta: Int64
-        /// The length that the manifests state. Used if the chunk has no row, or is condemned.
+        /// The length recorded in the manifests. It is used if the chunk has no row or is marked
+        /// for deletion.
         package let sealedLength: UInt32
 
         package init(key: ChunkKey, delta: Int64, sealedLength: UInt32) {
@@ -50,15 +51,15 @@ package struct CorrectReferences: Command {
         let (count, overflows) = Int64(clamping: row.references)
             .addingReportingOverflow(correction.delta)
         guard !overflows, count >= 0, correction.delta != 0 else { return .outdated }
-        switch row.life {
+        switch row.lifecycle {
         case .referenced, .unreferenced: break
-        // No store was told to delete the chunk yet, so it is taken back. Its row may name only the
-        // store that reported it first, or nodes that were removed since. So each of them is asked
-        // for proof, and the leader compares the chunk with the layout.
-        case .condemned:
+        // The deletion isn't authorised yet, so the chunk can be restored. Its row may list only
+        // the first store that reported it, or nodes removed since. Each must therefore verify its
+        // copy, and the leader checks the chunk against the layout.
+        case .markedForDeletion:
             var repair = row.repair ?? ChunkRepair(since: entry.now)
-            repair.owing = Set(repair.owing + row.holders).sorted()
-            repair.toldAt = entry.position.index
+            repair.pendingCopies = Set(repair.pendingCopies + row.holders).sorted()
+            repair.instructedAt = entry.position.index
             repair.isUnplaced = true
             row.repair = repair
             row.holders = []
@@ -71,12 +72,12 @@ package struct CorrectReferences: Command {
         return .done
     }
 
-    /// The row of a chunk that manifests name and that had none. Its holders are unknown.
+    /// Returns a row for a referenced chunk that had none. Its holders are unknown.
     private static func unknownRow(sealedLength: UInt32, at time: Timestamp) -> ChunkRow {
         var repair = ChunkRepair(since: time)
         repair.isUnplaced = true
         return ChunkRow(
-            life: .referenced(0), sealedLength: sealedLength, holders: [], repair: repair)
+            lifecycle: .referenced(0), sealedLength: sealedLength, holders: [], repair: repair)
     }
 }
 

@@ -2,8 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks which chunks of a bucket have these fingerprints. Only chunks that manifests still name are
-/// found.
+/// Looks up a bucket's chunks by fingerprint. Only referenced chunks are found.
 package struct DeduplicatedChunksQuery: Query {
     package static let rules = QueryRules(tag: 20, answerTag: 21, mayAnswerFromMemory: true)
 
@@ -18,7 +17,7 @@ package struct DeduplicatedChunksQuery: Query {
 
     package var slot: Slot? { self.bucket.slot }
 
-    /// One chunk for each fingerprint. Nil if there is no such chunk.
+    /// Returns the chunk for each fingerprint in order, or `nil` where there is none.
     package func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<[ChunkReference?]> {

@@ -1,14 +1,14 @@
 package import Primitives
 internal import Wire
 
-/// Identifies a chunk's plain bytes inside one bucket: a MAC of their SHA-256, under a key that is
-/// derived from the bucket's key. Without that key it doesn't reveal anything about the bytes. Two
-/// buckets never have the same fingerprint.
+/// Identifies a chunk's plaintext within a bucket. It is a MAC of the plaintext's SHA-256 under a
+/// key derived from the bucket's key, so it reveals nothing without that key, and buckets never
+/// share a fingerprint.
 package struct ChunkFingerprint: Hashable, Comparable, Sendable {
     package static let sizeBytes = 32
     package let bytes: [UInt8]
 
-    /// Nil unless it is 32 bytes.
+    /// Returns `nil` unless there are exactly 32 bytes.
     package init?(bytes: [UInt8]) {
         guard bytes.count == Self.sizeBytes else { return nil }
         self.bytes = bytes
@@ -17,9 +17,9 @@ package struct ChunkFingerprint: Hashable, Comparable, Sendable {
     package static func < (a: Self, b: Self) -> Bool { a.bytes.lexicographicallyPrecedes(b.bytes) }
 }
 
-/// What a command says about its chunks, in addition to their names.
+/// Describes which of a command's chunks are indexed for deduplication, and which are reused.
 package struct Deduplication: Equatable, Sendable {
-    /// A new chunk that later uploads may find by its content.
+    /// A new chunk that later uploads can find by its fingerprint.
     package struct Entry: Equatable, Sendable {
         /// The chunk's position in the command's list of chunks.
         package let position: UInt16
@@ -31,11 +31,10 @@ package struct Deduplication: Equatable, Sendable {
         }
     }
 
-    /// By ascending position.
+    /// The chunks to index, in ascending order of position.
     package var entries: [Entry]
-    /// The positions of chunks that were found instead of stored, ascending. If such a chunk is
-    /// condemned or deleted when the command is applied, the command is refused with
-    /// `.chunkCondemned`.
+    /// The positions of reused chunks, in ascending order. If one is no longer live when the
+    /// command is applied, the command is refused with `.chunkMarkedForDeletion`.
     package var shared: [UInt16]
 
     package static let none = Deduplication()
@@ -45,7 +44,7 @@ package struct Deduplication: Equatable, Sendable {
         self.shared = shared
     }
 
-    /// Whether all positions are valid for `count` chunks, and none appears twice.
+    /// Returns whether all positions are distinct, ascending and below `count`.
     func fits(chunkCount count: Int) -> Bool {
         let places = self.entries.map(\.position)
         return Self.isAscending(places, below: count) && Self.isAscending(self.shared, below: count)

@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks which chunks a node was told to delete.
+/// Returns one page of the chunks that a node must delete.
 package struct DeletionsQuery: Query {
     package static let rules = QueryRules(
         tag: 128, answerTag: 128, mayAnswerFromMemory: false)

@@ -3,19 +3,19 @@ package import Placement
 package import Primitives
 internal import Wire
 
-/// Makes the group compare all of its chunks with a new layout, or records that this is done.
+/// Starts checking all of the group's chunks against a new layout, or records that the scan is
+/// complete.
 package struct FollowLayout: Command {
     package static let rules = CommandRules(
-        tag: 134, scope: .dataGroups, proposer: .leader, mayRepeat: true)
+        tag: 134, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
     package let layout: LayoutVersion
-    /// The log index at which a finished walk over all chunks began. Nil if the group begins to follow the
-    /// layout.
-    package let walkedFrom: LogIndex?
+    /// The log index at which the completed scan began, or `nil` when adopting a new layout.
+    package let scannedFrom: LogIndex?
 
-    package init(layout: LayoutVersion, walkedFrom: LogIndex? = nil) {
+    package init(layout: LayoutVersion, scannedFrom: LogIndex? = nil) {
         self.layout = layout
-        self.walkedFrom = walkedFrom
+        self.scannedFrom = scannedFrom
     }
 
     package typealias Outcome = LayoutOutcome
@@ -25,9 +25,10 @@ package struct FollowLayout: Command {
         guard self.layout >= ledger.layout else { return .layoutChanged(current: ledger.layout) }
         if self.layout > ledger.layout {
             ledger.layout = self.layout
-            ledger.walkWantedFrom = entry.position.index
-        } else if let wanted = ledger.walkWantedFrom, let begun = self.walkedFrom, begun >= wanted {
-            ledger.walkWantedFrom = nil
+            ledger.scanNeededFrom = entry.position.index
+        } else if let wanted = ledger.scanNeededFrom, let begun = self.scannedFrom, begun >= wanted
+        {
+            ledger.scanNeededFrom = nil
         }
         entry.setRepairLedger(ledger)
         return .layoutSet(ledger.layout)
@@ -37,13 +38,13 @@ package struct FollowLayout: Command {
 extension FollowLayout: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.layout.rawValue)
-        writer.writeOptional(self.walkedFrom) { $0.write($1.rawValue) }
+        writer.writeOptional(self.scannedFrom) { $0.write($1.rawValue) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             layout: LayoutVersion(try reader.read()),
-            walkedFrom: try reader.readOptional { (reader) throws(FormatError) in
+            scannedFrom: try reader.readOptional { (reader) throws(FormatError) in
                 LogIndex(try reader.read())
             })
     }

@@ -2,10 +2,10 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Deletes the rows of chunks that were deleted long ago.
+/// Purges the tombstones of chunks deleted at least `CatalogLimits.tombstoneLifetime` ago.
 package struct ForgetChunks: Command {
     package static let rules = CommandRules(
-        tag: 131, scope: .dataGroups, proposer: .leader, mayRepeat: true)
+        tag: 131, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
     /// At most `CatalogLimits.chunksPerSweep`.
     package let chunks: [ChunkKey]
@@ -17,7 +17,7 @@ package struct ForgetChunks: Command {
         .chunks(
             try entry.chunks.decide(self.chunks) { (_, key) throws(StoreError) in
                 guard let row = try entry.view.chunk(key.name, in: key.slot) else { return .done }
-                guard case .deleted(let time) = row.life else { return .notCondemned }
+                guard case .deleted(let time) = row.lifecycle else { return .notMarked }
                 guard entry.now - time >= CatalogLimits.tombstoneLifetime else { return .tooEarly }
                 try entry.chunks.setRow(of: key, to: nil, from: row)
                 return .done

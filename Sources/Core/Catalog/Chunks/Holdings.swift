@@ -2,12 +2,12 @@ internal import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks which living chunks name a node as a holder in their rows.
+/// A request for one page of the live chunks that list a node as a holder.
 package struct ListHoldings: Equatable, Sendable {
     package let node: NodeID
-    /// The `HoldingsPage.next` of the previous page. Nil for the first page.
+    /// The previous page's `next`, or `nil` for the first page.
     package let after: ChunkKey?
-    /// The number of rows to read, including those that don't name the node. At most
+    /// The number of rows to scan, whether or not they list the node. At most
     /// `CatalogLimits.chunksPerSweep`.
     package let limit: Int
 
@@ -19,9 +19,9 @@ package struct ListHoldings: Equatable, Sendable {
 }
 
 package struct HoldingsPage: Equatable, Sendable {
-    /// May be empty although more pages follow.
+    /// The matching chunks. The list may be empty even though more pages follow.
     package let chunks: [ChunkKey]
-    /// Where the next page begins; nil at the end.
+    /// The cursor for the next page, or `nil` if this is the last.
     package let next: ChunkKey?
 
     package init(chunks: [ChunkKey], next: ChunkKey?) {

@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks which chunks a node holds, according to the chunks' rows.
+/// Returns one page of the chunks that a node holds according to their rows.
 package struct HoldingsQuery: Query {
     package static let rules = QueryRules(
         tag: 132, answerTag: 132, mayAnswerFromMemory: false)

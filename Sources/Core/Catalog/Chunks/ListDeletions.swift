@@ -2,14 +2,14 @@ internal import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks which chunks a node was told to delete.
+/// A request for one page of the chunks that a node must delete.
 package struct ListDeletions: Equatable, Sendable {
     package let node: NodeID
-    /// The `DeletionPage.next` of the previous page. Nil for the first page.
+    /// The previous page's `next`, or `nil` for the first page.
     package let after: ChunkKey?
     /// At most `CatalogLimits.chunksPerSweep`.
     package let limit: Int
-    /// Whether the node's disk is full. Leaders then have chunks deleted after a shorter grace.
+    /// Whether the node's disk is full, in which case leaders shorten the grace period.
     package let isDiskFull: Bool
 
     package init(node: NodeID, after: ChunkKey?, limit: Int, isDiskFull: Bool) {
@@ -22,23 +22,23 @@ package struct ListDeletions: Equatable, Sendable {
 
 package struct DeletionPage: Equatable, Sendable {
     package let chunks: [ChunkKey]
-    /// Where the next page begins; nil at the end.
+    /// The cursor for the next page, or `nil` if this is the last.
     package let next: ChunkKey?
-    /// Whether the node owes copies too. `ListOwedCopies` lists them.
-    package let owesCopies: Bool
+    /// Whether the node also has pending copies; see `PendingCopiesQuery`.
+    package let hasPendingCopies: Bool
 
-    package init(chunks: [ChunkKey], next: ChunkKey?, owesCopies: Bool = false) {
+    package init(chunks: [ChunkKey], next: ChunkKey?, hasPendingCopies: Bool = false) {
         self.chunks = chunks
         self.next = next
-        self.owesCopies = owesCopies
+        self.hasPendingCopies = hasPendingCopies
     }
 }
 
-/// What a group knows of a chunk that a store holds.
+/// A group's answer about one chunk.
 package enum ChunkState: Equatable, Sendable {
-    /// The group does not own its slot.
+    /// The group doesn't own the chunk's slot.
     case slotNotOwned
-    /// No row: no manifest ever named it, or it was deleted long ago.
+    /// The chunk has no row: it was never referenced, or its tombstone was purged.
     case absent
     case present(ChunkRow)
 }
@@ -69,13 +69,13 @@ extension DeletionPage: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.writeMessages(self.chunks)
         writer.writeOptionalMessage(self.next)
-        writer.write(self.owesCopies)
+        writer.write(self.hasPendingCopies)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             chunks: try reader.readChunkKeys(), next: try reader.readOptionalMessage(),
-            owesCopies: try reader.readBool(field: "owes copies"))
+            hasPendingCopies: try reader.readBool(field: "has pending copies"))
     }
 }
 

@@ -3,13 +3,13 @@ package import Placement
 package import Primitives
 internal import Wire
 
-/// Tells the homes of chunks to make the copies that they lack. If they lack none, tells other
-/// nodes to delete theirs: see `ChunkRow.placed`.
+/// Instructs the homes of chunks to create missing copies. Once none is missing, instructs other
+/// nodes to delete theirs. See `ChunkRow.placed`.
 package struct PlaceChunks: Command {
     package static let rules = CommandRules(
-        tag: 135, scope: .dataGroups, proposer: .leader, mayRepeat: true, grows: true)
+        tag: 135, scope: .dataGroups, proposer: .leader, isIdempotent: true, grows: true)
 
-    /// The layout that assigns these homes. The group must follow it.
+    /// The layout from which the homes come. It must be the one that the group follows.
     package let layout: LayoutVersion
     /// Nodes whose copies don't count.
     package let uncounted: [NodeID]
@@ -23,9 +23,9 @@ package struct PlaceChunks: Command {
     }
 
     package enum Outcome: CommandOutcome {
-        /// The verdict on each chunk, in the order of the command.
+        /// One verdict per chunk, in the command's order.
         case chunks([ChunkVerdict])
-        /// The group follows another layout.
+        /// The group follows a different layout.
         case layoutChanged(current: LayoutVersion)
     }
 
@@ -37,8 +37,8 @@ package struct PlaceChunks: Command {
                 guard let before = try entry.view.chunk(key.name, in: key.slot) else {
                     return .absent
                 }
-                // A chunk that will be deleted needs no place.
-                guard before.isLiving else { return .done }
+                // A chunk that is being deleted needs no placement.
+                guard before.isLive else { return .done }
                 let row = before.placed(
                     at: self.chunks[position].homes, without: self.uncounted,
                     index: entry.position.index, time: entry.now)

@@ -2,12 +2,11 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// A walk over all rows that say how often chunks are referenced. It first reads the rows of
-/// manifests, which name chunks, and then the rows of chunks, which count references. It reads one
-/// frozen view, a bounded number of rows at a time, and remembers only its place.
-package struct ReferenceWalk: Sendable {
+/// A resumable scan of all manifest rows, which hold references, and then of all chunk rows, which
+/// count them. It reads one snapshot in bounded steps, and keeps only its position.
+package struct ReferenceScan: Sendable {
     private enum Stage: Sendable {
-        /// - Parameter next: where the next step begins.
+        /// `next` is the key at which the next step begins.
         case manifests(next: [UInt8])
         case chunks(next: [UInt8])
         case finished
@@ -16,10 +15,10 @@ package struct ReferenceWalk: Sendable {
     private var stage = Stage.manifests(next: [])
     private var owned = OwnedSlots()
 
-    /// Finds out which slots the group owns. Rows of other slots are moving and may be incomplete,
-    /// so this group must not correct them.
+    /// Tracks which slots the group owns. Rows of other slots are in transit and may be incomplete,
+    /// so they must not be corrected.
     private struct OwnedSlots: Sendable {
-        /// The slot of the last row.
+        /// The slot of the previous row.
         private var known: (slot: Slot, isOwned: Bool)?
 
         mutating func contains(_ slot: Slot, by view: CatalogView) throws(StoreError) -> Bool {
@@ -38,7 +37,9 @@ package struct ReferenceWalk: Sendable {
         return true
     }
 
-    /// Reads the next rows, at most `limit`. Blocking.
+    /// Scans up to `limit` more rows. This may block on the disk.
+    ///
+    /// - Throws: `StoreError` if the store fails or holds a corrupt row.
     package mutating func step(
         over view: CatalogView, limit: Int, into count: inout some ReferenceCounting
     ) throws(StoreError) {
@@ -46,12 +47,12 @@ package struct ReferenceWalk: Sendable {
         case .manifests(let next):
             var owned = self.owned
             defer { self.owned = owned }
-            let last = try Self.walk(
+            let last = try Self.scan(
                 view, CatalogFamilies.manifests, KeyRange(start: next, end: nil), limit
             ) { (pair) throws(StoreError) in
                 let (slot, row) = try Self.manifestRow(pair)
                 guard try owned.contains(slot, by: view) else { return }
-                for chunk in row.chunks { count.name(chunk, in: slot) }
+                for chunk in row.chunks { count.addReference(to: chunk, in: slot) }
             }
             self.stage = last.map { .manifests(next: $0 + [0]) } ?? .chunks(next: [])
         case .chunks(let next):
@@ -59,19 +60,19 @@ package struct ReferenceWalk: Sendable {
             let range = KeyRange(start: next.isEmpty ? all.start : next, end: all.end)
             var owned = self.owned
             defer { self.owned = owned }
-            let last = try Self.walk(view, CatalogFamilies.rows, range, limit) {
+            let last = try Self.scan(view, CatalogFamilies.rows, range, limit) {
                 (pair) throws(StoreError) in
                 let (key, row) = try Self.chunkRow(pair)
                 guard try owned.contains(key.slot, by: view) else { return }
-                count.count(key, row)
+                count.addRow(key, row)
             }
             self.stage = last.map { .chunks(next: $0 + [0]) } ?? .finished
         case .finished: break
         }
     }
 
-    /// Returns the key of the last row, or nil at the end of the range.
-    private static func walk(
+    /// Visits up to `limit` rows. Returns the last key, or `nil` at the end of the range.
+    private static func scan(
         _ view: CatalogView, _ family: Family, _ range: KeyRange, _ limit: Int,
         _ visit: (KeyValue) throws(StoreError) -> Void
     ) throws(StoreError) -> [UInt8]? {
@@ -93,7 +94,7 @@ package struct ReferenceWalk: Sendable {
             let slot = Slot(rawValue: try reader.read())
             return (slot, try ManifestRow(decoding: pair.value))
         } catch {
-            throw .corrupt("manifests \(Hex.encode(pair.key)) cannot be read: \(error)")
+            throw .undecodable(pair.key, error)
         }
     }
 
@@ -103,51 +104,50 @@ package struct ReferenceWalk: Sendable {
                 try CatalogKeys.chunk(ofKey: pair.key), try ChunkRow(decoding: pair.value)
             )
         } catch {
-            throw .corrupt("rows \(Hex.encode(pair.key)) is no chunk: \(error)")
+            throw .undecodable(pair.key, error)
         }
     }
 }
 
-/// Receives what a walk reads.
+/// Accumulates what a `ReferenceScan` reads.
 package protocol ReferenceCounting {
-    /// A manifest names the chunk. Called once for each time.
-    mutating func name(_ chunk: ChunkReference, in slot: Slot)
-    /// The chunk's own row.
-    mutating func count(_ key: ChunkKey, _ row: ChunkRow)
+    /// Records one reference from a manifest to the chunk.
+    mutating func addReference(to chunk: ChunkReference, in slot: Slot)
+    /// Records the chunk's own row.
+    mutating func addRow(_ key: ChunkKey, _ row: ChunkRow)
 }
 
-/// Checks in constant memory whether the rows of chunks count the references that manifests have.
+/// Checks in constant memory whether reference counts match the manifests.
 ///
-/// All chunks are divided into `partCount` parts. For each part there are two sums modulo 2^64. One
-/// adds a hash of each chunk that a manifest names. The other adds the hash of each chunk that has
-/// a row, multiplied by its count. The order of the rows doesn't matter. If the counts are wrong,
-/// the sums are still equal with a probability of 2^-64.
+/// Chunks are divided into `partCount` parts, each with two sums modulo 2^64. One adds a chunk's
+/// hash for every reference in a manifest; the other adds the hash times the count in the chunk's
+/// row. Row order doesn't matter. Wrong counts go undetected with a probability of 2^-64.
 package struct ReferenceSums: ReferenceCounting, Equatable, Sendable {
     package static let partBits = 8
     package static let partCount = 1 << partBits
 
-    private var named = [UInt64](repeating: 0, count: Self.partCount)
+    private var referenced = [UInt64](repeating: 0, count: Self.partCount)
     private var counted = [UInt64](repeating: 0, count: Self.partCount)
-    /// The number of chunks with a row, and of the references that the rows count.
+    /// The number of chunk rows scanned. `references` is the sum of their counts.
     package private(set) var chunks: UInt64 = 0
     package private(set) var references: UInt64 = 0
 
     package init() {}
 
-    package mutating func name(_ chunk: ChunkReference, in slot: Slot) {
+    package mutating func addReference(to chunk: ChunkReference, in slot: Slot) {
         let key = ChunkKey(slot: slot, name: chunk.name)
-        self.named[Self.part(of: key)] &+= Self.hash(of: key)
+        self.referenced[Self.part(of: key)] &+= Self.hash(of: key)
     }
 
-    package mutating func count(_ key: ChunkKey, _ row: ChunkRow) {
+    package mutating func addRow(_ key: ChunkKey, _ row: ChunkRow) {
         self.counted[Self.part(of: key)] &+= row.references &* Self.hash(of: key)
         self.chunks += 1
         self.references &+= row.references
     }
 
-    /// The parts in which the rows don't count the references that manifests have.
+    /// The parts whose counts don't match the manifests.
     package var differing: [ReferencePart] {
-        (0..<Self.partCount).filter { self.named[$0] != self.counted[$0] }.map {
+        (0..<Self.partCount).filter { self.referenced[$0] != self.counted[$0] }.map {
             ReferencePart(bits: Self.partBits, value: UInt32($0))
         }
     }
@@ -163,7 +163,7 @@ package struct ReferenceSums: ReferenceCounting, Equatable, Sendable {
     }
 }
 
-/// A part of all chunks: those for which the hash of the name begins with these bits.
+/// The subset of chunks whose name hash begins with the given bits.
 package struct ReferencePart: Equatable, Sendable {
     package static let maxBits = 20
 
@@ -179,41 +179,41 @@ package struct ReferencePart: Equatable, Sendable {
         name.partition(partitionBits: self.bits).rawValue == self.value
     }
 
-    /// The first sixteenth of this part. Nil if it would be smaller than parts can be.
+    /// The first sixteenth of this part, or `nil` if that would exceed `maxBits`.
     package var narrowed: ReferencePart? {
         guard self.bits + 4 <= Self.maxBits else { return nil }
         return ReferencePart(bits: self.bits + 4, value: self.value << 4)
     }
 }
 
-/// Counts the references in a part chunk by chunk, in bounded memory.
+/// Counts the references to each chunk in one part, in bounded memory.
 package struct ReferenceTally: ReferenceCounting, Sendable {
     package let part: ReferencePart
     private let limit: Int
     private var entries: [ChunkKey: Entry] = [:]
-    /// Whether the part has more chunks than can be counted at once. Count a narrower part instead.
+    /// Whether the part has too many chunks to count at once. If so, count a narrower part.
     package private(set) var isOverfull = false
 
     private struct Entry: Sendable {
-        var named: Int64 = 0
+        var referenced: Int64 = 0
         var counted: Int64 = 0
         var sealedLength: UInt32 = 0
     }
 
-    /// - Parameter limit: the most chunks to count. Each takes some 64 bytes of memory.
+    /// Creates a tally for at most `limit` chunks, each of which takes about 64 bytes.
     package init(_ part: ReferencePart, limit: Int) {
         self.part = part
         self.limit = limit
     }
 
-    package mutating func name(_ chunk: ChunkReference, in slot: Slot) {
+    package mutating func addReference(to chunk: ChunkReference, in slot: Slot) {
         self.change(ChunkKey(slot: slot, name: chunk.name)) {
-            $0.named += 1
+            $0.referenced += 1
             $0.sealedLength = chunk.sealedLength
         }
     }
 
-    package mutating func count(_ key: ChunkKey, _ row: ChunkRow) {
+    package mutating func addRow(_ key: ChunkKey, _ row: ChunkRow) {
         self.change(key) {
             $0.counted = Int64(clamping: row.references)
             $0.sealedLength = row.sealedLength
@@ -228,13 +228,13 @@ package struct ReferenceTally: ReferenceCounting, Sendable {
         self.entries = [:]
     }
 
-    /// The corrections for the rows of this part, in the order of the chunks.
+    /// The corrections for this part, in chunk order.
     package var corrections: [CorrectReferences.Correction] {
-        self.entries.filter { $0.value.named != $0.value.counted }
+        self.entries.filter { $0.value.referenced != $0.value.counted }
             .sorted { $0.key < $1.key }
             .map { key, entry in
                 .init(
-                    key: key, delta: entry.named - entry.counted,
+                    key: key, delta: entry.referenced - entry.counted,
                     sealedLength: entry.sealedLength)
             }
     }

@@ -2,68 +2,68 @@ package import Placement
 package import Primitives
 internal import Wire
 
-/// A group's count of missing and endangered copies, as the rows of its chunks record them.
+/// A group's totals of missing and at-risk copies, aggregated from its chunk rows.
 ///
-/// The ledger has a row of its own. Every entry that changes a count also changes this row. While
-/// slots move, both groups count their rows.
+/// The ledger is a single row, updated by every entry that changes a count. During a slot move,
+/// both groups count the slot's rows.
 package struct RepairLedger: Equatable, Sendable {
-    /// The layout with which the group compares its chunks. `.none` before there was one.
+    /// The layout against which the group checks its chunks, or `.none` before the first.
     package var layout: LayoutVersion = .none
-    /// The group needs a walk over all chunks that begins at this log index or later. Nil once such
-    /// a walk has ended. Then the ledger counts every chunk that is not where the layout wants it.
-    package var walkWantedFrom: LogIndex? = .zero
+    /// The earliest log index at which a required scan of all chunks may begin, or `nil` once it is
+    /// complete. Only then does the ledger count every misplaced chunk.
+    package var scanNeededFrom: LogIndex? = .zero
     package var count = RepairCount()
-    /// Copies that stores have made or proven since the group began. The stores have read all of
-    /// them back.
+    /// The number of copies that stores have created or verified over the group's lifetime.
     package var copiesMade: UInt64 = 0
     package var bytesMade: UInt64 = 0
 
     package init() {}
 
-    /// Whether nodes owe no copies by this layout. Ignores chunks without any proven copy, and
-    /// chunks that the leader must still compare with the layout.
+    /// Returns whether no copies are pending under this layout. Ignores chunks without a verified
+    /// copy and chunks that the leader has yet to check.
     package func isSettled(by layout: LayoutVersion) -> Bool {
-        self.layout >= layout && self.walkWantedFrom == nil && self.count.copiesOwed == 0
+        self.layout >= layout && self.scanNeededFrom == nil && self.count.copiesPending == 0
     }
 }
 
-/// The repairs that some chunks need.
+/// The outstanding repairs of a set of chunks.
 package struct RepairCount: Equatable, Sendable {
-    /// Chunks that the leader must compare with the layout.
+    /// The number of chunks that the leader must check against the layout.
     package var chunksUnplaced: UInt64 = 0
-    /// Copies that nodes must make or prove, of chunks that have at least one.
-    package var copiesOwed: UInt64 = 0
-    package var bytesOwed: UInt64 = 0
-    /// Chunks that lack copies and have only one.
+    /// The number of pending copies of chunks that have at least one verified copy.
+    package var copiesPending: UInt64 = 0
+    package var bytesPending: UInt64 = 0
+    /// The number of under-replicated chunks with a single copy.
     package var chunksWithOneCopy: UInt64 = 0
-    /// Chunks without a proven copy. They are lost, unless a node that owes a copy finds one.
+    /// The number of chunks without a verified copy. They are lost unless a node with a pending
+    /// copy turns out to have one.
     package var chunksWithoutCopy: UInt64 = 0
 
     package init() {}
 
-    /// The repairs that one chunk needs.
+    /// Counts the repairs of one chunk.
     init(_ row: ChunkRow) {
-        guard row.isLiving, let repair = row.repair else { return }
+        guard row.isLive, let repair = row.repair else { return }
         if repair.isUnplaced { self.chunksUnplaced = 1 }
-        guard !repair.owing.isEmpty else { return }
+        guard !repair.pendingCopies.isEmpty else { return }
         guard !row.holders.isEmpty else {
             self.chunksWithoutCopy = 1
             return
         }
-        self.copiesOwed = UInt64(repair.owing.count)
-        self.bytesOwed = self.copiesOwed * UInt64(row.sealedLength)
+        self.copiesPending = UInt64(repair.pendingCopies.count)
+        self.bytesPending = self.copiesPending * UInt64(row.sealedLength)
         if row.holders.count == 1 { self.chunksWithOneCopy = 1 }
     }
 
     package static func += (a: inout Self, b: Self) { a.combine(b) { $0 &+ $1 } }
 
-    /// Never below zero: a wrong count must not stop all voters of a group at the same entry.
+    /// Subtracts, saturating at zero: a wrong count must not crash every replica at the same entry.
     package static func -= (a: inout Self, b: Self) { a.combine(b) { $0 - min($0, $1) } }
 
     private mutating func combine(_ other: Self, _ combined: (UInt64, UInt64) -> UInt64) {
         self.chunksUnplaced = combined(self.chunksUnplaced, other.chunksUnplaced)
-        self.copiesOwed = combined(self.copiesOwed, other.copiesOwed)
-        self.bytesOwed = combined(self.bytesOwed, other.bytesOwed)
+        self.copiesPending = combined(self.copiesPending, other.copiesPending)
+        self.bytesPending = combined(self.bytesPending, other.bytesPending)
         self.chunksWithOneCopy = combined(self.chunksWithOneCopy, other.chunksWithOneCopy)
         self.chunksWithoutCopy = combined(self.chunksWithoutCopy, other.chunksWithoutCopy)
     }
@@ -75,7 +75,7 @@ extension RepairLedger: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(Self.formatVersion)
         writer.write(self.layout.rawValue)
-        writer.writeOptional(self.walkWantedFrom) { $0.write($1.rawValue) }
+        writer.writeOptional(self.scanNeededFrom) { $0.write($1.rawValue) }
         writer.write(self.count)
         writer.write(self.copiesMade)
         writer.write(self.bytesMade)
@@ -85,7 +85,7 @@ extension RepairLedger: WireMessage {
         try reader.readVersion(Self.formatVersion)
         self.init()
         self.layout = LayoutVersion(try reader.read())
-        self.walkWantedFrom = try reader.readOptional { (reader) throws(FormatError) in
+        self.scanNeededFrom = try reader.readOptional { (reader) throws(FormatError) in
             LogIndex(try reader.read())
         }
         self.count = try RepairCount(from: &reader)
@@ -97,16 +97,16 @@ extension RepairLedger: WireMessage {
 extension RepairCount: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.chunksUnplaced)
-        writer.write(self.copiesOwed)
-        writer.write(self.bytesOwed)
+        writer.write(self.copiesPending)
+        writer.write(self.bytesPending)
         writer.write(self.chunksWithOneCopy)
         writer.write(self.chunksWithoutCopy)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.chunksUnplaced = try reader.read()
-        self.copiesOwed = try reader.read()
-        self.bytesOwed = try reader.read()
+        self.copiesPending = try reader.read()
+        self.bytesPending = try reader.read()
         self.chunksWithOneCopy = try reader.read()
         self.chunksWithoutCopy = try reader.read()
     }

@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks which repairs the group's chunks need.
+/// Returns the group's outstanding repairs.
 package struct RepairLedgerQuery: Query {
     package static let rules = QueryRules(
         tag: 131, answerTag: 131, mayAnswerFromMemory: false)
@@ -12,7 +12,9 @@ package struct RepairLedgerQuery: Query {
     package func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<RepairReport> {
-        .found(RepairReport(try view.repairLedger(), lackingSince: try view.lackingSince()))
+        .found(
+            RepairReport(
+                try view.repairLedger(), underReplicatedSince: try view.underReplicatedSince()))
     }
 }
 
@@ -27,26 +29,26 @@ extension RepairLedgerQuery: WireMessage {
 
 package struct RepairReport: Equatable, Sendable {
     package let ledger: RepairLedger
-    /// The log time when the oldest repair of a chunk that lacks copies began. Nil if no chunk
-    /// lacks any.
-    package let lackingSince: Timestamp?
+    /// The log time at which the oldest repair of an under-replicated chunk began, or `nil` if
+    /// there is none.
+    package let underReplicatedSince: Timestamp?
 
-    package init(_ ledger: RepairLedger, lackingSince: Timestamp?) {
+    package init(_ ledger: RepairLedger, underReplicatedSince: Timestamp?) {
         self.ledger = ledger
-        self.lackingSince = lackingSince
+        self.underReplicatedSince = underReplicatedSince
     }
 }
 
 extension RepairReport: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.ledger)
-        writer.writeOptional(self.lackingSince) { $0.write($1) }
+        writer.writeOptional(self.underReplicatedSince) { $0.write($1) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             try RepairLedger(from: &reader),
-            lackingSince: try reader.readOptional { (reader) throws(FormatError) in
+            underReplicatedSince: try reader.readOptional { (reader) throws(FormatError) in
                 try reader.readTimestamp()
             })
     }

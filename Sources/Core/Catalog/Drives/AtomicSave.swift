@@ -2,25 +2,26 @@ internal import OrderedStorage
 internal import Primitives
 internal import Wire
 
-/// Keeps a file's ID, versions, shares and links when an editor saves it in several steps.
+/// Preserves a file's ID, versions, shares and links when an editor saves it in several steps.
 ///
 /// Most editors write a temporary file and move it over the original (`replace`). Others, such as
-/// Word and Vim, rename the original to a backup name, put a new file in its place, and delete the
-/// backup. The drive notes such a rename (`noteRename`). If the same user fills the name again
-/// within `window`, the original gets its name back, and a copy takes the backup name (`reclaim`).
+/// Word and Vim, rename the original to a backup name, create a new file in its place, and delete
+/// the backup. The drive tracks such a rename (`noteRename`). If the same user reuses the name
+/// within `window`, the original gets its name back and a copy takes the backup name (`reclaim`).
 struct AtomicSave {
-    /// How long the steps of one save may be apart.
+    /// The maximum time between the steps of one save.
     static let window: Duration = .seconds(60)
-    /// Backups that a drive tracks at a time. A further one displaces the oldest.
+    /// The maximum number of backups tracked per drive. Beyond that, the oldest is dropped.
     static let maxBackups = 4
-    /// Empty versions that a temporary file may have. WebDAV clients create a file before they write.
+    /// The maximum number of empty versions of a temporary file. WebDAV clients create an empty
+    /// file before they write to it.
     private static let maxEmptyVersions = 4
     private static let backupSuffixes = ["~", ".tmp", "___jb_old___"].map { Array($0.utf8) }
 
-    /// A file with a backup name, during a save.
+    /// A file that has a backup name while a save is in progress.
     struct Backup: Equatable, Sendable {
         let item: ItemNumber
-        /// The name that the original had. `nil` for the copy that `reclaim` made.
+        /// The original's previous name, or `nil` for the copy that `reclaim` created.
         let formerName: ItemName?
         let time: Timestamp
     }
@@ -29,10 +30,10 @@ struct AtomicSave {
 
     // MARK: Moving a file over another
 
-    /// Gives the target the source's content as a new version, and removes the source. Both are
-    /// present, and the subject may change them.
+    /// Stores the source's content as a new version of the target, and removes the source. The
+    /// caller has checked that neither is deleted and that the subject may edit both.
     ///
-    /// - Returns: `nil` if the move replaces no file. Then nothing has changed.
+    /// - Returns: `nil`, without changing anything, if the move doesn't replace a file.
     func replace(
         _ place: FoundPath, with source: Item, by subject: Subject
     ) throws(StoreError) -> DriveOutcome? {
@@ -55,24 +56,24 @@ struct AtomicSave {
         let head = file.head.copied(as: entry.version, at: entry.now, nil)
         let outcome = try tree.store(
             StoredFile(head: head, details: file.details), at: target, .refused, by: subject)
-        // Storing has changed folders above the source.
+        // Storing may have updated the source's ancestors, so read them again.
         let folders = try tree.view.find(ItemPath(from: source.number)).folders
         if isTemporary {
-            tree.takeOut(source, of: folders)
+            tree.detach(source, of: folders)
             try tree.purge(source)
         } else {
             try tree.delete(source, in: folders, by: subject.user)
         }
         try entry.audit(
             isTemporary ? .moved : .deleted, by: subject, item: source.number,
-            name: tree.title(of: source), in: tree.name, place: 1)
+            name: tree.title(of: source), in: tree.name, ordinal: 1)
         return outcome
     }
 
-    /// Whether nothing is lost with a file whose content lives on elsewhere.
+    /// Returns whether the file can be purged without loss once its content is stored elsewhere.
     ///
-    /// Content that has been current for a day counts as history. Otherwise two moves would turn
-    /// it into a short-lived version, which the next saves evict.
+    /// Content that has been current for a day counts as history. Otherwise two moves would turn it
+    /// into a short-lived version, which the next saves would evict.
     private func isTemporary(_ item: Item) throws(StoreError) -> Bool {
         let tree = self.tree
         let links = KeyRange(prefix: CatalogKeys.links(to: DriveItem(item.number, in: tree.name)))
@@ -92,7 +93,7 @@ struct AtomicSave {
 
     // MARK: Renaming the original first
 
-    /// Notes a move if it gives a file a backup name in the same folder.
+    /// Tracks a move if it renames a file to a backup name in the same folder.
     func noteRename(of before: Item, to after: Item) {
         func isBackup(_ name: ItemName) -> Bool {
             Self.backupSuffixes.contains { Array(name.key.suffix($0.count)) == $0 }
@@ -107,7 +108,7 @@ struct AtomicSave {
     /// backup name. The caller must then store the new content there.
     ///
     /// - Parameter source: The file that is being moved to `place`, if any.
-    /// - Returns: The place with the original in it, or `nil` if nothing has changed.
+    /// - Returns: The path, now resolving to the original, or `nil` if nothing changed.
     func reclaim(
         _ place: FoundPath, for source: Item? = nil, by subject: Subject
     ) throws(StoreError) -> FoundPath? {
@@ -123,14 +124,14 @@ struct AtomicSave {
                 try tree.refusal(of: subject, as: .editor, on: place.folders) == nil,
                 try tree.allowance.admits(original.bytes)
             else { continue }
-            tree.takeOut(original, of: place.folders)
+            tree.detach(original, of: place.folders)
             var renamed = original
             renamed.name = name
-            renamed.change(by: subject.user, entry)
+            renamed.markUpdated(by: subject.user, entry)
             try tree.write(renamed, from: original)
             let path = ItemPath(from: original.number)
-            let folders = tree.mark(
-                try tree.view.find(path).folders, FolderDifference(of: renamed, isAdded: true))
+            let folders = tree.propagate(
+                try tree.view.find(path).folders, FolderDelta(of: renamed, isAdded: true))
             try entry.manifests.retain(file.head.manifest, in: tree.name)
             let copy = try tree.create(original.name, in: folders, by: subject.user, .file(file))
             tree.drive.backups.removeAll { $0.item == original.number }
@@ -140,8 +141,8 @@ struct AtomicSave {
         return nil
     }
 
-    /// Whether an item is the unchanged copy that `reclaim` has just made. Its content is a version
-    /// of the original, so it needs no place in the trash.
+    /// Returns whether the item is the unmodified copy that `reclaim` has just created. Its content
+    /// is also a version of the original, so it doesn't need to go to the trash.
     func isRedundantBackup(_ item: Item) -> Bool {
         self.tree.entry.now < item.updated + Self.window
             && self.tree.drive.backups.contains(

@@ -1,22 +1,22 @@
 internal import OrderedStorage
 internal import Primitives
 
-/// Folders of one drive as the commands of an entry have left them.
+/// A write-back cache of one drive's folders, for the duration of a log entry.
 ///
-/// Every change of a file changes all folders above it. Their rows are written once for the whole entry, so
-/// that many files that go into one folder together cost little more than in a bucket.
+/// Every change to a file updates all of its ancestors. Their rows are written once per entry, so
+/// storing many files in one folder costs little more than storing them in a bucket.
 final class ChangedFolders {
     private struct Folder {
-        /// As its row has it.
+        /// The state that was last written to the row.
         var written: Item
         var now: Item
         var isChanged = false
     }
 
-    /// By the keys of their rows.
+    /// The cached folders, by row key.
     private var folders: [[UInt8]: Folder] = [:]
-    /// The keys of folders that have changed, in the order of their first change: all replicas must write the
-    /// same.
+    /// The keys of modified folders, in order of first modification, so that all replicas write
+    /// them in the same order.
     private var changed: [[UInt8]] = []
 
     private var keys: [ItemNumber: [UInt8]] = [:]
@@ -24,14 +24,15 @@ final class ChangedFolders {
 
     init(countingAgainst meter: MeteredReader) { self.meter = meter }
 
-    /// A cached folder, which costs as much of the budget as its row.
+    /// Returns a cached folder. It is charged to the row budget like a read of its row.
     func folder(at key: [UInt8]) throws(StoreError) -> Item? {
         guard let folder = self.folders[key] else { return nil }
         try self.meter.countRow()
         return folder.now
     }
 
-    /// A cached folder that isn't deleted. It costs two rows, like the lookup that it replaces.
+    /// Returns a cached folder that isn't deleted. It is charged as two rows, like the lookup that
+    /// it replaces.
     func presentFolder(_ number: ItemNumber) throws(StoreError) -> Item? {
         guard let key = self.keys[number], let folder = self.folders[key]?.now,
             folder.number == number, folder.isPresent
@@ -41,13 +42,13 @@ final class ChangedFolders {
         return folder
     }
 
-    /// Notes a folder as its row has it.
+    /// Caches a folder that matches its row.
     func remember(_ folder: Item, at key: [UInt8]) {
         self.keys[folder.number] = key
         self.folders[key] = Folder(written: folder, now: folder)
     }
 
-    /// Notes a change whose row is written later.
+    /// Records a change, to be written later.
     func change(_ folder: Item, from before: Item, at key: [UInt8]) {
         var known = self.folders[key] ?? Folder(written: before, now: before)
         if !known.isChanged { self.changed.append(key) }
@@ -57,11 +58,12 @@ final class ChangedFolders {
         self.folders[key] = known
     }
 
-    /// Forgets a folder, whose row is about to be written or deleted. Returns it as its row still has it; nil
-    /// where it isn't known.
+    /// Evicts a folder whose row is about to be written or deleted.
+    ///
+    /// - Returns: The state that is still in the row, or `nil` if the folder isn't cached.
     func forget(at key: [UInt8]) -> Item? { self.folders.removeValue(forKey: key)?.written }
 
-    /// The folders whose rows are to be written now.
+    /// Returns the modified folders and marks them clean. The caller writes their rows.
     func takeChanged() -> [(written: Item, now: Item)] {
         defer { self.changed = [] }
         return self.changed.compactMap { key in

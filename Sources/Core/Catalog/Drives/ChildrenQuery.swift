@@ -2,14 +2,14 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for one page of what is in a folder, in the order of the keys of names.
+/// Returns one page of a folder's children, ordered by `ItemName.key`.
 package struct ChildrenQuery: Query {
     package static let rules = QueryRules(tag: 65, answerTag: 65, mayAnswerFromMemory: false)
 
     package let drive: BucketName
     package let subject: Subject
     package let folder: ItemPath
-    /// The key of the last name of the page before; nil: the first page.
+    /// The `ItemName.key` of the previous page's last child, or `nil` for the first page.
     package let after: [UInt8]?
     /// At most `CatalogLimits.itemPage`.
     package let limit: Int
@@ -58,13 +58,14 @@ package struct ChildrenQuery: Query {
 }
 
 package struct FolderPage: Equatable, Sendable {
-    /// A file has no children.
+    /// The requested item. If it is a file, there are no children.
     package let folder: LocatedItem
     package fileprivate(set) var children: [Item] = []
     package fileprivate(set) var hasMore = false
-    /// Of the children on which the user has a stronger role than on the folder.
+    /// The user's roles on those children where they exceed the role on the folder.
     fileprivate var roles: [ItemNumber: DriveRole] = [:]
 
+    /// Returns the user's effective role on one of `children`.
     package func role(on child: Item) -> DriveRole { self.roles[child.number] ?? self.folder.role }
 }
 
@@ -84,7 +85,7 @@ extension ChildrenQuery: WireMessage {
         let after = try reader.readOptional { (reader) throws(FormatError) in
             Array(
                 try reader.readBytes(
-                    field: "key of a name", limit: CatalogLimits.itemKeyBytes.upperBound))
+                    field: "name key", limit: CatalogLimits.itemKeyBytes.upperBound))
         }
         self.init(
             of: folder, in: drive, for: subject, after: after,
@@ -93,7 +94,7 @@ extension ChildrenQuery: WireMessage {
 }
 
 extension FolderPage: WireMessage {
-    /// In the last byte. A page without roles of its own is written as it was before there were any.
+    /// Bits of the flags byte. A page without `roles` keeps the encoding that predates them.
     private static let hasMoreBit: UInt8 = 1
     private static let hasRolesBit: UInt8 = 2
 
@@ -115,7 +116,7 @@ extension FolderPage: WireMessage {
         let at = reader.offset
         let bits = try reader.read(UInt8.self)
         guard bits <= Self.hasMoreBit | Self.hasRolesBit else {
-            throw .invalid(field: "whether there is more", offset: at)
+            throw .invalid(field: "page flags", offset: at)
         }
         self.hasMore = bits & Self.hasMoreBit != 0
         guard bits & Self.hasRolesBit != 0 else { return }

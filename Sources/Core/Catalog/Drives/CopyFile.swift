@@ -2,8 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Gives a file the bytes of another file of the drive, or of a version that was replaced. No bytes are
-/// moved.
+/// Copies a file, or an old version of it, within a drive. The copy shares the source's chunks.
 package struct CopyFile: DriveCommand {
     package static let rules = CommandRules(
         tag: 67, scope: .dataGroups, proposer: .anyNode, grows: true)
@@ -11,14 +10,14 @@ package struct CopyFile: DriveCommand {
     package let drive: BucketName
     package let subject: Subject
     package let source: ItemPath
-    /// The version of the source to take; nil: the latest.
+    /// The version of the source to copy, or `nil` for the current one.
     package let version: VersionID?
-    /// A file that is there gets the bytes as its next version.
+    /// The destination. An existing file gets the content as a new version.
     package let target: ItemPath
     package let missingFolders: MissingFolders
-    /// Nil: those of the source.
+    /// The attributes of the copy, or `nil` to keep the source's.
     package let attributes: ObjectAttributes?
-    /// Of the target.
+    /// A condition on the target.
     package let precondition: ItemPrecondition
 
     package init(
@@ -77,7 +76,7 @@ package struct CopyFile: DriveCommand {
             if !target.isPresent { return .noSuchItem }
             if present.isFolder { return .nameTaken }
         } else if let refusal = target.refusalToCreate(
-            makesFolders: self.missingFolders != .refused)
+            createsParents: self.missingFolders != .refused)
         {
             return refusal
         }
@@ -86,7 +85,7 @@ package struct CopyFile: DriveCommand {
 }
 
 extension ObjectHead {
-    /// The same bytes as another version.
+    /// Returns a head for the same content under another version, optionally with new attributes.
     func copied(
         as version: VersionID, at time: Timestamp, _ attributes: ObjectAttributes?
     ) -> ObjectHead {

@@ -2,16 +2,16 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Creates a further drive for a team.
+/// Creates an additional drive for a team.
 package struct CreateDrive: Command {
     package static let rules = CommandRules(
-        tag: 78, scope: .dataGroups, proposer: .operator, mayRepeat: true, grows: true)
+        tag: 78, scope: .dataGroups, proposer: .operator, isIdempotent: true, grows: true)
 
     package let drive: BucketName
     package let team: UserName
-    /// The drive's own key, sealed under the master key.
+    /// The drive's encryption key, wrapped with the master key.
     package let wrappedKey: [UInt8]
-    /// Nil: none.
+    /// The drive's quota in bytes, or `nil` if it is unlimited.
     package let quotaBytes: UInt64?
 
     package init(
@@ -25,7 +25,7 @@ package struct CreateDrive: Command {
 
     package enum Outcome: UInt8, CommandOutcome, SecretOutcome {
         case driveCreated = 88
-        /// A user, a team, a drive or a bucket has the name.
+        /// The name belongs to a user, team, drive or bucket.
         case nameTaken = 49
         case wrongMasterKey = 192
         case limitReached = 5
@@ -33,7 +33,7 @@ package struct CreateDrive: Command {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func isAllowed(to proof: PersonalProof) -> Bool { proof.isOfAdministrator }
+    package func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         if let bucket = try entry.anyBucket(self.drive) {
@@ -48,14 +48,14 @@ package struct CreateDrive: Command {
     }
 }
 
-/// Gives a drive to another user or team, or deletes it with everything in it.
-package struct HandOverDrive: Command {
+/// Transfers a drive to another user or team, or deletes it with all its contents.
+package struct TransferDrive: Command {
     package static let rules = CommandRules(
-        tag: 79, scope: .dataGroups, proposer: .operator, mayRepeat: true)
+        tag: 79, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
     package let drive: BucketName
     package let owner: UserName
-    /// Nil: nobody.
+    /// The new owner, or `nil` to delete the drive.
     package let heir: UserName?
 
     package init(_ drive: BucketName, from owner: UserName, to heir: UserName?) {
@@ -65,23 +65,23 @@ package struct HandOverDrive: Command {
     }
 
     package enum Outcome: UInt8, CommandOutcome {
-        case driveHandedOver = 89
-        /// There is no such drive, or it belongs to somebody else.
+        case driveTransferred = 89
+        /// The drive doesn't exist or has a different owner.
         case noSuchDrive = 93
     }
 
     package var slot: Slot? { self.drive.slot }
 
-    package func isAllowed(to proof: PersonalProof) -> Bool { proof.isOfAdministrator }
+    package func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.anyBucket(self.drive), bucket.isDrive else {
             return .noSuchDrive
         }
-        if bucket.owner == self.heir?.owner { return .driveHandedOver }
+        if bucket.owner == self.heir?.owner { return .driveTransferred }
         guard bucket.owner == self.owner.owner else { return .noSuchDrive }
         try entry.handOver(self.drive, from: self.owner, to: self.heir)
-        return .driveHandedOver
+        return .driveTransferred
     }
 }
 
@@ -105,7 +105,7 @@ extension CreateDrive: WireMessage {
     }
 }
 
-extension HandOverDrive: WireMessage {
+extension TransferDrive: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.drive)
         writer.write(self.owner)

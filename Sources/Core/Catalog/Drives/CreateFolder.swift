@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Makes a folder in a drive.
+/// Creates a folder in a drive.
 package struct CreateFolder: DriveCommand {
     package static let rules = CommandRules(
         tag: 65, scope: .dataGroups, proposer: .anyNode, grows: true)
@@ -10,17 +10,17 @@ package struct CreateFolder: DriveCommand {
     package let drive: BucketName
     package let subject: Subject
     package let path: ItemPath
-    /// Whether folders above it that are missing are made, and a folder that is there is no mistake.
-    package let makesFolders: Bool
+    /// Whether to create missing parents and accept an existing folder, like `mkdir -p`.
+    package let createsParents: Bool
 
     package init(
         _ path: ItemPath, in drive: BucketName, by subject: some SubjectConvertible,
-        makesFolders: Bool = false
+        createsParents: Bool = false
     ) {
         self.drive = drive
         self.subject = subject.subject
         self.path = path
-        self.makesFolders = makesFolders
+        self.createsParents = createsParents
     }
 
     package typealias Outcome = DriveOutcome
@@ -35,17 +35,19 @@ package struct CreateFolder: DriveCommand {
         }
         if let item = found.item {
             guard found.isPresent else { return .driveRefused(.noSuchItem) }
-            return self.makesFolders && item.isFolder
-                ? try tree.changed(item, in: found.folders, for: self.subject, as: nil)
+            return self.createsParents && item.isFolder
+                ? try tree.report(item, in: found.folders, for: self.subject, as: nil)
                 : .driveRefused(.nameTaken)
         }
-        if let refusal = found.refusalToCreate(makesFolders: self.makesFolders) {
+        if let refusal = found.refusalToCreate(createsParents: self.createsParents) {
             return .driveRefused(refusal)
         }
         let folders = try tree.createFolders(
             found.missing, in: found.folders, by: self.subject.user)
-        guard let item = folders.last else { brokenInvariant("a folder was made") }
-        return try tree.changed(item, in: folders.dropLast(), for: self.subject, as: .created)
+        guard let item = folders.last else {
+            brokenInvariant("createFolders returns at least one folder")
+        }
+        return try tree.report(item, in: folders.dropLast(), for: self.subject, as: .created)
     }
 }
 
@@ -54,13 +56,13 @@ extension CreateFolder: WireMessage {
         writer.write(self.drive)
         writer.write(self.subject)
         writer.write(self.path)
-        writer.write(self.makesFolders)
+        writer.write(self.createsParents)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         let subject = try Subject(from: &reader)
         let path = try ItemPath(from: &reader)
-        self.init(path, in: drive, by: subject, makesFolders: try reader.readBool())
+        self.init(path, in: drive, by: subject, createsParents: try reader.readBool())
     }
 }

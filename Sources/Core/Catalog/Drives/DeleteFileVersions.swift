@@ -2,13 +2,13 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Permanently deletes old versions of a file, the latest first. Only managers may.
+/// Permanently deletes old versions of a file, newest first. Requires the manager role.
 ///
-/// Versions from before the manager got access to the file stay.
+/// Versions that were replaced before the manager got access to the file are kept.
 package struct DeleteFileVersions: Command {
     package static let rules = CommandRules(tag: 221, scope: .dataGroups, proposer: .anyNode)
 
-    /// Rows that one command may read and write for its versions.
+    /// The maximum number of rows that one command reads and writes for the versions.
     private static let maxRows = 1_024
 
     package let drive: BucketName
@@ -28,7 +28,7 @@ package struct DeleteFileVersions: Command {
     }
 
     package enum Outcome: CommandOutcome {
-        /// - `next`: the latest version that is still to be examined, or `nil` if none is.
+        /// `next` is the newest version that is still to be examined, or `nil` if none is left.
         case fileVersionsDeleted(count: UInt32, next: VersionID?)
         case driveRefused(DriveRefusal)
     }
@@ -58,9 +58,10 @@ package struct DeleteFileVersions: Command {
                 break
             }
             rowsLeft -= version.rowsToDelete
-            // Hidden versions from another drive use this drive's allowance, so they go too.
+            // Hidden versions from another drive count against this drive's allowance, so delete
+            // them too.
             guard
-                access.reaches(back: version.replaced)
+                access.seesHistory(at: version.replaced)
                     || version.isReadable(by: self.subject, with: access)
             else { continue }
             try tree.delete(version, row.key)

@@ -2,28 +2,28 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Moves a file or folder to the trash, from where it can be restored.
+/// Moves a file or folder to the trash.
 package struct DeleteItem: DriveCommand {
     package static let rules = CommandRules(tag: 68, scope: .dataGroups, proposer: .anyNode)
 
     package let drive: BucketName
     package let subject: Subject
     package let path: ItemPath
-    /// Whether folders that were made for the path go with the last file in them.
-    package let takesFolders: Bool
-    /// What the client takes the item for. If it is something else by now, it stays.
+    /// Whether to also delete implicit folders (`FolderSums.isImplicit`) that become empty.
+    package let prunesImplicitParents: Bool
+    /// The kind of item that the client expects. Any other kind is refused as `changed`.
     package let expected: ExpectedItem
     package let precondition: ItemPrecondition
 
     package init(
         _ path: ItemPath, in drive: BucketName, by subject: some SubjectConvertible,
-        takesFolders: Bool = false,
+        prunesImplicitParents: Bool = false,
         expected: ExpectedItem = .anything, precondition: ItemPrecondition = .none
     ) {
         self.drive = drive
         self.subject = subject.subject
         self.path = path
-        self.takesFolders = takesFolders
+        self.prunesImplicitParents = prunesImplicitParents
         self.expected = expected
         self.precondition = precondition
     }
@@ -44,7 +44,7 @@ package struct DeleteItem: DriveCommand {
             return .driveRefused(.changed)
         }
         var (top, folders) = (item, found.folders)
-        while self.takesFolders, let folder = folders.last, folder.isOnlyFor(top) {
+        while self.prunesImplicitParents, let folder = folders.last, folder.isOnlyFor(top) {
             if try tree.isShared([folder], beyond: []) { break }
             if try tree.refusal(toTake: folder, from: folders.dropLast(), by: self.subject) != nil {
                 break
@@ -54,11 +54,12 @@ package struct DeleteItem: DriveCommand {
         }
         let deleted = try tree.delete(top, in: folders, by: self.subject.user)
         if tree.atomicSave.isRedundantBackup(top) { tree.markPurged(deleted) }
-        return try tree.changed(deleted, in: folders, for: self.subject, as: .deleted)
+        return try tree.report(deleted, in: folders, for: self.subject, as: .deleted)
     }
 }
 
-/// What a client that knows no folders takes an item for. Raw values never change.
+/// The kind of item that an S3 client, which has no notion of folders, means to delete. Raw values
+/// are stored and never change.
 package enum ExpectedItem: UInt8, CaseIterable, Sendable {
     case anything = 0
     case file = 1
@@ -74,17 +75,17 @@ package enum ExpectedItem: UInt8, CaseIterable, Sendable {
 }
 
 extension Item {
-    /// Whether the folder was made for a path, and nothing else is in it.
+    /// Returns whether this is an implicit folder that contains nothing but `item`.
     fileprivate func isOnlyFor(_ item: Item) -> Bool {
-        guard let sums = self.sums, sums.isForPath else { return false }
+        guard let sums = self.sums, sums.isImplicit else { return false }
         let below = item.sums.map { $0.files + $0.folders + 1 } ?? 1
         return sums.files + sums.folders == below
     }
 }
 
 extension DriveTree {
-    /// Why a user may not take an item out of its folder; nil: they may. Who got a right on the item alone
-    /// can change it, but not the folder.
+    /// Returns why the subject may not remove an item from its folder, or `nil` if they may. A role
+    /// on the item alone allows changing the item, but not its folder.
     func refusal(
         toTake item: Item, from folders: [Item], by subject: Subject
     ) throws(StoreError) -> DriveRefusal? {
@@ -92,20 +93,19 @@ extension DriveTree {
             return try self.access(of: subject, to: [item]) == nil ? .noSuchItem : .forbidden
         }
         guard access.role >= .editor else { return .forbidden }
-        if case .deleted(let time, _) = item.state, !access.reaches(back: time) {
+        if case .deleted(let time, _) = item.state, !access.seesHistory(at: time) {
             return .noSuchItem
         }
         return nil
     }
 
-    /// Moves an item to the trash of its folder.
+    /// Moves an item to the trash.
     @discardableResult
-    func delete(_ item: Item, in folders: [Item], by user: UserName) throws(StoreError) -> Item
-    {
-        self.takeOut(item, of: folders)
+    func delete(_ item: Item, in folders: [Item], by user: UserName) throws(StoreError) -> Item {
+        self.detach(item, of: folders)
         var deleted = item
         deleted.state = .deleted(at: self.entry.now, by: user)
-        deleted.note(self.entry.version)
+        deleted.recordChange(self.entry.version)
         try self.write(deleted, from: item)
         self.drive.trashBytes = self.drive.trashBytes.adding(Int64(clamping: item.bytes))
         return deleted
@@ -117,7 +117,7 @@ extension DeleteItem: WireMessage {
         writer.write(self.drive)
         writer.write(self.subject)
         writer.write(self.path)
-        writer.write(self.takesFolders)
+        writer.write(self.prunesImplicitParents)
         writer.write(self.expected.rawValue)
         writer.write(self.precondition)
     }
@@ -127,7 +127,7 @@ extension DeleteItem: WireMessage {
         let subject = try Subject(from: &reader)
         let path = try ItemPath(from: &reader)
         self.init(
-            path, in: drive, by: subject, takesFolders: try reader.readBool(),
+            path, in: drive, by: subject, prunesImplicitParents: try reader.readBool(),
             expected: try ExpectedItem(from: &reader),
             precondition: try ItemPrecondition(from: &reader))
     }

@@ -2,40 +2,43 @@ internal import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// A drive's own row: what every change of its tree may write. Edges remember the drive's bucket, which
-/// has its key and its owner.
+/// A drive's frequently changing state, which any change to its tree may update. The drive's key
+/// and owner are in its bucket row, which edges cache.
 package struct Drive: Equatable, Sendable {
-    /// The number that the next item gets.
+    /// The number of the next item to be created.
     var nextItem = ItemNumber(rawValue: ItemNumber.root.rawValue + 1)
-    /// For the files that are there; nil: none. What was deleted or replaced may take as much again.
+    /// The quota in bytes for current files, or `nil` if it is unlimited. Trash and old versions
+    /// may use the same amount again.
     package internal(set) var quotaBytes: UInt64?
     package internal(set) var trashBytes: UInt64 = 0
-    /// Of older versions of files.
+    /// The total size of old file versions.
     package internal(set) var versionBytes: UInt64 = 0
-    /// What counts against the quota besides the files: unfinished uploads, and the owner's buckets.
+    /// Bytes that count against the quota besides the files: unfinished uploads and the owner's
+    /// buckets.
     package internal(set) var reservedBytes: UInt64 = 0
-    /// Departures up to this change are forgotten. A reader that knows only older ones lists all again.
-    package internal(set) var forgotten = VersionID(rawValue: 0)
-    /// A key in the drive's index by age. No short-lived version sorts before it, so eviction
-    /// skips protected rows only once. Empty: the start of the index.
+    /// The latest change whose tombstone has expired. A client whose cursor is older must list the
+    /// whole tree again.
+    package internal(set) var changeHorizon = VersionID(rawValue: 0)
+    /// A key in the drive's history index that no short-lived version precedes, so that eviction
+    /// skips protected rows only once. Empty for the start of the index.
     var evictionCursor: [UInt8] = []
-    /// Files that editors have just given a backup name, the oldest first.
+    /// Files that editors have just renamed to a backup name, oldest first.
     var backups: [AtomicSave.Backup] = []
 
     init(quotaBytes: UInt64?) { self.quotaBytes = quotaBytes }
 
-    /// What is left of the quota, or `nil` if it is unlimited.
+    /// Returns the unused quota in bytes, or `nil` if it is unlimited.
     package func freeBytes(beside root: Item) -> UInt64? {
         let used = root.bytes.adding(Int64(clamping: self.reservedBytes))
         return self.quotaBytes.map { $0 - min($0, used) }
     }
 
-    /// Of everything that can still be restored.
-    var remainsBytes: UInt64 { self.trashBytes.adding(Int64(clamping: self.versionBytes)) }
+    /// The total size of the trash and old versions.
+    var historyBytes: UInt64 { self.trashBytes.adding(Int64(clamping: self.versionBytes)) }
 }
 
 extension Drive: WireMessage {
-    /// Version 2 added the bytes of announced uploads; version 3, the cursor and the backups.
+    /// Version 2 added `reservedBytes`; version 3 added `evictionCursor` and `backups`.
     private static let formatVersion: UInt8 = 3
 
     package func encode(into writer: inout ByteWriter) {
@@ -44,7 +47,7 @@ extension Drive: WireMessage {
         writer.writeOptional(self.quotaBytes) { $0.write($1) }
         writer.write(self.trashBytes)
         writer.write(self.versionBytes)
-        writer.write(self.forgotten.rawValue)
+        writer.write(self.changeHorizon.rawValue)
         writer.write(self.reservedBytes)
         writer.writeBytes(self.evictionCursor)
         writer.writeMessages(self.backups)
@@ -58,7 +61,7 @@ extension Drive: WireMessage {
         }
         self.trashBytes = try reader.read()
         self.versionBytes = try reader.read()
-        self.forgotten = VersionID(rawValue: try reader.read())
+        self.changeHorizon = VersionID(rawValue: try reader.read())
         if version >= 2 { self.reservedBytes = try reader.read() }
         guard version >= 3 else { return }
         self.evictionCursor = Array(

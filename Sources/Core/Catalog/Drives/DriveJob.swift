@@ -2,21 +2,22 @@ internal import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Work that takes longer than a request: copying a folder, or moving it to another drive. An edge does it, and writes
-/// down how far it has come. If the edge dies, another one goes on with it.
+/// A background job that copies a folder or moves it to another drive. An edge runs it and records
+/// its progress. If that edge fails, another one resumes the job.
 package struct DriveJob: Equatable, Sendable {
     package let id: UInt64
     package let user: UserName
     package let started: Timestamp
     package let source: DriveItem
-    /// The last change of the source when the job began. A source that has changed since stays where it is.
+    /// The source's change number when the job started. If the source has changed since, a move
+    /// doesn't delete it.
     package let sourceChange: VersionID
     package let target: DriveItem
-    /// In the folder `target`.
+    /// The name of the copy in the folder `target`.
     package let name: ItemName
-    /// Whether the source goes to the trash at the end.
+    /// Whether the source is moved to the trash when the copy is complete.
     package let isMove: Bool
-    /// Accurate to a few seconds while the job is running.
+    /// When progress was last recorded, which is every few seconds while the job runs.
     package internal(set) var updated: Timestamp
     package var state = State.running
     package var items: UInt64 = 0
@@ -26,9 +27,9 @@ package struct DriveJob: Equatable, Sendable {
 
     package enum State: Equatable, Sendable {
         case running
-        /// - `result`: the copy, or the item at its new place.
+        /// `result` is the copy, or the moved item in its new location.
         case finished(result: ItemNumber)
-        /// What was copied by then is deleted for good, unless somebody has changed it.
+        /// The partial copy is permanently deleted, unless it has been modified.
         case failed(reason: String)
     }
 
@@ -52,6 +53,7 @@ package struct DriveJob: Equatable, Sendable {
 }
 
 extension DriveJob {
+    /// Returns the job with `updated` set to `time`.
     package func recorded(at time: Timestamp) -> DriveJob {
         var job = self
         job.updated = time
@@ -59,12 +61,13 @@ extension DriveJob {
     }
 }
 
+/// The running and recent jobs of users.
 enum DriveJobRows: SlotRowKind {
     static let section: UInt8 = 33
     static let firstByte: CatalogKeys.Kind? = .driveJob
-    static let leavesTraces = true
+    static let isIndexed = true
 
-    static func end(of value: [UInt8]) throws(FormatError) -> Timestamp? {
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
         try DriveJob(decoding: value).updated + CatalogLimits.jobLifetime
     }
 }
@@ -114,7 +117,7 @@ extension DriveJob: WireMessage {
             self.state = .failed(
                 reason: try reader.readString(
                     field: "reason", limit: CatalogLimits.jobReasonBytes))
-        default: throw .invalid(field: "state of a job", offset: at)
+        default: throw .invalid(field: "job state", offset: at)
         }
     }
 }

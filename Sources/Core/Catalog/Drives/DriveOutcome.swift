@@ -1,11 +1,12 @@
 package import Primitives
 internal import Wire
 
-/// A command that writes items for a user. `WriteRules` checks each write against the user's rights.
+/// A command that writes items on behalf of a user. `WriteRules` checks each write against the
+/// user's permissions.
 protocol SubjectCommand: Command {
     var subject: Subject { get }
 
-    /// The outcome of the command if it is rolled back for this reason.
+    /// Returns the command's outcome if it is rolled back for `reason`.
     func outcome(refusedFor reason: DriveRefusal) -> Outcome
 }
 
@@ -16,21 +17,21 @@ extension DriveCommand {
     func outcome(refusedFor reason: DriveRefusal) -> Outcome { .driveRefused(reason) }
 }
 
-/// What a command on a drive came to.
+/// The outcome of a command that changes a drive.
 package enum DriveOutcome: CommandOutcome {
-    /// The item as the command left it.
+    /// The command succeeded. Carries the item's new state.
     case itemChanged(LocatedItem)
     case driveRefused(DriveRefusal)
     /// See `PutObject.Outcome`.
     case bucketReplaced
-    case chunkCondemned(ChunkName)
+    case chunkMarkedForDeletion(ChunkName)
 
     package func encode(into writer: inout ByteWriter) {
         switch self {
         case .itemChanged(let item): writer.write(tag: 84) { $0.write(item) }
         case .driveRefused(let refusal): writer.write(tag: 85) { $0.write(refusal.rawValue) }
         case .bucketReplaced: writer.write(UInt8(30))
-        case .chunkCondemned(let name): writer.write(tag: 128) { $0.write(name) }
+        case .chunkMarkedForDeletion(let name): writer.write(tag: 128) { $0.write(name) }
         }
     }
 
@@ -43,57 +44,24 @@ package enum DriveOutcome: CommandOutcome {
             }
             self = .driveRefused(refusal)
         case 30: self = .bucketReplaced
-        case 128: self = .chunkCondemned(try ChunkName(from: &reader))
+        case 128: self = .chunkMarkedForDeletion(try ChunkName(from: &reader))
         default: throw reader.unknownOutcome
         }
     }
 }
 
-/// Why a drive doesn't change as a user wants. Raw values never change.
-package enum DriveRefusal: UInt8, CaseIterable, Sendable {
-    /// There is no such drive, or the user may not know that there is one.
-    case noSuchDrive = 1
-    /// The same of a file or folder.
-    case noSuchItem = 2
-    /// The path leads through a file, or a file is needed where a folder is.
-    case wrongKind = 3
-    case nameTaken = 4
-    /// The item is not in the state that the request was made for.
-    case changed = 5
-    /// There would be more than `CatalogLimits.itemDepth` folders above an item.
-    case tooDeep = 6
-    /// A folder can't be moved into itself.
-    case insideItself = 7
-    case quotaExceeded = 8
-    /// The drive's own folder can't be moved or deleted.
-    case isRoot = 9
-    /// Only what was deleted can be deleted for good.
-    case notDeleted = 10
-    /// The bytes came as an upload that has ended meanwhile.
-    case noSuchUpload = 11
-    /// The user may see the item, and not do this.
-    case forbidden = 12
-    /// Whoever owns a drive has every right in it already.
-    case isOwner = 13
-    case limitReached = 14
-    /// The folder that an upload was meant for was deleted. Name another one.
-    case folderGone = 16
-    /// The trash and old versions fill their allowance, and too little of them may be evicted yet.
-    case trashFull = 15
-}
-
-/// An item, and where it is, as far as one user may know.
+/// An item and its path, limited to what one user may see.
 package struct LocatedItem: Equatable, Sendable {
     package let item: Item
-    /// Of the drive.
+    /// The drive's owner.
     package let owner: OwnerID
-    /// What the user may do with the item.
+    /// The user's effective role on the item.
     package let role: DriveRole
-    /// Where the path begins: at the drive's root, or at the topmost item that the user may see.
+    /// The start of the path: the drive's root, or the topmost item that the user may see.
     package let top: ItemNumber
-    /// The folders between `top` and the item, from the top down.
+    /// The folders strictly between `top` and the item, from the top down.
     package let folders: [Folder]
-    /// Whether neither the item nor a folder above it was deleted.
+    /// Whether neither the item nor any of its ancestors is deleted.
     package let isPresent: Bool
 
     package struct Folder: Equatable, Sendable {
@@ -115,11 +83,12 @@ package struct LocatedItem: Equatable, Sendable {
 }
 
 extension LocatedItem {
-    /// The item as an uploader may know it, who must not learn that another file has the name.
-    package func hidingName(behind asked: ItemName?) -> LocatedItem {
-        guard self.role == .uploader, let asked else { return self }
+    /// Returns the item as an uploader may see it: under the requested name, which hides that the
+    /// file was renamed to avoid a conflict. Other roles get it unchanged.
+    package func maskingName(as requested: ItemName?) -> LocatedItem {
+        guard self.role == .uploader, let requested else { return self }
         var item = self.item
-        item.name = asked
+        item.name = requested
         return LocatedItem(
             item, in: [], for: .upload(item.number, ownedBy: self.owner))
     }
@@ -159,18 +128,18 @@ extension LocatedItem.Folder: WireMessage {
     }
 }
 
-/// What must hold of an item when a command is applied.
+/// A condition on an item that is checked when a command is applied.
 package enum ItemPrecondition: Equatable, Sendable {
     case none
-    /// No item has the path.
+    /// The item doesn't exist.
     case absent
-    /// Some item has it.
+    /// The item exists.
     case present
-    /// `Item.revision` is this.
+    /// `Item.revision` has this value.
     case revision(VersionID)
-    /// `Item.change` is this, so nothing below the item has changed either.
+    /// `Item.change` has this value, so none of the item's descendants has changed either.
     case change(VersionID)
-    /// What clients of S3 ask of the bytes of the file.
+    /// An S3 condition on the file's content.
     case content(ObjectPrecondition)
 
     package func holds(for item: Item?) -> Bool {
@@ -211,13 +180,13 @@ extension ItemPrecondition: WireMessage {
     }
 }
 
-/// What becomes of folders that a path names and that aren't there. Raw values never change.
+/// How a command treats missing parent folders. Raw values are stored and never change.
 package enum MissingFolders: UInt8, CaseIterable, Sendable {
     /// The command is refused.
     case refused = 0
-    case made = 1
-    /// They are made, and go with the last file in them: clients of S3 know no folders.
-    case madeForPath = 2
+    case created = 1
+    /// They are created as implicit folders: see `FolderSums.isImplicit`.
+    case implicit = 2
 }
 
 extension MissingFolders {

@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for a drive as a whole: what it holds and may hold.
+/// Returns a drive's usage and quota. Requires a role on the root.
 package struct DriveQuery: Query {
     package static let rules = QueryRules(tag: 69, answerTag: 69, mayAnswerFromMemory: true)
 
@@ -16,7 +16,7 @@ package struct DriveQuery: Query {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<DriveUse> {
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<DriveUsage> {
         let drive = view.drive(self.drive)
         guard let owner = try drive.owner(), let row = try drive.row(),
             let root = try drive.item(.root)
@@ -25,17 +25,17 @@ package struct DriveQuery: Query {
             return .absent
         }
         let buckets = try view.bucketCharges(of: self.drive)
-        return .found(DriveUse(row: row, root: root, role: access.role, buckets: buckets))
+        return .found(DriveUsage(row: row, root: root, role: access.role, buckets: buckets))
     }
 }
 
-package struct DriveUse: Equatable, Sendable {
+package struct DriveUsage: Equatable, Sendable {
     package let row: Drive
     package let root: Item
     package let role: DriveRole
     package let buckets: BucketCharges
 
-    /// What unfinished uploads take of the quota.
+    /// The quota reserved by unfinished uploads, in bytes.
     package var uploadBytes: UInt64 {
         self.row.reservedBytes.adding(-Int64(clamping: self.buckets.totalBytes))
     }
@@ -53,7 +53,7 @@ extension DriveQuery: WireMessage {
     }
 }
 
-extension DriveUse: WireMessage {
+extension DriveUsage: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.row)
         writer.write(self.root)

@@ -1,63 +1,65 @@
 package import Primitives
 internal import Wire
 
-/// What a user may do with an item and everything below it. Raw values never change.
+/// A user's permissions on an item and its descendants. Raw values are stored and never change.
 package enum DriveRole: UInt8, CaseIterable, Comparable, Sendable {
-    /// Puts new files into the folder, and sees nothing of it.
+    /// Can add files to a folder, but can't see its contents.
     case uploader = 2
-    /// Reads.
+    /// Can read.
     case viewer = 1
-    /// Reads, writes, deletes and restores.
+    /// Can read, write, delete and restore.
     case editor = 3
-    /// Shares and deletes for good, too.
+    /// Can also share and permanently delete.
     case manager = 4
 
     private var strength: UInt8 { self == .uploader ? 0 : self.rawValue }
     package static func < (a: Self, b: Self) -> Bool { a.strength < b.strength }
 }
 
-/// A role that somebody gave a user on an item.
+/// A role that a user or team has been given on an item.
 package struct Grant: Equatable, Sendable {
     package let role: DriveRole
     package let grantedBy: UserName
-    /// When the user got the role, or an earlier one that let them see the item.
+    /// When the recipient got this role, or an earlier one that allowed reading the item.
     package let granted: Timestamp
-    /// The change number at that time.
+    /// The change number at the time `granted`.
     package let change: VersionID
 
     var moment: DriveMoment { DriveMoment(time: self.granted, change: self.change) }
 }
 
-/// A time, and the latest change of a drive then.
+/// A point in a drive's history: a time, and the change number at that time.
 package struct DriveMoment: Equatable, Sendable {
     package let time: Timestamp
     package let change: VersionID
 }
 
-/// What a user may do with an item, and how much of its surroundings they may see.
+/// A user's effective permissions on an item, and how much of its path and history they may see.
 struct ItemAccess {
-    /// The strongest one.
+    /// The strongest of the user's roles.
     private(set) var role: DriveRole
-    /// Whether the user may put new files here. An uploader may, and a viewer may not.
+    /// Whether the user may add files. `role` doesn't imply it: a viewer outranks an uploader, but
+    /// only the uploader may add.
     private(set) var mayAdd: Bool
-    /// Of the drive.
+    /// The drive's owner.
     let owner: OwnerID
-    /// The topmost item above it, or the item itself, that the user may see.
+    /// The topmost ancestor that the user may see, or else the item itself.
     private(set) var top: ItemNumber
-    /// When the user first could see the item. What was deleted or replaced before stays hidden. Nil for the owner.
+    /// When the user first got read access, or `nil` for the owner. Anything deleted or replaced
+    /// earlier is hidden.
     private(set) var since: DriveMoment?
 
-    /// In a drive that belongs to the user, or to a team in which the user has this role.
+    /// Creates the access of the drive's owner, or of a member of the owning team with this role.
     init(_ role: DriveRole = .manager, inDriveOf owner: OwnerID) {
         self.init(role: role, owner: owner, top: .root, since: nil)
     }
 
-    /// Of a user who has just given up the last role on an item.
+    /// Returns placeholder access for a user who has just given up their last role on an item.
     static func lost(on item: ItemNumber, ownedBy owner: OwnerID) -> Self {
         Self(role: .viewer, owner: owner, top: item, since: nil)
     }
 
-    /// Of an uploader to the file that they have just sent.
+    /// Returns an uploader's access to the file that they have just uploaded.
     static func upload(_ item: ItemNumber, ownedBy owner: OwnerID) -> Self {
         Self(role: .uploader, owner: owner, top: item, since: nil)
     }
@@ -74,9 +76,9 @@ struct ItemAccess {
         self.init(role: grant.role, owner: owner, top: item, since: grant.moment)
     }
 
-    /// Adds a grant on an item further down. The strongest role counts.
+    /// Adds a grant on an item further down the path. The strongest role wins.
     mutating func add(_ grant: Grant, on item: ItemNumber) {
-        // An uploader sees nothing, so that role opens no history and no folder above.
+        // An uploader can't read, so that role reveals neither history nor ancestors.
         if grant.role >= .viewer {
             if self.role == .uploader {
                 (self.top, self.since) = (item, grant.moment)
@@ -88,14 +90,14 @@ struct ItemAccess {
         self.mayAdd = self.mayAdd || grant.role.mayAdd
     }
 
-    /// The next item further down was moved here, where the user sees it.
+    /// Hides the history from before the next item on the path was moved into the user's view.
     mutating func narrow(to moved: DriveMoment) {
         if let since, moved.change > since.change { self.since = moved }
     }
 
-    /// Leaves what a session or a link allows; nil: nothing.
+    /// Returns this access restricted to the scope of a session or link, or `nil` if none is left.
     ///
-    /// - Parameter items: see `DriveView.access`.
+    /// - Parameter items: The item's ancestors from the root down, followed by the item.
     func within(_ scope: AccessScope, _ items: [Item], in drive: BucketName) -> Self? {
         var access = self
         access.role = min(self.role, scope.role)
@@ -111,8 +113,8 @@ struct ItemAccess {
         return access.role >= .viewer || access.mayAdd ? access : nil
     }
 
-    /// Whether the user may see what was deleted or replaced at this time.
-    func reaches(back time: Timestamp) -> Bool { self.since.map { $0.time <= time } ?? true }
+    /// Returns whether the user may see content that was deleted or replaced at `time`.
+    func seesHistory(at time: Timestamp) -> Bool { self.since.map { $0.time <= time } ?? true }
 }
 
 extension DriveRole {

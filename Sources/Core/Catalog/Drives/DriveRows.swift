@@ -7,27 +7,27 @@ enum DriveRows: SlotRowKind {
     static let firstByte: CatalogKeys.Kind? = .drive
 }
 
-/// The files and folders of drives, by the folder and the key of their names. So the children of a folder
-/// are one range, and renaming a folder doesn't touch what is below it.
+/// The files and folders of drives, keyed by parent and `ItemName.key`. A folder's children form
+/// one key range, and renaming a folder doesn't touch its descendants.
 enum ItemRows: SlotRowKind {
     static let section: UInt8 = 18
     static let firstByte: CatalogKeys.Kind? = .item
-    static let leavesTraces = true
+    static let isIndexed = true
 
-    static func traces(
+    static func indexEntries(
         of key: [UInt8], _ value: [UInt8]
-    ) throws(FormatError) -> SlotRowTraces {
+    ) throws(FormatError) -> IndexEntries {
         let item = try Item(decoding: value)
         let drive = try CatalogKeys.drive(ofRow: key)
-        try self.check(key, is: CatalogKeys.item(item.place, in: drive))
-        return SlotRowTraces(index: item.index(in: drive))
+        try self.check(key, is: CatalogKeys.item(item.location, in: drive))
+        return IndexEntries(keys: item.index(in: drive))
     }
 
-    static func end(of value: [UInt8]) throws(FormatError) -> Timestamp? {
-        try Item(decoding: value).end
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
+        try Item(decoding: value).expires
     }
 
-    static func finish(
+    static func expire(
         _ key: [UInt8], _ value: [UInt8], in entry: OpenEntry
     ) throws(StoreError) {
         let item: Item = try CatalogView.decode(value, of: CatalogFamilies.rows, key)
@@ -35,52 +35,52 @@ enum ItemRows: SlotRowKind {
     }
 }
 
-/// Where the row of each item is, by its number.
-enum ItemPlaceRows: SlotRowKind {
+/// The location of each item's row, by item number.
+enum ItemLocationRows: SlotRowKind {
     static let section: UInt8 = 19
-    static let firstByte: CatalogKeys.Kind? = .itemPlace
+    static let firstByte: CatalogKeys.Kind? = .itemLocation
 }
 
-/// Which items left a folder, by the number of that change.
-enum TombstoneRows: SlotRowKind {
+/// The items that were removed from each folder, by change number.
+enum ItemTombstoneRows: SlotRowKind {
     static let section: UInt8 = 20
-    static let firstByte: CatalogKeys.Kind? = .tombstone
-    static let leavesTraces = true
+    static let firstByte: CatalogKeys.Kind? = .itemTombstone
+    static let isIndexed = true
 
-    static func end(of value: [UInt8]) throws(FormatError) -> Timestamp? {
-        try Tombstone(decoding: value).time + CatalogLimits.itemTombstoneLifetime
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
+        try ItemTombstone(decoding: value).time + CatalogLimits.itemTombstoneLifetime
     }
 
-    static func finish(
+    static func expire(
         _ key: [UInt8], _ value: [UInt8], in entry: OpenEntry
     ) throws(StoreError) {
-        let tombstone: Tombstone = try CatalogView.decode(value, of: CatalogFamilies.rows, key)
+        let tombstone: ItemTombstone = try CatalogView.decode(value, of: CatalogFamilies.rows, key)
         guard let tree = try entry.tree(of: try DriveView.name(ofRow: key)) else { return }
-        tree.drive.forgotten = max(tree.drive.forgotten, tombstone.change)
+        tree.drive.changeHorizon = max(tree.drive.changeHorizon, tombstone.change)
         try entry.slotRows.set(Self.self, key, to: nil)
     }
 }
 
-/// The versions of files that were replaced.
+/// The old versions of files.
 enum FileVersionRows: SlotRowKind {
     static let section: UInt8 = 21
     static let firstByte: CatalogKeys.Kind? = .fileVersion
-    static let leavesTraces = true
+    static let isIndexed = true
 
-    static func traces(
+    static func indexEntries(
         of key: [UInt8], _ value: [UInt8]
-    ) throws(FormatError) -> SlotRowTraces {
+    ) throws(FormatError) -> IndexEntries {
         let row = SlotRowName(section: SlotSection(of: Self.self), key: key)
         let time = try FileVersion(decoding: value).replaced
-        return SlotRowTraces(
-            index: [CatalogKeys.remains(row, since: time, in: try CatalogKeys.drive(ofRow: key))])
+        return IndexEntries(
+            keys: [CatalogKeys.history(row, since: time, in: try CatalogKeys.drive(ofRow: key))])
     }
 
-    static func end(of value: [UInt8]) throws(FormatError) -> Timestamp? {
-        try FileVersion(decoding: value).replaced + CatalogLimits.remainsLifetime
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
+        try FileVersion(decoding: value).replaced + CatalogLimits.historyLifetime
     }
 
-    static func finish(
+    static func expire(
         _ key: [UInt8], _ value: [UInt8], in entry: OpenEntry
     ) throws(StoreError) {
         let version: FileVersion = try CatalogView.decode(value, of: CatalogFamilies.rows, key)
@@ -88,16 +88,16 @@ enum FileVersionRows: SlotRowKind {
     }
 }
 
-/// Where an item's row is.
-enum ItemPlace: Equatable, Sendable {
+/// The location of an item's row, which determines its key.
+enum ItemLocation: Equatable, Sendable {
     case child(of: ItemNumber, key: [UInt8])
     case trash(of: ItemNumber, ItemNumber)
-    /// Of what was deleted for good and still has rows.
+    /// The item is permanently deleted, but its rows haven't all been removed yet.
     case purged(ItemNumber)
 }
 
 extension Item {
-    var place: ItemPlace {
+    var location: ItemLocation {
         switch self.state {
         case .present: .child(of: self.folder, key: self.name.key)
         case .deleted: .trash(of: self.folder, self.number)
@@ -105,16 +105,17 @@ extension Item {
         }
     }
 
-    /// When the item goes by itself.
-    var end: Timestamp? {
+    /// When the item's rows are due for removal, or `nil` if it isn't deleted.
+    var expires: Timestamp? {
         switch self.state {
         case .present: nil
-        case .deleted(let time, _): time + CatalogLimits.remainsLifetime
+        case .deleted(let time, _): time + CatalogLimits.historyLifetime
         case .purged(let time): time
         }
     }
 
-    /// The item in the order of changes of its folder, or in the drive's trash.
+    /// Returns the item's index keys: in its folder's change index, or in the drive's trash and
+    /// history indexes.
     func index(in drive: BucketName) -> [[UInt8]] {
         switch self.state {
         case .present:
@@ -122,18 +123,18 @@ extension Item {
         case .deleted(let time, _):
             [
                 CatalogKeys.trash(self.number, at: time, in: drive),
-                CatalogKeys.remains(
+                CatalogKeys.history(
                     SlotRowName(
                         section: SlotSection(of: ItemRows.self),
-                        key: CatalogKeys.item(self.place, in: drive)), since: time, in: drive),
+                        key: CatalogKeys.item(self.location, in: drive)), since: time, in: drive),
             ]
         case .purged: []
         }
     }
 }
 
-/// An item that was in a folder once.
-package struct Tombstone: Equatable, Sendable {
+/// A record that an item was moved or deleted from a folder, kept for the change feed.
+package struct ItemTombstone: Equatable, Sendable {
     package let number: ItemNumber
     package let name: ItemName
     package let time: Timestamp
@@ -142,20 +143,20 @@ package struct Tombstone: Equatable, Sendable {
 
 extension CatalogKeys {
     static func drive(_ drive: BucketName) -> [UInt8] {
-        Self.key(.drive) { $0.write(membersOf: drive) }
+        Self.key(.drive) { $0.write(bucketPrefix: drive) }
     }
 
-    /// The drive of any row that belongs to one.
+    /// Decodes the drive's name from the key of any of its rows.
     static func drive(ofRow key: [UInt8]) throws(FormatError) -> BucketName {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
-        return try reader.readMembers()
+        return try reader.readBucketPrefix()
     }
 
-    /// What the rows of all items begin with that are in a folder, or were deleted from it.
+    /// Returns the key prefix of a folder's children, including those in the trash.
     static func items(of folder: ItemNumber, in drive: BucketName) -> [UInt8] {
         Self.key(.item) {
-            $0.write(membersOf: drive)
+            $0.write(bucketPrefix: drive)
             $0.write(folder.rawValue)
         }
     }
@@ -164,19 +165,19 @@ extension CatalogKeys {
         Self.items(of: folder, in: drive) + [1]
     }
 
-    static func item(_ place: ItemPlace, in drive: BucketName) -> [UInt8] {
-        switch place {
+    static func item(_ location: ItemLocation, in drive: BucketName) -> [UInt8] {
+        switch location {
         case .child(let folder, let key): self.children(of: folder, in: drive) + key
         case .trash(let folder, let number):
             self.key(.item) {
-                $0.write(membersOf: drive)
+                $0.write(bucketPrefix: drive)
                 $0.write(folder.rawValue)
                 $0.write(UInt8(2))
                 $0.write(number.rawValue)
             }
         case .purged(let number):
             self.key(.item) {
-                $0.write(membersOf: drive)
+                $0.write(bucketPrefix: drive)
                 $0.write(ItemNumber.none.rawValue)
                 $0.write(UInt8(3))
                 $0.write(number.rawValue)
@@ -184,17 +185,17 @@ extension CatalogKeys {
         }
     }
 
-    static func itemPlace(_ number: ItemNumber, in drive: BucketName) -> [UInt8] {
-        Self.key(.itemPlace) {
-            $0.write(membersOf: drive)
+    static func itemLocation(_ number: ItemNumber, in drive: BucketName) -> [UInt8] {
+        Self.key(.itemLocation) {
+            $0.write(bucketPrefix: drive)
             $0.write(number.rawValue)
         }
     }
 
-    /// What the changes of a folder's children begin with.
+    /// Returns the key prefix of a folder's change index.
     static func itemChanges(of folder: ItemNumber, _ drive: BucketName) -> [UInt8] {
         Self.key(.itemChange) {
-            $0.write(membersOf: drive)
+            $0.write(bucketPrefix: drive)
             $0.write(folder.rawValue)
         }
     }
@@ -203,25 +204,25 @@ extension CatalogKeys {
         _ change: VersionID, _ number: ItemNumber, in folder: ItemNumber, _ drive: BucketName
     ) -> [UInt8] {
         Self.key(.itemChange) {
-            $0.write(membersOf: drive)
+            $0.write(bucketPrefix: drive)
             $0.write(folder.rawValue)
             $0.write(change.rawValue)
             $0.write(number.rawValue)
         }
     }
 
-    static func tombstones(from folder: ItemNumber, _ drive: BucketName) -> [UInt8] {
-        Self.key(.tombstone) {
-            $0.write(membersOf: drive)
+    static func itemTombstones(from folder: ItemNumber, _ drive: BucketName) -> [UInt8] {
+        Self.key(.itemTombstone) {
+            $0.write(bucketPrefix: drive)
             $0.write(folder.rawValue)
         }
     }
 
-    static func tombstone(
+    static func itemTombstone(
         _ change: VersionID, _ number: ItemNumber, from folder: ItemNumber, _ drive: BucketName
     ) -> [UInt8] {
-        Self.key(.tombstone) {
-            $0.write(membersOf: drive)
+        Self.key(.itemTombstone) {
+            $0.write(bucketPrefix: drive)
             $0.write(folder.rawValue)
             $0.write(change.rawValue)
             $0.write(number.rawValue)
@@ -230,98 +231,100 @@ extension CatalogKeys {
 
     static func fileVersions(of number: ItemNumber, in drive: BucketName) -> [UInt8] {
         Self.key(.fileVersion) {
-            $0.write(membersOf: drive)
+            $0.write(bucketPrefix: drive)
             $0.write(number.rawValue)
         }
     }
 
-    /// Orders the versions of a file, the latest first.
+    /// Returns the key of an old version. A file's versions sort newest first.
     static func fileVersion(
         _ version: VersionID, of number: ItemNumber, in drive: BucketName
     ) -> [UInt8] {
         Self.key(.fileVersion) {
-            $0.write(membersOf: drive)
+            $0.write(bucketPrefix: drive)
             $0.write(number.rawValue)
             $0.writeDescending(version.rawValue)
         }
     }
 
-    static func remains(of drive: BucketName) -> [UInt8] {
-        Self.key(.remainsAge) { $0.write(membersOf: drive) }
+    static func history(of drive: BucketName) -> [UInt8] {
+        Self.key(.historyByAge) { $0.write(bucketPrefix: drive) }
     }
 
-    /// Orders what was deleted and replaced in a drive, the oldest first.
-    static func remains(
+    /// Returns a key in the history index, which lists a drive's trash and old versions, oldest
+    /// first.
+    static func history(
         _ row: SlotRowName, since time: Timestamp, in drive: BucketName
     ) -> [UInt8] {
-        Self.key(.remainsAge) {
-            $0.write(membersOf: drive)
+        Self.key(.historyByAge) {
+            $0.write(bucketPrefix: drive)
             $0.write(time.milliseconds)
             $0.write(row.section.rawValue)
             $0.writeRaw(row.key)
         }
     }
 
-    /// The row and its time in a key that `remains` made.
-    static func remains(ofKey key: [UInt8]) throws(FormatError) -> (SlotRowName, since: Timestamp) {
+    /// Decodes the row name and the time from a key in the history index.
+    static func history(ofKey key: [UInt8]) throws(FormatError) -> (SlotRowName, since: Timestamp) {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
-        _ = try reader.readMembers()
+        _ = try reader.readBucketPrefix()
         let time = Timestamp(milliseconds: try reader.read())
         guard let section = SlotSection(rawValue: try reader.read()) else {
-            throw .invalid(field: "section of a row", offset: 0)
+            throw .invalid(field: "row section", offset: 0)
         }
         return (SlotRowName(section: section, key: reader.readRest()), time)
     }
 
     static func trash(of drive: BucketName) -> [UInt8] {
-        Self.key(.driveRemains) { $0.write(membersOf: drive) }
+        Self.key(.trashByAge) { $0.write(bucketPrefix: drive) }
     }
 
-    /// Orders what was deleted in a drive, the latest first.
+    /// Returns a key in the trash index, which lists a drive's deleted items, newest first.
     static func trash(_ number: ItemNumber, at time: Timestamp, in drive: BucketName) -> [UInt8] {
-        Self.key(.driveRemains) {
-            $0.write(membersOf: drive)
+        Self.key(.trashByAge) {
+            $0.write(bucketPrefix: drive)
             $0.writeDescending(time.milliseconds)
             $0.write(number.rawValue)
         }
     }
 
     static func audit(of drive: BucketName) -> [UInt8] {
-        Self.key(.audit) { $0.write(membersOf: drive) }
+        Self.key(.audit) { $0.write(bucketPrefix: drive) }
     }
 
-    /// Orders the entries of a drive, the latest first.
+    /// Returns the key of an audit entry. A drive's entries sort newest first.
     ///
-    /// - Parameter version: of the command that writes the entry.
-    /// - Parameter place: among the entries that the command writes.
+    /// - Parameters:
+    ///   - version: The version of the command that writes the entry.
+    ///   - ordinal: Distinguishes the entries that one command writes.
     static func audit(
-        at time: Timestamp, _ version: VersionID, place: UInt16 = 0, in drive: BucketName
+        at time: Timestamp, _ version: VersionID, ordinal: UInt16 = 0, in drive: BucketName
     ) -> [UInt8] {
         Self.key(.audit) {
-            $0.write(membersOf: drive)
+            $0.write(bucketPrefix: drive)
             $0.writeDescending(time.milliseconds)
             $0.writeDescending(version.rawValue)
-            $0.write(place)
+            $0.write(ordinal)
         }
     }
 
     static func fileUpload(_ name: UploadName) -> [UInt8] {
         Self.key(.fileUpload) {
-            $0.write(membersOf: name.bucket)
+            $0.write(bucketPrefix: name.bucket)
             $0.write(name.id.rawValue)
         }
     }
 }
 
 extension ItemNumber {
-    /// The number that a key of an index ends with.
+    /// Decodes the item number from the last 8 bytes of an index key.
     init(atEndOf key: [UInt8]) {
         self.init(rawValue: key.suffix(8).reduce(0) { $0 << 8 | UInt64($1) })
     }
 }
 
-extension ItemPlace: WireMessage {
+extension ItemLocation: WireMessage {
     func encode(into writer: inout ByteWriter) {
         switch self {
         case .child(let folder, let key):
@@ -347,17 +350,17 @@ extension ItemPlace: WireMessage {
                 of: folder,
                 key: Array(
                     try reader.readBytes(
-                        field: "key of a name", limit: CatalogLimits.itemKeyBytes.upperBound)))
+                        field: "name key", limit: CatalogLimits.itemKeyBytes.upperBound)))
         case 2:
             let folder = ItemNumber(rawValue: try reader.read())
             self = .trash(of: folder, ItemNumber(rawValue: try reader.read()))
         case 3: self = .purged(ItemNumber(rawValue: try reader.read()))
-        default: throw .invalid(field: "place of an item", offset: at)
+        default: throw .invalid(field: "item location", offset: at)
         }
     }
 }
 
-extension Tombstone: WireMessage {
+extension ItemTombstone: WireMessage {
     private static let formatVersion: UInt8 = 1
 
     package func encode(into writer: inout ByteWriter) {

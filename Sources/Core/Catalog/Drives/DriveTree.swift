@@ -2,24 +2,24 @@ internal import OrderedStorage
 internal import Primitives
 internal import Wire
 
-/// The tree of one drive while the commands of an entry change it.
+/// The mutable tree of one drive while a log entry is applied.
 ///
-/// A change writes the item and every folder above it: their sums, and the number of the change. So a
-/// folder's number says whether anything below it changed.
+/// Each change writes the item, and updates the sums and the change number of all its ancestors. A
+/// folder's change number therefore shows whether any descendant has changed.
 final class DriveTree {
     unowned let entry: OpenEntry
     let name: BucketName
     let owner: OwnerID
     var drive: Drive { didSet { self.isDriveChanged = true } }
     private var isDriveChanged = false
-    /// Whether any item, or a right to one, has changed.
+    /// Whether any item or grant has changed.
     private var isChanged = false
     private let folders: ChangedFolders
     private let grants: GrantCache
-    /// What is left of this entry's budget for `HistoryAllowance`.
+    /// The remainder of this entry's row budget for `HistoryAllowance`.
     var evictionRowsLeft = HistoryAllowance.maxRowsPerEntry
 
-    /// Nil where there is no such drive. Commands get trees from `OpenEntry.tree`.
+    /// Returns `nil` if the drive doesn't exist. Commands use `OpenEntry.tree(of:)` instead.
     init?(_ entry: OpenEntry, _ name: BucketName) throws(StoreError) {
         guard let bucket = try entry.anyBucket(name), bucket.isDrive,
             let drive = try entry.view.drive(name).row()
@@ -32,7 +32,7 @@ final class DriveTree {
         self.grants = GrantCache(entry)
     }
 
-    /// Makes the bucket of a drive, its row and its root. The name must be free.
+    /// Creates a drive's bucket, row and root folder. The name must be unused.
     static func create(
         _ name: BucketName, of user: UserName, wrappedKey: [UInt8], quotaBytes: UInt64?,
         in entry: OpenEntry
@@ -56,11 +56,11 @@ final class DriveTree {
     var allowance: HistoryAllowance { HistoryAllowance(tree: self) }
     var atomicSave: AtomicSave { AtomicSave(tree: self) }
 
-    // MARK: Rights
+    // MARK: Permissions
 
-    /// Why somebody may not do this; nil: they may.
+    /// Returns why the subject may not act with `role` on an item, or `nil` if they may.
     ///
-    /// - Parameter items: see `DriveView.access`.
+    /// - Parameter items: The item's ancestors from the root down, followed by the item.
     func refusal(
         of subject: Subject, as role: DriveRole, on items: [Item]
     ) throws(StoreError) -> DriveRefusal? {
@@ -77,7 +77,7 @@ final class DriveTree {
         try self.view.rights(of: subject, to: items, ownedBy: self.owner)
     }
 
-    /// Whether one of these folders has been shared, and is none of the others.
+    /// Returns whether any of `folders` that is not among `others` has a grant.
     func isShared(_ folders: [Item], beyond others: [Item]) throws(StoreError) -> Bool {
         let known = Set(others.map(\.number))
         for folder in folders where !known.contains(folder.number) {
@@ -88,8 +88,8 @@ final class DriveTree {
         return false
     }
 
-    /// Leaves a notice for a user who got a role on an item, or lost it.
-    func tell(
+    /// Queues a `ShareNotice` for a recipient who gained or lost a role on an item.
+    func notify(
         _ recipient: UserName, of role: DriveRole?, on item: Item, by user: UserName
     ) {
         let notice = ShareNotice(
@@ -101,15 +101,15 @@ final class DriveTree {
         self.entry.put(CatalogFamilies.rows, CatalogKeys.shareNotice(notice), notice.encoded)
     }
 
-    /// What users call an item.
+    /// Returns the item's display name. The root is named after the drive.
     func title(of item: Item) -> String {
         item.number == .root ? self.name.text : item.name.description
     }
 
-    /// What a command tells of an item that it left in these folders.
+    /// Audits a successful command and returns its outcome: the item as the subject may see it.
     ///
-    /// - Parameter action: for the audit log; nil: nothing changed.
-    func changed(
+    /// - Parameter action: The action to audit, or `nil` for none.
+    func report(
         _ item: Item, in folders: [Item], for subject: Subject, as action: AuditAction?
     ) throws(StoreError) -> DriveOutcome {
         if let action {
@@ -127,7 +127,8 @@ final class DriveTree {
 
     // MARK: Rows
 
-    /// Writes the rows that were left for the end of the entry.
+    /// Enforces the history allowance and writes the rows that were deferred to the end of the
+    /// entry.
     func finish() throws(StoreError) {
         try self.allowance.evict(toFit: 0)
         self.writeFolders()
@@ -144,7 +145,8 @@ final class DriveTree {
 
     /// Writes an item's row and its index entries.
     ///
-    /// - Throws: `StoreError.aborted`, which rolls the command back, if the write breaks `WriteRules`.
+    /// - Throws: `StoreError.aborted`, which rolls the command back, if the write violates
+    ///   `WriteRules`.
     func write(_ item: Item, from before: Item? = nil) throws(StoreError) {
         if let violation = try WriteRules(tree: self).violation(writing: item, over: before) {
             throw self.abort(violation)
@@ -160,68 +162,71 @@ final class DriveTree {
 
     private func replace(_ before: Item?, with item: Item) {
         let written = before.map {
-            self.folders.forget(at: CatalogKeys.item($0.place, in: self.name)) ?? $0
+            self.folders.forget(at: CatalogKeys.item($0.location, in: self.name)) ?? $0
         }
         self.writeRows(item, written)
         if item.isFolder {
-            self.folders.remember(item, at: CatalogKeys.item(item.place, in: self.name))
+            self.folders.remember(item, at: CatalogKeys.item(item.location, in: self.name))
         }
     }
 
     private func writeRows(_ item: Item, _ before: Item?) {
         self.isChanged = true
         let (entry, rows) = (self.entry, CatalogFamilies.rows)
-        let place = item.place
-        if before?.place != place {
-            if let before { entry.delete(rows, CatalogKeys.item(before.place, in: self.name)) }
-            entry.put(rows, CatalogKeys.itemPlace(item.number, in: self.name), place.encoded)
+        let location = item.location
+        if before?.location != location {
+            if let before { entry.delete(rows, CatalogKeys.item(before.location, in: self.name)) }
+            entry.put(rows, CatalogKeys.itemLocation(item.number, in: self.name), location.encoded)
         }
-        entry.put(rows, CatalogKeys.item(place, in: self.name), item.encoded)
-        let (old, new) = (before.map { self.traces(of: $0) } ?? [], self.traces(of: item))
-        for trace in old where !new.contains(trace) { entry.delete(rows, trace) }
-        for trace in new where !old.contains(trace) { entry.put(rows, trace, []) }
+        entry.put(rows, CatalogKeys.item(location, in: self.name), item.encoded)
+        let (old, new) = (before.map { self.indexKeys(of: $0) } ?? [], self.indexKeys(of: item))
+        for indexKey in old where !new.contains(indexKey) { entry.delete(rows, indexKey) }
+        for indexKey in new where !old.contains(indexKey) { entry.put(rows, indexKey, []) }
     }
 
     private func delete(_ item: Item) {
         let (entry, rows) = (self.entry, CatalogFamilies.rows)
-        let key = CatalogKeys.item(item.place, in: self.name)
+        let key = CatalogKeys.item(item.location, in: self.name)
         let written = self.folders.forget(at: key) ?? item
         entry.delete(rows, key)
-        entry.delete(rows, CatalogKeys.itemPlace(item.number, in: self.name))
-        for trace in self.traces(of: written) { entry.delete(rows, trace) }
+        entry.delete(rows, CatalogKeys.itemLocation(item.number, in: self.name))
+        for indexKey in self.indexKeys(of: written) { entry.delete(rows, indexKey) }
     }
 
-    private func traces(of item: Item) -> [[UInt8]] {
-        guard let end = item.end else { return item.index(in: self.name) }
+    private func indexKeys(of item: Item) -> [[UInt8]] {
+        guard let expires = item.expires else { return item.index(in: self.name) }
         let row = SlotRowName(
             section: SlotSection(of: ItemRows.self),
-            key: CatalogKeys.item(item.place, in: self.name))
-        return item.index(in: self.name) + [CatalogKeys.ending(row, at: end)]
+            key: CatalogKeys.item(item.location, in: self.name))
+        return item.index(in: self.name) + [CatalogKeys.expiry(row, at: expires)]
     }
 
     // MARK: Changing the tree
 
-    /// Adds a difference to the sums of folders, from the last up to the first, and marks the change on each.
-    /// Returns the folders as they are now.
+    /// Adds a delta to the sums of the ancestors `folders`, from the bottom up, and records the
+    /// change on each.
     ///
-    /// A folder moves in the order of changes only if it has its place there for more than `CatalogLimits.changeDelay`
-    /// entries. Otherwise most rows that a write changes would be those of the order.
+    /// A folder's entry in its parent's change index is only moved once it is more than
+    /// `CatalogLimits.changeDelay` log entries old. Otherwise index updates would account for most
+    /// of the rows that a write touches.
+    ///
+    /// - Returns: The updated folders.
     @discardableResult
-    func mark(_ folders: some BidirectionalCollection<Item>, _ difference: FolderDifference)
+    func propagate(_ folders: some BidirectionalCollection<Item>, _ difference: FolderDelta)
         -> [Item]
     {
         var difference = difference
         var marked: [Item] = []
         for before in folders.reversed() {
             guard var sums = before.sums else {
-                brokenInvariant("only folders are above other items")
+                brokenInvariant("an ancestor must be a folder")
             }
             let height = before.height
             sums.add(difference)
             var folder = before
             folder.content = .folder(sums)
-            folder.note(below: self.entry.version)
-            let key = CatalogKeys.item(folder.place, in: self.name)
+            folder.recordChange(below: self.entry.version)
+            let key = CatalogKeys.item(folder.location, in: self.name)
             self.folders.change(folder, from: before, at: key)
             marked.append(folder)
             (difference.heightBefore, difference.height) = (height, folder.height)
@@ -229,70 +234,71 @@ final class DriveTree {
         return marked.reversed()
     }
 
-    func takeNumber() -> ItemNumber {
+    func allocateNumber() -> ItemNumber {
         let number = self.drive.nextItem
         self.drive.nextItem = ItemNumber(rawValue: number.rawValue + 1)
         return number
     }
 
-    /// Makes an item in the last of `folders`. Returns it, and the folders as they are now.
+    /// Creates an item in the last of `folders`, and returns it with the updated folders.
     ///
-    /// - Parameter number: one that was taken for it before; nil: the next one.
+    /// - Parameter number: A previously allocated number, or `nil` to allocate one.
     func create(
         _ name: ItemName, in folders: [Item], by user: UserName, _ content: Item.Content,
         number: ItemNumber? = nil
     ) throws(StoreError) -> (item: Item, folders: [Item]) {
-        guard let folder = folders.last else { brokenInvariant("every new item has a folder") }
-        let number = number ?? self.takeNumber()
+        guard let folder = folders.last else { brokenInvariant("a new item needs a parent folder") }
+        let number = number ?? self.allocateNumber()
         let item = Item(
             number, in: folder.number, name, at: self.entry.now, by: user, self.entry.version,
             content)
         try self.write(item)
-        return (item, self.mark(folders, FolderDifference(of: item, isAdded: true)))
+        return (item, self.propagate(folders, FolderDelta(of: item, isAdded: true)))
     }
 
-    /// Makes folders with these names, each in the one before. Returns all folders from the root down.
+    /// Creates a chain of nested folders in the last of `folders`, and returns all folders from the
+    /// root down.
     ///
-    /// - Parameter isForPath: see `FolderSums.isForPath`.
+    /// - Parameter isImplicit: See `FolderSums.isImplicit`.
     func createFolders(
         _ names: some Sequence<ItemName>, in folders: [Item], by user: UserName,
-        isForPath: Bool = false
+        isImplicit: Bool = false
     ) throws(StoreError) -> [Item] {
         var folders = folders
         for name in names {
             let made = try self.create(
-                name, in: folders, by: user, .folder(FolderSums(isForPath: isForPath)))
+                name, in: folders, by: user, .folder(FolderSums(isImplicit: isImplicit)))
             folders = made.folders + [made.item]
         }
         return folders
     }
 
-    /// Takes an item out of the sums above it, before it gets another place. The folder remembers that it
-    /// left.
-    func takeOut(_ item: Item, of folders: [Item]) {
+    /// Subtracts an item from its ancestors' sums, or from the size of the trash, before it is
+    /// moved or deleted. Unless the item is in the trash, this leaves a tombstone in its folder.
+    func detach(_ item: Item, of folders: [Item]) {
         if !item.isPresent {
             self.drive.trashBytes = self.drive.trashBytes.adding(-Int64(clamping: item.bytes))
             return
         }
-        let difference = FolderDifference(of: item, isAdded: false)
-        // What was deleted is no part of the folders above it.
+        let difference = FolderDelta(of: item, isAdded: false)
+        // A deleted folder no longer counts towards its own ancestors.
         if let top = folders.lastIndex(where: { !$0.isPresent }) {
             self.drive.trashBytes = self.drive.trashBytes.adding(-Int64(clamping: item.bytes))
-            self.mark(folders[top...], difference)
+            self.propagate(folders[top...], difference)
         } else {
-            self.mark(folders, difference)
+            self.propagate(folders, difference)
         }
-        let tombstone = Tombstone(
+        let tombstone = ItemTombstone(
             number: item.number, name: item.name, time: self.entry.now, change: self.entry.version)
-        let key = CatalogKeys.tombstone(
+        let key = CatalogKeys.itemTombstone(
             tombstone.change, item.number, from: item.folder, self.name)
-        let row = SlotRowName(section: SlotSection(of: TombstoneRows.self), key: key)
-        let end = tombstone.time + CatalogLimits.itemTombstoneLifetime
+        let row = SlotRowName(section: SlotSection(of: ItemTombstoneRows.self), key: key)
+        let expires = tombstone.time + CatalogLimits.itemTombstoneLifetime
         self.entry.put(CatalogFamilies.rows, key, tombstone.encoded)
-        self.entry.put(CatalogFamilies.rows, CatalogKeys.ending(row, at: end), [])
+        self.entry.put(CatalogFamilies.rows, CatalogKeys.expiry(row, at: expires), [])
     }
 
-    /// Keeps the bytes of a file that gets others, until their time is over.
+    /// Saves a file's current content as an old version, before it is overwritten.
     func keepVersion(of item: Item) throws(StoreError) {
         guard let file = item.file else { return }
         let version = FileVersion(
@@ -301,11 +307,11 @@ final class DriveTree {
         try self.allowance.add(version, of: item.number)
     }
 
-    // MARK: Deleting for good
+    // MARK: Quota and permanent deletion
 
-    /// Why the quota forbids a file of this size at a path; nil: it doesn't.
+    /// Returns why a file of `size` bytes doesn't fit at `place`, or `nil` if it does.
     ///
-    /// - Parameter reserved: what was kept free for this file before.
+    /// - Parameter reserved: The bytes of quota that are already reserved for this file.
     func refusal(
         ofSize size: UInt64, at place: FoundPath, reserved: UInt64 = 0
     ) throws(StoreError) -> DriveRefusal? {
@@ -314,7 +320,7 @@ final class DriveTree {
         let sum = root.bytes.adding(Int64(clamping: size)).adding(-Int64(clamping: replaced))
             .adding(Int64(clamping: self.drive.reservedBytes)).adding(-Int64(clamping: reserved))
         if size > replaced, sum > quota { return .quotaExceeded }
-        // What is replaced is kept, too.
+        // The replaced content becomes an old version, which must fit too.
         return try self.allowance.admits(replaced) ? nil : .trashFull
     }
 
@@ -325,17 +331,17 @@ final class DriveTree {
         try self.entry.slotRows.set(FileVersionRows.self, key, to: nil)
     }
 
-    /// Deletes an item for good that was deleted before. What one command can't do stays in the queue of
-    /// endings.
+    /// Permanently deletes an item. What exceeds one command's budget is left to the expiry queue.
     func purge(_ item: Item) throws(StoreError) {
-        // Contents are read as ranges of rows.
+        // The contents are read by range scans, which bypass the folder cache.
         self.writeFolders()
         var left = CatalogLimits.itemsPurgedPerCommand
         let purged = self.markPurged(item)
         if try self.deleteContents(of: purged, &left) { self.delete(purged) }
     }
 
-    /// Leaves the rest to the queue of endings.
+    /// Marks an item as permanently deleted, and leaves the removal of its rows to the expiry
+    /// queue.
     @discardableResult
     func markPurged(_ item: Item) -> Item {
         if case .purged = item.state { return item }
@@ -348,7 +354,7 @@ final class DriveTree {
         return purged
     }
 
-    /// False where something is left.
+    /// Deletes the rows that depend on an item. Returns `false` if the budget ran out first.
     private func deleteContents(of item: Item, _ left: inout Int) throws(StoreError) -> Bool {
         let (view, rows) = (self.entry.view, CatalogFamilies.rows)
         let versions = self.view.versions(of: item.number)
@@ -366,9 +372,9 @@ final class DriveTree {
             let grant: Grant = try CatalogView.decode(row.value, of: rows, row.key)
             let recipient: UserName
             do throws(FormatError) { recipient = try CatalogKeys.grant(ofKey: row.key).1 } catch {
-                throw .corrupt("\(Hex.encode(row.key)) names no grant: \(error)")
+                throw .corrupt("invalid grant key \(Hex.encode(row.key)): \(error)")
             }
-            self.tell(recipient, of: nil, on: item, by: grant.grantedBy)
+            self.notify(recipient, of: nil, on: item, by: grant.grantedBy)
         }
         for link in try view.links(to: DriveItem(item.number, in: self.name)) {
             guard left > 0, self.entry.hasSpareRows else { return false }
@@ -385,15 +391,15 @@ final class DriveTree {
         while let row = try items.next() {
             guard left > 0, self.entry.hasSpareRows else { return false }
             left -= 1
-            // It goes by itself: a folder may have more below it than one command can delete.
+            // Each child is purged separately, since a subtree may exceed one command's budget.
             self.markPurged(try CatalogView.decode(row.value, of: rows, row.key))
         }
         let tombstones = view.scan(
-            rows, KeyRange(prefix: CatalogKeys.tombstones(from: item.number, self.name)))
+            rows, KeyRange(prefix: CatalogKeys.itemTombstones(from: item.number, self.name)))
         while let row = try tombstones.next() {
             guard left > 0, self.entry.hasSpareRows else { return false }
             left -= 1
-            try self.entry.slotRows.set(TombstoneRows.self, row.key, to: nil)
+            try self.entry.slotRows.set(ItemTombstoneRows.self, row.key, to: nil)
         }
         return true
     }

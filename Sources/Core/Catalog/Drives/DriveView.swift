@@ -1,11 +1,11 @@
 package import OrderedStorage
 internal import Primitives
 
-/// The items of one drive, over any reader.
+/// Read-only access to the items and permissions of one drive.
 package struct DriveView {
     let view: CatalogView
     let name: BucketName
-    /// Folders that have changed and whose rows are not written yet.
+    /// Modified folders whose rows haven't been written yet.
     private let folders: ChangedFolders?
     private let grants: GrantCache?
 
@@ -19,26 +19,26 @@ package struct DriveView {
         self.folders = folders
     }
 
-    /// The drive of any row that belongs to one.
+    /// Decodes the drive's name from the key of any of its rows.
     static func name(ofRow key: [UInt8]) throws(StoreError) -> BucketName {
         do throws(FormatError) { return try CatalogKeys.drive(ofRow: key) } catch {
-            throw .corrupt("row \(Hex.encode(key)) belongs to no drive: \(error)")
+            throw .corrupt("invalid drive name in key \(Hex.encode(key)): \(error)")
         }
     }
 
-    /// The drive's own row; nil where there is no such drive.
+    /// Returns the drive's row, or `nil` if the drive doesn't exist.
     package func row() throws(StoreError) -> Drive? {
         try self.view.row(CatalogFamilies.rows, CatalogKeys.drive(self.name))
     }
 
-    /// Nil where there is no such drive.
+    /// Returns the drive's owner, or `nil` if the drive doesn't exist.
     func owner() throws(StoreError) -> OwnerID? {
         try self.view.bucket(self.name).flatMap { $0.isDrive ? $0.owner : nil }
     }
 
-    /// What somebody may do with an item who may see it. Nil: they may not know that the item is there.
+    /// Returns the subject's access to an item, or `nil` if they may not know that it exists.
     ///
-    /// - Parameter items: the folders above the item, from the root down, and the item.
+    /// - Parameter items: The item's ancestors from the root down, followed by the item.
     func access(
         of subject: Subject, to items: [Item], ownedBy owner: OwnerID
     ) throws(StoreError) -> ItemAccess? {
@@ -46,8 +46,8 @@ package struct DriveView {
         return rights.flatMap { $0.role >= .viewer ? $0 : nil }
     }
 
-    /// Decides what somebody may do with an item, for reads and for writes. Only an uploader has rights and no
-    /// access.
+    /// Computes the subject's effective permissions on an item, for both reads and writes. Unlike
+    /// `access`, this also returns the permissions of uploaders.
     func rights(
         of subject: Subject, to items: [Item], ownedBy owner: OwnerID
     ) throws(StoreError) -> ItemAccess? {
@@ -91,8 +91,8 @@ package struct DriveView {
         return grants
     }
 
-    /// The strongest roles that somebody was given on these items themselves, as far as their scope allows it. Items that
-    /// aren't shared cost nothing.
+    /// Returns the strongest role granted to the subject directly on each item, capped by their
+    /// scope. Items without grants are skipped without a lookup.
     func roles(
         of subject: Subject, on items: [Item]
     ) throws(StoreError) -> [ItemNumber: DriveRole] {
@@ -105,7 +105,7 @@ package struct DriveView {
             guard let row = try cursor.next() else { break }
             let shared: ItemNumber
             do throws(FormatError) { shared = try CatalogKeys.grant(ofKey: row.key).0 } catch {
-                throw .corrupt("\(Hex.encode(row.key)) is no grant: \(error)")
+                throw .corrupt("invalid grant key \(Hex.encode(row.key)): \(error)")
             }
             rest = rest.drop { $0 < shared }
             guard rest.first == shared else { continue }
@@ -120,9 +120,9 @@ package struct DriveView {
         return roles
     }
 
-    /// How many of a walk's folders, from the first on, still lead down from a folder. The walk may come from a client,
-    /// who could name any others.
-    func countOfSteps(
+    /// Returns how many leading `steps` still form a path that starts at `folder`. The steps come
+    /// from a client's cursor and can't be trusted.
+    func validDepth(
         _ steps: some Sequence<ItemNumber>, from folder: ItemNumber
     ) throws(StoreError) -> Int {
         var (count, above) = (0, folder)
@@ -139,33 +139,37 @@ package struct DriveView {
         return count
     }
 
-    /// Nil for an item that was deleted for good, even if it still has rows.
+    /// Returns an item, or `nil` if it doesn't exist or is permanently deleted, even if its rows
+    /// remain.
     func item(_ number: ItemNumber) throws(StoreError) -> Item? {
-        // The root never moves, so it needs no row that says where it is.
+        // The root never moves, so its location needs no lookup.
         if number == .root { return try self.item(at: .child(of: .none, key: [])) }
         if let folder = try self.folders?.presentFolder(number) { return folder }
-        let key = CatalogKeys.itemPlace(number, in: self.name)
-        guard let place = try self.view.row(CatalogFamilies.rows, key, as: ItemPlace.self) else {
+        let key = CatalogKeys.itemLocation(number, in: self.name)
+        guard let location = try self.view.row(CatalogFamilies.rows, key, as: ItemLocation.self)
+        else {
             return nil
         }
-        if case .purged = place { return nil }
-        guard let item = try self.item(at: place) else {
-            throw .corrupt("item \(number) of drive \(self.name) is not where it should be")
+        if case .purged = location { return nil }
+        guard let item = try self.item(at: location) else {
+            throw .corrupt("item \(number) of drive \(self.name) is missing from its location")
         }
         return item
     }
 
-    func item(at place: ItemPlace) throws(StoreError) -> Item? {
-        let key = CatalogKeys.item(place, in: self.name)
+    func item(at location: ItemLocation) throws(StoreError) -> Item? {
+        let key = CatalogKeys.item(location, in: self.name)
         if let folder = try self.folders?.folder(at: key) { return folder }
         let item = try self.view.row(CatalogFamilies.rows, key, as: Item.self)
         if let item, item.isFolder { self.folders?.remember(item, at: key) }
         return item
     }
 
-    /// The folders above an item, from the root down. For an item in the trash these are the ones above the
-    /// folder that it was deleted from. Nil where one of them was deleted for good, or where there are too many:
-    /// nothing limits how deep a folder with a trash of its own is moved.
+    /// Returns an item's ancestors from the root down. An item in the trash keeps the folder that
+    /// it was deleted from as its parent.
+    ///
+    /// - Returns: `nil` if an ancestor is permanently deleted or the path is too deep. The latter
+    ///   can happen because the depth check of a move ignores deleted descendants.
     func folders(above item: Item) throws(StoreError) -> [Item]? {
         var folders: [Item] = []
         var next = item.folder
@@ -182,21 +186,21 @@ package struct DriveView {
     func find(_ path: ItemPath) throws(StoreError) -> FoundPath {
         guard var item = try self.item(path.start), var folders = try self.folders(above: item)
         else { return FoundPath(folders: [], item: nil, missing: path.names[...]) }
-        for (place, name) in path.names.enumerated() {
+        for (index, name) in path.names.enumerated() {
             let next =
                 item.isFolder
                 ? try self.item(at: .child(of: item.number, key: name.key)) : nil
             folders.append(item)
             guard let next else {
-                return FoundPath(folders: folders, item: nil, missing: path.names[place...])
+                return FoundPath(folders: folders, item: nil, missing: path.names[index...])
             }
             item = next
         }
         return FoundPath(folders: folders, item: item, missing: [])
     }
 
-    /// The latest bytes of a file, or those of an older version. Nil where there are none that the user may
-    /// read.
+    /// Returns the current or the given version of a file, or `nil` if it doesn't exist or the
+    /// subject may not read it.
     func file(
         of item: Item, version: VersionID?, for subject: Subject, with access: ItemAccess
     ) throws(StoreError) -> StoredFile? {
@@ -207,7 +211,7 @@ package struct DriveView {
         return older.flatMap { $0.isReadable(by: subject, with: access) ? $0.file : nil }
     }
 
-    /// The rows of a file's old versions, the latest first.
+    /// Returns a cursor over a file's old versions, newest first.
     func versions(of item: ItemNumber) -> any OrderedCursor {
         self.view.scan(
             CatalogFamilies.rows,
@@ -215,37 +219,42 @@ package struct DriveView {
     }
 }
 
-/// What the names of a path lead to.
+/// The result of resolving an `ItemPath`.
 struct FoundPath {
-    /// From the root down to the item's folder, or to the last item that is there.
+    /// The item's ancestors from the root down. If the item is missing, the part of the path that
+    /// exists, which may end in a file.
     let folders: [Item]
     let item: Item?
-    /// The names that nothing has, from the first one on. None where there is an item.
+    /// The unresolved rest of the path. Empty if the item exists.
     let missing: ArraySlice<ItemName>
 
-    /// Everything on the way that is there, from the root down.
+    /// All existing items on the path, from the root down.
     var items: [Item] { self.item.map { self.folders + [$0] } ?? self.folders }
 
-    /// Whether nothing of it was deleted.
+    /// Whether no item on the path is deleted.
     var isPresent: Bool {
         self.folders.allSatisfy(\.isPresent) && self.item?.isPresent ?? true
     }
 
-    /// Whether a user with this access may see the item. What was deleted before the user got a right stays
-    /// hidden.
+    /// Returns whether a user with this access may see the item. Items that were deleted before the
+    /// user got access are hidden.
     func isVisible(with access: ItemAccess) -> Bool {
         self.items.allSatisfy { item in
-            if case .deleted(let time, _) = item.state { access.reaches(back: time) } else { true }
+            if case .deleted(let time, _) = item.state {
+                access.seesHistory(at: time)
+            } else {
+                true
+            }
         }
     }
 
     /// Returns why the missing names can't be created, or `nil` if they can.
     ///
-    /// - Parameter makesFolders: Whether all names but the last may be created as folders.
-    func refusalToCreate(makesFolders: Bool) -> DriveRefusal? {
+    /// - Parameter createsParents: Whether all names but the last may be created as folders.
+    func refusalToCreate(createsParents: Bool) -> DriveRefusal? {
         guard let folder = self.folders.last else { return .noSuchItem }
         guard folder.isFolder else { return .wrongKind }
-        guard self.isPresent, self.missing.count == 1 || makesFolders else { return .noSuchItem }
+        guard self.isPresent, self.missing.count == 1 || createsParents else { return .noSuchItem }
         return self.folders.count + self.missing.count - 1 > CatalogLimits.itemDepth
             ? .tooDeep : nil
     }

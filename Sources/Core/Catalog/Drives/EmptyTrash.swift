@@ -2,12 +2,13 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Deletes for good everything that is in the trash of a drive. Only managers of the whole drive may.
+/// Permanently deletes everything in a drive's trash. Requires the manager role on the root.
 ///
-/// A command only marks the items, and the group removes their rows later. So a trash of any size can be emptied.
+/// The command only marks the items, and the group removes their rows later, so a trash of any size
+/// can be emptied.
 package struct EmptyTrash: Command {
     package static let rules = CommandRules(
-        tag: 77, scope: .dataGroups, proposer: .anyNode, mayRepeat: true)
+        tag: 77, scope: .dataGroups, proposer: .anyNode, isIdempotent: true)
 
     package let drive: BucketName
     package let subject: Subject
@@ -19,8 +20,8 @@ package struct EmptyTrash: Command {
 
     package enum Outcome: UInt8, CommandOutcome {
         case trashEmptied = 90
-        /// The command has done as much as one can. Repeat it.
-        case trashLeft = 91
+        /// The command used up its row budget. Submit it again to continue.
+        case trashNotEmpty = 91
         case noSuchBucket = 21
         case forbidden = 92
     }
@@ -35,15 +36,15 @@ package struct EmptyTrash: Command {
         let prefix = CatalogKeys.trash(of: self.drive)
         let cursor = entry.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
         while let row = try cursor.next() {
-            guard entry.hasSpareRows else { return .trashLeft }
+            guard entry.hasSpareRows else { return .trashNotEmpty }
             guard let item = try tree.view.item(ItemNumber(atEndOf: row.key)),
                 case .deleted(let time, _) = item.state
             else { continue }
-            // The latest deletion comes first. What was deleted before the user had access stays.
-            guard access.reaches(back: time) else { break }
+            // The index is ordered newest first. Items deleted before the user got access are kept.
+            guard access.seesHistory(at: time) else { break }
             tree.markPurged(item)
         }
-        try entry.audit(.deletedForGood, by: self.subject, name: "trash", in: self.drive)
+        try entry.audit(.permanentlyDeleted, by: self.subject, name: "trash", in: self.drive)
         return .trashEmptied
     }
 }

@@ -1,29 +1,30 @@
 package import Primitives
 internal import Wire
 
-/// Content that a file had before it was replaced.
+/// An old version of a file's content.
 package struct FileVersion: Equatable, Sendable {
     package let file: StoredFile
     package let updatedBy: UserName
     package let replaced: Timestamp
-    /// For a version that came from another drive: the users and teams that could read it there.
-    /// It is hidden from all others. Empty for any other version.
+    /// The users and teams that could read the version in the drive that it was imported from. It
+    /// is hidden from everyone else. Empty if the version wasn't imported.
     package internal(set) var readers: [UserName] = []
 
-    /// The most `readers` that a version records. Further ones lose access to it in a move.
+    /// The maximum number of `readers`. Any others lose access to the version in a move.
     static let maxReaders = 32
 
     var isShortLived: Bool { self.file.isShortLived(at: self.replaced) }
 
-    /// An estimate of the rows that deleting it touches: its own, and those of its chunks.
+    /// The estimated number of rows that deleting the version touches, including those of its
+    /// chunks.
     var rowsToDelete: Int {
         12 + 4 * min(CatalogLimits.chunksPerRow, Int(clamping: self.file.head.size >> 22))
     }
 
-    /// Whether a subject that has this access to the file may read this version of it.
+    /// Returns whether a subject with this access to the file may read this version.
     func isReadable(by subject: Subject, with access: ItemAccess) -> Bool {
-        guard !self.readers.isEmpty else { return access.reaches(back: self.replaced) }
-        // A link acts in its creator's name, but those who hold it are not that user.
+        guard !self.readers.isEmpty else { return access.seesHistory(at: self.replaced) }
+        // A link acts on behalf of its creator, but its holders are not that user.
         guard subject.scope?.item == nil else { return false }
         return self.readers.contains(subject.user)
             || subject.teams.contains { $0.role >= .viewer && self.readers.contains($0.team) }
@@ -31,7 +32,7 @@ package struct FileVersion: Equatable, Sendable {
 }
 
 extension FileVersion: WireMessage {
-    /// Version 2 adds the readers at the end. A row without any is written in version 1.
+    /// Version 2 appends `readers`. A row without readers is written as version 1.
     private static let versionWithReaders: UInt8 = 2
 
     package func encode(into writer: inout ByteWriter) {

@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for the versions of a file that others took the place of, the latest first.
+/// Returns the old versions of a file that the subject may read, newest first.
 package struct FileVersionsQuery: Query {
     package static let rules = QueryRules(tag: 67, answerTag: 67, mayAnswerFromMemory: false)
 
@@ -11,10 +11,10 @@ package struct FileVersionsQuery: Query {
     package let path: ItemPath
     /// At most `CatalogLimits.listPage`.
     package let limit: Int
-    /// Whether each version has its `readers`, for a move to another drive.
+    /// Whether to fill in each version's `readers`, for a move to another drive.
     package let includesReaders: Bool
 
-    /// Rows that one answer examines, hidden versions included.
+    /// The maximum number of rows that one query examines, including hidden versions.
     private static let maxRows = 4 * CatalogLimits.listPage
 
     package init(
@@ -52,14 +52,14 @@ package struct FileVersionsQuery: Query {
             let replaced = versions[index].replaced
             versions[index].readers =
                 [self.subject.user]
-                + others.filter { $0.access.reaches(back: replaced) }.map(\.name)
+                + others.filter { $0.access.seesHistory(at: replaced) }.map(\.name)
         }
         return .found(versions)
     }
 
-    /// The owner and the recipients of shares who may read a file, apart from the subject.
+    /// Returns the owner and the grant recipients who may read a file, excluding the subject.
     ///
-    /// - Parameter items: The folders above the file, from the root down, and the file.
+    /// - Parameter items: The file's ancestors from the root down, followed by the file.
     private func otherReaders(
         of items: [Item], in drive: DriveView, ownedBy owner: OwnerID
     ) throws(StoreError) -> [(name: UserName, access: ItemAccess)] {
@@ -70,7 +70,7 @@ package struct FileVersionsQuery: Query {
             while names.count < FileVersion.maxReaders - 1, let row = try cursor.next() {
                 let name: UserName
                 do throws(FormatError) { name = try CatalogKeys.grant(ofKey: row.key).1 } catch {
-                    throw .corrupt("\(Hex.encode(row.key)) is no grant: \(error)")
+                    throw .corrupt("invalid grant key \(Hex.encode(row.key)): \(error)")
                 }
                 if !names.contains(name) { names.append(name) }
             }

@@ -2,13 +2,14 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for one page of what is in a folder, with the manifests of the files. So thousands of small files are read with a
-/// few questions.
+/// Returns one page of a folder's children together with the manifests of the files, so that
+/// thousands of small files can be read with a few queries.
 package struct FilesQuery: Query {
     package static let rules = QueryRules(tag: 78, answerTag: 78, mayAnswerFromMemory: false)
 
     package let drive: BucketName
     package let subject: Subject
+    /// The `ItemName.key` of the previous page's last child, or `nil` for the first page.
     package let folder: ItemNumber
     /// The key of the last name of the page before; nil: the first page.
     package let after: [UInt8]?
@@ -25,9 +26,9 @@ package struct FilesQuery: Query {
 
     package var slot: Slot? { self.drive.slot }
 
-    /// An answer ends with the file that reaches this size.
+    /// A page ends with the file that brings it to this size.
     private static let pageBytes: UInt64 = 512 << 10
-    /// What an item takes besides the bytes that its manifest contains.
+    /// The estimated size of an item, excluding inline content.
     private static let itemBytes: UInt64 = 256
 
     package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<FilesPage> {
@@ -61,7 +62,7 @@ package struct FilesQuery: Query {
 package struct FilesPage: Equatable, Sendable {
     package struct File: Equatable, Sendable {
         package let item: Item
-        /// Nil for a folder.
+        /// The file's content, or `nil` for a folder.
         package let object: FoundObject?
     }
 
@@ -84,7 +85,7 @@ extension FilesQuery: WireMessage {
         let after = try reader.readOptional { (reader) throws(FormatError) in
             Array(
                 try reader.readBytes(
-                    field: "key of a name", limit: CatalogLimits.itemKeyBytes.upperBound))
+                    field: "name key", limit: CatalogLimits.itemKeyBytes.upperBound))
         }
         self.init(in: folder, of: drive, for: subject, after: after)
     }

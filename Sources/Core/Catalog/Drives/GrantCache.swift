@@ -1,8 +1,8 @@
 internal import OrderedStorage
 
-/// The grants that the current command has read for its user and their teams.
+/// Caches the grants that the current command has read for its user and their teams.
 ///
-/// Every write checks all folders above its item, and a user may be in 100 teams.
+/// Every write checks all ancestors of its item, and a user may be in 100 teams.
 final class GrantCache {
     private unowned let entry: OpenEntry
     private var reader: (commandIndex: Int, recipients: [UserName]) = (-1, [])

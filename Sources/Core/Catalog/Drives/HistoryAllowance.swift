@@ -2,35 +2,35 @@ internal import OrderedStorage
 internal import Primitives
 internal import Wire
 
-/// Keeps the trash and the old versions of a drive within their allowance, which equals the quota.
+/// Keeps a drive's history (trash and old versions) within its allowance, which equals the quota.
 ///
-/// Short-lived versions are evicted first, the oldest first. Trash and all other versions follow,
-/// but only after `minRetention`, so that a flood of saves can't push out a good copy.
+/// Short-lived versions are evicted first, oldest first. Trash and all other versions follow, but
+/// only after `minRetention`, so that a flood of saves can't push out a good copy.
 struct HistoryAllowance {
     /// A version that was current for less than this is short-lived.
     static let shortLife: Duration = .seconds(86_400)
-    /// How long trash and long-lived versions are safe from eviction.
+    /// How long trash and long-lived versions are protected from eviction.
     static let minRetention: Duration = .seconds(7 * 86_400)
-    /// Rows that one log entry may read and write to make space in one drive. Later entries do the
-    /// rest.
+    /// The maximum number of rows that one log entry reads and writes for evictions in one drive.
+    /// Later entries do the rest.
     static let maxRowsPerEntry = 2_048
 
     let tree: DriveTree
 
-    /// Whether `bytes` more fit into the allowance, if necessary after evictions.
+    /// Returns whether another `bytes` fit into the allowance, after evictions if necessary.
     ///
-    /// If one log entry can't find that out, the bytes are accepted on credit, up to twice the
-    /// allowance.
+    /// If one entry's budget doesn't suffice to find out, the bytes are accepted provisionally, up
+    /// to twice the allowance.
     func admits(_ bytes: UInt64) throws(StoreError) -> Bool {
-        let used = self.tree.drive.remainsBytes
+        let used = self.tree.drive.historyBytes
         guard let quota = self.tree.drive.quotaBytes, let plan = try self.plan(adding: bytes)
         else { return true }
-        // After a quota was lowered, a single file may exceed it. It can still be replaced.
+        // After the quota is lowered, a single file may exceed it. It can still be replaced.
         if plan.missingBytes == 0 || plan.freedBytes >= used { return true }
         return plan.rowsLeft <= 0 && used / 2 <= quota
     }
 
-    /// Evicts what may go, until `bytes` more fit into the allowance.
+    /// Evicts unprotected history until another `bytes` fit into the allowance.
     func evict(toFit bytes: UInt64) throws(StoreError) {
         guard let plan = try self.plan(adding: bytes) else { return }
         self.tree.evictionRowsLeft = plan.rowsLeft
@@ -38,24 +38,24 @@ struct HistoryAllowance {
         for item in plan.trash { self.tree.markPurged(item) }
     }
 
-    /// Stores an old version of a file, and counts it.
+    /// Stores an old version of a file and charges it to the allowance.
     func add(_ version: FileVersion, of item: ItemNumber) throws(StoreError) {
         let (tree, head) = (self.tree, version.file.head)
         let key = CatalogKeys.fileVersion(head.version, of: item, in: tree.name)
         tree.drive.versionBytes = tree.drive.versionBytes.adding(Int64(clamping: head.size))
         try tree.entry.slotRows.add(FileVersionRows.self, key, version.encoded)
         let row = SlotRowName(section: SlotSection(of: FileVersionRows.self), key: key)
-        let indexKey = CatalogKeys.remains(row, since: version.replaced, in: tree.name)
+        let indexKey = CatalogKeys.history(row, since: version.replaced, in: tree.name)
         if KeyOrder.precedes(indexKey, tree.drive.evictionCursor) {
             tree.drive.evictionCursor = indexKey
         }
     }
 
     private struct Plan {
-        /// What must be freed beyond the rows of this plan.
+        /// The bytes that still have to be freed after this plan's evictions.
         var missingBytes: UInt64
         var freedBytes: UInt64 = 0
-        /// Of the entry's budget, once the plan is carried out.
+        /// The entry's remaining row budget after the plan is carried out.
         var rowsLeft: Int
         var versions: [(key: [UInt8], version: FileVersion)] = []
         var trash: [Item] = []
@@ -79,9 +79,9 @@ struct HistoryAllowance {
         }
     }
 
-    /// Chooses what to evict. Returns `nil` if `bytes` fit as it is.
+    /// Chooses what to evict. Returns `nil` if `bytes` already fit.
     private func plan(adding bytes: UInt64) throws(StoreError) -> Plan? {
-        let needed = self.tree.drive.remainsBytes.adding(Int64(clamping: bytes))
+        let needed = self.tree.drive.historyBytes.adding(Int64(clamping: bytes))
         guard let quota = self.tree.drive.quotaBytes, needed > quota else { return nil }
         var plan = Plan(missingBytes: needed - quota, rowsLeft: self.tree.evictionRowsLeft)
         try self.addShortLivedVersions(to: &plan)
@@ -105,7 +105,7 @@ struct HistoryAllowance {
 
     private func addUnprotectedRows(to plan: inout Plan) throws(StoreError) {
         guard plan.isOpen else { return }
-        // The sums of deleted folders are read from their rows.
+        // The sums of deleted folders are read from their rows, so flush the cache.
         self.tree.writeFolders()
         let cursor = self.scanByAge()
         while plan.isOpen, let indexed = try cursor.next() {
@@ -123,21 +123,21 @@ struct HistoryAllowance {
 
     private func scanByAge() -> any OrderedCursor {
         self.tree.entry.view.scan(
-            CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.remains(of: self.tree.name)))
+            CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.history(of: self.tree.name)))
     }
 
-    /// Decodes a key of the index, and charges the reads of the key and of its row.
+    /// Decodes a history index key, and charges the budget for reading the key and its row.
     private func row(
         indexedAs key: [UInt8], _ plan: inout Plan
     ) throws(StoreError) -> (SlotRowName, since: Timestamp) {
         plan.rowsLeft -= 2
         self.tree.evictionRowsLeft -= 2
-        do throws(FormatError) { return try CatalogKeys.remains(ofKey: key) } catch {
-            throw .corrupt("\(Hex.encode(key)) names no row: \(error)")
+        do throws(FormatError) { return try CatalogKeys.history(ofKey: key) } catch {
+            throw .corrupt("invalid history index key \(Hex.encode(key)): \(error)")
         }
     }
 
-    /// Returns `nil` for an item in the trash.
+    /// Returns the version in a row, or `nil` if the row is an item in the trash.
     private func version(at row: SlotRowName) throws(StoreError) -> FileVersion? {
         guard row.section == SlotSection(of: FileVersionRows.self) else { return nil }
         return try self.tree.entry.view.row(CatalogFamilies.rows, row.key, as: FileVersion.self)
@@ -145,7 +145,7 @@ struct HistoryAllowance {
 }
 
 extension StoredFile {
-    /// Whether this content has been current for less than a day at `time`.
+    /// Returns whether this content has been current for less than a day at `time`.
     func isShortLived(at time: Timestamp) -> Bool {
         time < self.head.modified + HistoryAllowance.shortLife
     }

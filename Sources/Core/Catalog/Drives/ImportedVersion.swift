@@ -2,27 +2,30 @@ internal import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Makes a `PutFile` store its content as an old version of a file that came from another drive.
+/// Directs a `PutFile` to store its content as an old version of a file that was moved from another
+/// drive.
 package struct ImportedVersion: Equatable, Sendable {
-    /// The position in the source's list of versions; 0 is the latest.
+    /// The position in the source's list of versions, where 0 is the newest.
     let rank: UInt16
     let original: FileVersion
 
+    /// Creates the import of one version.
+    ///
     /// - Parameters:
-    ///   - original: As a `FileVersionsQuery` with `includesReaders` returned it.
-    ///   - rank: Its position in that answer.
+    ///   - original: A version returned by a `FileVersionsQuery` with `includesReaders`.
+    ///   - rank: Its position in that result.
     package init(_ original: FileVersion, rank: UInt16) {
         self.rank = rank
         self.original = original
     }
 
-    /// The ID in the new drive. It is below all IDs that log entries make, so the version sorts as
-    /// older than the file's content. It depends only on the rank, so a resumed move adds no
+    /// The version's ID in the new drive. It is lower than any ID from a log entry, so it sorts
+    /// before the file's content. It depends only on the rank, so a resumed move adds no
     /// duplicates.
     private var id: VersionID { VersionID(rawValue: UInt64(UInt16.max - self.rank)) }
 
-    /// Why the file that was found can't take this version, or `nil` if it can. An imported version
-    /// evicts nothing.
+    /// Returns why the version can't be added to the file, or `nil` if it can. An import never
+    /// evicts anything.
     func refusal(
         ofSize size: UInt64, at found: FoundPath, in tree: DriveTree
     ) throws(StoreError) -> DriveRefusal? {
@@ -31,15 +34,17 @@ package struct ImportedVersion: Equatable, Sendable {
         guard try tree.entry.view.row(CatalogFamilies.rows, key, as: FileVersion.self) == nil else {
             return .nameTaken
         }
-        let needed = tree.drive.remainsBytes.adding(Int64(clamping: size))
+        let needed = tree.drive.historyBytes.adding(Int64(clamping: size))
         return needed > tree.drive.quotaBytes ?? .max ? .trashFull : nil
     }
 
-    /// Adds the version. The file's content doesn't change.
+    /// Adds the version, leaving the file's current content unchanged.
     func store(
         _ file: StoredFile, at found: FoundPath, in tree: DriveTree, by subject: Subject
     ) throws(StoreError) -> DriveOutcome {
-        guard let item = found.item else { brokenInvariant("refused before") }
+        guard let item = found.item else {
+            brokenInvariant("a missing target must be refused earlier")
+        }
         // The clock of the source's group may be ahead.
         let epoch = Timestamp(milliseconds: 0)
         let replaced = max(epoch, min(self.original.replaced, tree.entry.now))
@@ -51,7 +56,7 @@ package struct ImportedVersion: Equatable, Sendable {
             updatedBy: self.original.updatedBy, replaced: replaced,
             readers: readers.isEmpty ? [subject.user] : readers)
         try tree.allowance.add(version, of: item.number)
-        return try tree.changed(item, in: found.folders, for: subject, as: nil)
+        return try tree.report(item, in: found.folders, for: subject, as: nil)
     }
 }
 

@@ -1,28 +1,31 @@
 package import Primitives
 internal import Wire
 
-/// A file or folder of a drive, as its row has it.
+/// A file or folder in a drive.
 package struct Item: Equatable, Sendable {
     package let number: ItemNumber
-    /// The folder that it is in, or was deleted from.
+    /// The parent folder, or the folder that the item was deleted from.
     package internal(set) var folder: ItemNumber
     package internal(set) var name: ItemName
     package let created: Timestamp
-    /// The last change of the item itself, and who made it.
+    /// When the item itself last changed.
     package internal(set) var updated: Timestamp
     package internal(set) var updatedBy: UserName
-    /// The last change of the item itself. No two changes of a drive have the same number.
+    /// The change number of the last change to the item itself. Change numbers are unique within a
+    /// drive.
     package internal(set) var revision: VersionID
-    /// The last change of the item or of anything below it.
+    /// The change number of the last change to the item or any descendant.
     package private(set) var change: VersionID
-    /// The change by which the folder above lists the item: `change`, or for a folder an earlier one. A folder that many
-    /// writes change is seldom moved in that list.
+    /// The item's position in its parent's change index. It equals `change`, except that it may lag
+    /// for a folder, so that a busy folder is rarely reindexed.
     private(set) var listedChange: VersionID
     package internal(set) var content: Content
     package internal(set) var state = State.present
-    /// When the item was last moved to where more users may see it. They don't see what it was before.
+    /// When the item was last moved into a location that more users can see. Its earlier history is
+    /// hidden from them.
     var shared: DriveMoment?
-    /// What clients have said of a folder, in a form that they agree on. Those of a file are with its bytes.
+    /// A folder's client-defined properties, opaque to the catalog. A file's properties are stored
+    /// in its attributes.
     package internal(set) var properties: [UInt8] = []
 
     package enum Content: Equatable, Sendable {
@@ -32,13 +35,13 @@ package struct Item: Equatable, Sendable {
 
     package enum State: Equatable, Sendable {
         case present
-        /// In the trash of its folder. It can be restored until its time is over.
+        /// In the trash. The item can be restored until it expires.
         case deleted(at: Timestamp, by: UserName)
-        /// Deleted for good, and its rows go piece by piece.
+        /// Permanently deleted. The item's rows are removed incrementally.
         case purged(at: Timestamp)
     }
 
-    /// An item that was just made.
+    /// Creates a new item.
     init(
         _ number: ItemNumber, in folder: ItemNumber, _ name: ItemName, at time: Timestamp,
         by user: UserName, _ change: VersionID, _ content: Content
@@ -55,22 +58,22 @@ package struct Item: Equatable, Sendable {
         self.content = content
     }
 
-    /// Notes a change of the item itself.
-    mutating func note(_ change: VersionID) {
+    /// Records a change to the item itself.
+    mutating func recordChange(_ change: VersionID) {
         self.revision = change
         self.change = change
         self.listedChange = change
     }
 
-    /// Notes a change of something below the folder.
-    mutating func note(below change: VersionID) {
+    /// Records a change to a descendant.
+    mutating func recordChange(below change: VersionID) {
         self.change = change
         if change.entry > self.listedChange.entry + CatalogLimits.changeDelay {
             self.listedChange = change
         }
     }
 
-    /// The bytes of the file, or of all files below the folder.
+    /// The size of the file, or the total size of all files below the folder.
     package var bytes: UInt64 {
         switch self.content {
         case .folder(let sums): sums.bytes
@@ -89,29 +92,32 @@ package struct Item: Equatable, Sendable {
     package var isFolder: Bool { self.sums != nil }
     package var isPresent: Bool { self.state == .present }
 
-    /// How many levels of folders it needs: 0 for a file, 1 for a folder without folders.
+    /// The number of folder levels that the item occupies: 0 for a file, 1 for a folder without
+    /// subfolders.
     var height: Int { self.sums.map { $0.height + 1 } ?? 0 }
 }
 
-/// What is below a folder, without what was deleted.
+/// The totals of a folder's descendants, excluding deleted ones.
 package struct FolderSums: Equatable, Sendable {
     package internal(set) var bytes: UInt64 = 0
     package internal(set) var files: UInt64 = 0
     package internal(set) var folders: UInt64 = 0
-    /// How many folders directly in this one have which height, from 1 on. So the folder knows its own height
-    /// when one of them leaves.
+    /// A histogram of the heights of direct subfolders, starting at height 1. It gives the folder's
+    /// new height when a subfolder is removed.
     var heights: [UInt32] = []
-    /// The folder was made for the path of a file and goes with the last one. Clients of S3 know no folders.
-    let isForPath: Bool
+    /// Whether the folder was created only because an S3 key contained its name. S3 has no folders,
+    /// so it is deleted along with its last file.
+    let isImplicit: Bool
 
-    /// Levels of folders below this one.
+    /// The number of folder levels below this one.
     var height: Int { self.heights.count }
     package var isEmpty: Bool { self.files == 0 && self.folders == 0 }
 
-    package init(isForPath: Bool = false) { self.isForPath = isForPath }
+    package init(isImplicit: Bool = false) { self.isImplicit = isImplicit }
 
-    /// A wrong sum must not stop all voters of a group at the same entry, so nothing here can overflow.
-    mutating func add(_ difference: FolderDifference) {
+    /// Applies a delta without trapping on overflow: a wrong sum must not crash all voters of a
+    /// group at the same entry.
+    mutating func add(_ difference: FolderDelta) {
         self.bytes = self.bytes.adding(difference.bytes)
         self.files = self.files.adding(difference.files)
         self.folders = self.folders.adding(difference.folders)
@@ -129,16 +135,16 @@ package struct FolderSums: Equatable, Sendable {
     }
 }
 
-/// What a change below a folder adds to its sums.
-struct FolderDifference {
+/// The effect of a change on the sums of its ancestors.
+struct FolderDelta {
     var bytes: Int64 = 0
     var files: Int64 = 0
     var folders: Int64 = 0
-    /// Of the direct subfolder that changed; 0: there was none.
+    /// The previous height of the direct subfolder that changed, or 0 if there was none.
     var heightBefore = 0
     var height = 0
 
-    /// An item comes, or goes.
+    /// Creates the delta for adding or removing an item.
     init(of item: Item, isAdded: Bool) {
         let sign: Int64 = isAdded ? 1 : -1
         self.bytes = sign * Int64(clamping: item.bytes)
@@ -147,17 +153,17 @@ struct FolderDifference {
         if isAdded { self.height = item.height } else { self.heightBefore = item.height }
     }
 
-    /// A file gets other bytes.
+    /// Creates the delta for a change in a file's size.
     init(from before: UInt64, to bytes: UInt64) {
         self.bytes = Int64(clamping: bytes) - Int64(clamping: before)
     }
 
-    /// Only the change is to be marked.
+    /// Creates an empty delta, which only advances the change numbers.
     init() {}
 }
 
 extension UInt64 {
-    /// The sum, or the nearest number that there is.
+    /// Returns the sum, clamped to the range of `UInt64`.
     func adding(_ difference: Int64) -> UInt64 {
         let (sum, isOver) =
             difference < 0
@@ -167,7 +173,7 @@ extension UInt64 {
     }
 }
 
-/// The bytes of a file, and what its client said of it.
+/// A file's content and its client-supplied metadata.
 package struct StoredFile: Equatable, Sendable {
     package let head: ObjectHead
     package let details: FileDetails
@@ -178,23 +184,23 @@ package struct StoredFile: Equatable, Sendable {
     }
 }
 
-/// What a client says of a file. Nothing is decided by it.
+/// Client-supplied metadata of a file. The catalog stores it without interpreting it.
 package struct FileDetails: Equatable, Sendable {
-    /// When the file was last modified on its device, in nanoseconds since 1970.
+    /// The file's modification time on the client, in nanoseconds since 1970.
     package var modifiedNanoseconds: Int64?
     package var isExecutable = false
-    /// The bytes of the file are the target of the link.
+    /// Whether the file is a symbolic link. Its content is then the link's target.
     package var isSymbolicLink = false
-    /// The SHA-256 of the SHA-256s of each 4 MiB of the file, where it was written in such blocks (Dropbox,
-    /// "Content hash").
+    /// The SHA-256 of the SHA-256s of each 4 MiB block, if the file was written in such blocks
+    /// (Dropbox, "Content hash").
     package var contentHash: [UInt8]?
 
     package init() {}
 }
 
 extension Item: WireMessage {
-    /// Version 1 ends before the listed change and the properties: the listed change is the last one, and there are no
-    /// properties.
+    /// Version 2 appends `listedChange` and `properties`. In version 1 they default to `change` and
+    /// empty.
     private static let formatVersion: UInt8 = 2
 
     package func encode(into writer: inout ByteWriter) {
@@ -257,7 +263,7 @@ extension Item: WireMessage {
             self.state = .deleted(
                 at: try reader.readTimestamp(), by: try UserName(from: &reader))
         case 2: self.state = .purged(at: try reader.readTimestamp())
-        default: throw .invalid(field: "state of an item", offset: at)
+        default: throw .invalid(field: "item state", offset: at)
         }
         self.shared = try reader.readOptionalMessage()
         guard version == Self.formatVersion else { return }
@@ -273,7 +279,7 @@ extension FolderSums: WireMessage {
         writer.write(self.files)
         writer.write(self.folders)
         writer.writeArray(self.heights) { $0.write($1) }
-        writer.write(self.isForPath)
+        writer.write(self.isImplicit)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -283,7 +289,7 @@ extension FolderSums: WireMessage {
         self.heights = try reader.readArray(
             field: "heights", limit: CatalogLimits.itemDepth
         ) { (reader) throws(FormatError) in try reader.read() }
-        self.isForPath = try reader.readBool()
+        self.isImplicit = try reader.readBool()
     }
 }
 

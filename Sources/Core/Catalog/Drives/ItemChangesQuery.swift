@@ -2,14 +2,15 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks what changed below a folder since a change number.
+/// Returns one page of the change feed: the changes below a folder since a change number.
 ///
-/// The answer enters only folders in which something changed, and finds their changed children by the order
-/// of changes, however many others there are. A folder that came from elsewhere is reported without its
-/// contents: a reader that doesn't have it lists it whole.
+/// The query descends only into folders that contain a change, and finds their changed children
+/// through the change index, so unchanged children cost nothing. A folder that was moved in is
+/// reported without its contents; a client that doesn't have it lists it recursively.
 ///
-/// Every entry states what is true when its page is read. A pass ends only when it has caught up
-/// with the changes made between its pages, so the reader then has the tree of the last page.
+/// Each entry reflects the state at the time its page is read. A pass ends only once it has caught
+/// up with the changes made between its pages, so the client ends up with the tree as of the last
+/// page.
 package struct ItemChangesQuery: Query {
     package static let rules = QueryRules(tag: 68, answerTag: 68, mayAnswerFromMemory: false)
 
@@ -17,30 +18,31 @@ package struct ItemChangesQuery: Query {
     package let subject: Subject
     package let folder: ItemPath
     package let since: VersionID
-    /// `ItemChanges.life`, as the reader knows it; nil: not yet.
-    package let life: Timestamp?
-    /// Where the page before ended; empty: the first page.
-    package let start: [ChangePlace]
+    /// `ItemChanges.driveCreated` from an earlier result, or `nil` if the client has none.
+    package let driveCreated: Timestamp?
+    /// The previous page's `next`, or empty for the first page.
+    package let start: [ChangePosition]
     /// At most `CatalogLimits.listPage`.
     package let limit: Int
 
     package init(
-        below folder: ItemPath, since: VersionID, life: Timestamp? = nil, in drive: BucketName,
-        for subject: some SubjectConvertible, start: [ChangePlace] = [],
+        below folder: ItemPath, since: VersionID, driveCreated: Timestamp? = nil,
+        in drive: BucketName,
+        for subject: some SubjectConvertible, start: [ChangePosition] = [],
         limit: Int = CatalogLimits.listPage
     ) {
         self.drive = drive
         self.subject = subject.subject
         self.folder = folder
         self.since = since
-        self.life = life
+        self.driveCreated = driveCreated
         self.start = start
         self.limit = limit
     }
 
     package var slot: Slot? { self.drive.slot }
 
-    /// Index rows that one page examines. A page that reaches this limit is short.
+    /// The maximum number of index rows examined per page. A page that reaches it is short.
     private static let maxStepsPerPage = 10_000
 
     package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<ItemChanges> {
@@ -53,49 +55,50 @@ package struct ItemChangesQuery: Query {
             let access = try drive.access(of: self.subject, to: found.items, ownedBy: owner),
             found.isVisible(with: access)
         else { return .absent }
-        // What happened before the user got access is hidden.
-        let first = max(row.forgotten, access.since?.change ?? row.forgotten)
-        let life = (found.folders.first ?? folder).created
+        // Changes from before the user got access are hidden.
+        let first = max(row.changeHorizon, access.since?.change ?? row.changeHorizon)
+        let driveCreated = (found.folders.first ?? folder).created
         var changes = ItemChanges(
-            folder: LocatedItem(folder, in: found.folders, for: access), life: life,
-            isComplete: self.since >= first && self.life ?? life == life)
+            folder: LocatedItem(folder, in: found.folders, for: access), driveCreated: driveCreated,
+            isComplete: self.since >= first && self.driveCreated ?? driveCreated == driveCreated)
         guard changes.isComplete else { return .found(changes) }
-        let steps = try drive.countOfSteps(self.start.lazy.map(\.folder), from: folder.number)
+        let steps = try drive.validDepth(self.start.lazy.map(\.folder), from: folder.number)
         var walk = ChangeWalk(
             view: drive, top: folder, since: self.since,
-            places: steps == 0
-                ? [ChangePlace(entering: folder, since: self.since)]
+            positions: steps == 0
+                ? [ChangePosition(entering: folder, since: self.since)]
                 : self.start[..<steps].map { $0.notBefore(self.since) })
         var reported: Set<ItemNumber> = []
         for _ in 0..<Self.maxStepsPerPage {
-            guard changes.entries.count < self.limit, !walk.places.isEmpty else { break }
+            guard changes.entries.count < self.limit, !walk.positions.isEmpty else { break }
             if let entry = try walk.step(), reported.insert(entry.number).inserted {
                 changes.entries.append(entry)
             }
         }
-        changes.next = walk.places
+        changes.next = walk.positions
         return .found(changes)
     }
 }
 
 package struct ItemChanges: Equatable, Sendable {
-    /// The folder as it is now. Its change number is the one to ask from next time, if this is the last page.
+    /// The folder's current state. After the last page, its change number is the next `since`.
     package let folder: LocatedItem
-    /// When the drive was created. A drive that was restored from a backup has the same name and another life, in which
-    /// older change numbers mean nothing.
-    package let life: Timestamp
-    /// False: what happened since is partly forgotten, so the reader must list everything again.
+    /// When the drive was created. A drive restored from a backup has the same name but a new
+    /// creation time, and older change numbers are meaningless in it.
+    package let driveCreated: Timestamp
+    /// Whether all changes after `since` are available. If not, the client must list the whole tree
+    /// again.
     package let isComplete: Bool
     package fileprivate(set) var entries: [Entry] = []
-    /// Where the next page begins; empty: there is none.
-    package fileprivate(set) var next: [ChangePlace] = []
+    /// The start of the next page, or empty if this is the last one.
+    package fileprivate(set) var next: [ChangePosition] = []
 
     package enum Entry: Equatable, Sendable {
-        /// The item is below the folder, at this location.
+        /// The item was created, changed or moved, and is now below the folder.
         case item(Item)
-        /// The item is nowhere below the folder any more. It was in `from` at some time.
+        /// The item, which was once in `from`, is no longer anywhere below the folder.
         ///
-        /// There is no name: the item may have left before the reader was allowed to see `from`.
+        /// The name is omitted, since the item may have left before the user got access to `from`.
         case left(ItemNumber, from: ItemNumber)
 
         fileprivate var number: ItemNumber {
@@ -107,12 +110,12 @@ package struct ItemChanges: Equatable, Sendable {
     }
 }
 
-/// How far a reader has come in one folder: first in what left it, then in what changed in it.
-package struct ChangePlace: Equatable, Sendable {
+/// The change feed's position in one folder. Tombstones are read first, then changed children.
+package struct ChangePosition: Equatable, Sendable {
     package let folder: ItemNumber
-    /// Changes in the folder up to this one are not reported.
+    /// Changes in the folder up to and including this one are not reported.
     fileprivate var since: VersionID
-    /// The folder's last change when the walk entered it.
+    /// The folder's change number when the walk entered it.
     fileprivate let entered: VersionID
     fileprivate var isPastTombstones = false
     fileprivate var change: VersionID
@@ -126,62 +129,63 @@ package struct ChangePlace: Equatable, Sendable {
     }
 
     fileprivate func notBefore(_ change: VersionID) -> Self {
-        var place = self
-        place.since = max(self.since, change)
-        place.change = max(self.change, self.isPastTombstones ? change.listed : change)
-        return place
+        var position = self
+        position.since = max(self.since, change)
+        position.change = max(self.change, self.isPastTombstones ? change.listed : change)
+        return position
     }
 }
 
 extension VersionID {
-    /// Smaller than every change by which folders list items that changed after this one.
+    /// A lower bound on the `listedChange` of every item that changed after this version.
     fileprivate var listed: VersionID { self.before(entries: CatalogLimits.changeDelay) }
 }
 
 private struct ChangeWalk {
     let view: DriveView
-    /// The folder that was asked for.
+    /// The requested folder.
     let top: Item
-    /// The change up to which the reader knew the tree when the pass began.
+    /// The client's change number at the start of the pass.
     let since: VersionID
-    /// From `top` down to the folder that is read now. Empty at the end of the pass.
-    var places: [ChangePlace]
+    /// The positions from `top` down to the current folder. Empty at the end of the pass.
+    var positions: [ChangePosition]
 
     /// Examines one index row, and returns its entry if it has one.
     mutating func step() throws(StoreError) -> ItemChanges.Entry? {
-        guard let place = self.places.last else { return nil }
-        if !place.isPastTombstones {
-            if let tombstone = try self.tombstone(after: place) {
+        guard let position = self.positions.last else { return nil }
+        if !position.isPastTombstones {
+            if let tombstone = try self.tombstone(after: position) {
                 self.advance(to: tombstone.change, tombstone.number)
                 return try self.itemBelowTop(tombstone.number).map { .item($0) }
-                    ?? .left(tombstone.number, from: place.folder)
+                    ?? .left(tombstone.number, from: position.folder)
             }
-            self.places[self.places.count - 1].isPastTombstones = true
-            self.advance(to: place.since.listed, ItemNumber(rawValue: .max))
+            self.positions[self.positions.count - 1].isPastTombstones = true
+            self.advance(to: position.since.listed, ItemNumber(rawValue: .max))
             return nil
         }
-        guard let (item, listed) = try self.item(after: place) else {
-            self.places.removeLast()
-            if self.places.isEmpty, place.entered != self.top.change {
-                // Something changed between two pages, perhaps where the walk had already been.
-                // Places come from the client, and must not reach back beyond the checked `since`.
-                let since = max(place.entered, self.since)
-                self.places = [ChangePlace(entering: self.top, since: since)]
+        guard let (item, listed) = try self.item(after: position) else {
+            self.positions.removeLast()
+            if self.positions.isEmpty, position.entered != self.top.change {
+                // Something changed between two pages, possibly in a part that was already visited.
+                // Positions come from the client, and must not go back beyond the validated
+                // `since`.
+                let since = max(position.entered, self.since)
+                self.positions = [ChangePosition(entering: self.top, since: since)]
             }
             return nil
         }
         self.advance(to: listed, item.number)
-        guard item.change > place.since else { return nil }
-        let isChanged = item.revision > place.since
-        if item.isFolder, self.places.count < CatalogLimits.itemDepth {
-            // A folder that moved between two pages may have escaped the walk so far.
-            self.places.append(
-                ChangePlace(entering: item, since: isChanged ? self.since : place.since))
+        guard item.change > position.since else { return nil }
+        let isChanged = item.revision > position.since
+        if item.isFolder, self.positions.count < CatalogLimits.itemDepth {
+            // A folder that moved between two pages may have been missed so far.
+            self.positions.append(
+                ChangePosition(entering: item, since: isChanged ? self.since : position.since))
         }
         return isChanged ? .item(item) : nil
     }
 
-    /// The item, or `nil` if it was deleted or is not below `top`.
+    /// Returns the item, or `nil` if it is deleted or not below `top`.
     private func itemBelowTop(_ number: ItemNumber) throws(StoreError) -> Item? {
         guard let item = try self.view.item(number), item.isPresent,
             let folders = try self.view.folders(above: item),
@@ -191,32 +195,34 @@ private struct ChangeWalk {
     }
 
     private mutating func advance(to change: VersionID, _ item: ItemNumber) {
-        self.places[self.places.count - 1].change = change
-        self.places[self.places.count - 1].item = item
+        self.positions[self.positions.count - 1].change = change
+        self.positions[self.positions.count - 1].item = item
     }
 
-    private func tombstone(after place: ChangePlace) throws(StoreError) -> Tombstone? {
-        let prefix = CatalogKeys.tombstones(from: place.folder, self.view.name)
+    private func tombstone(after position: ChangePosition) throws(StoreError) -> ItemTombstone? {
+        let prefix = CatalogKeys.itemTombstones(from: position.folder, self.view.name)
         let cursor = self.view.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
         cursor.seek(
-            CatalogKeys.tombstone(place.change, place.item, from: place.folder, self.view.name)
+            CatalogKeys.itemTombstone(
+                position.change, position.item, from: position.folder, self.view.name)
                 + [0])
         guard let row = try cursor.next() else { return nil }
         return try CatalogView.decode(row.value, of: CatalogFamilies.rows, row.key)
     }
 
-    /// The next item in the order of changes, and its place there.
+    /// Returns the next item in the folder's change index, and its position there.
     private func item(
-        after place: ChangePlace
+        after position: ChangePosition
     ) throws(StoreError) -> (Item, listed: VersionID)? {
-        let prefix = CatalogKeys.itemChanges(of: place.folder, self.view.name)
+        let prefix = CatalogKeys.itemChanges(of: position.folder, self.view.name)
         let cursor = self.view.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
         cursor.seek(
-            CatalogKeys.itemChange(place.change, place.item, in: place.folder, self.view.name)
+            CatalogKeys.itemChange(
+                position.change, position.item, in: position.folder, self.view.name)
                 + [0])
         guard let row = try cursor.next() else { return nil }
         guard let item = try self.view.item(ItemNumber(atEndOf: row.key)) else {
-            throw .corrupt("rows \(Hex.encode(row.key)) names no item")
+            throw .corrupt("change index key \(Hex.encode(row.key)) refers to a missing item")
         }
         return (item, item.listedChange)
     }
@@ -228,7 +234,7 @@ extension ItemChangesQuery: WireMessage {
         writer.write(self.subject)
         writer.write(self.folder)
         writer.write(self.since.rawValue)
-        writer.writeOptional(self.life) { $0.write($1) }
+        writer.writeOptional(self.driveCreated) { $0.write($1) }
         writer.writeMessages(self.start)
         writer.write(UInt32(self.limit))
     }
@@ -238,17 +244,17 @@ extension ItemChangesQuery: WireMessage {
         let subject = try Subject(from: &reader)
         let folder = try ItemPath(from: &reader)
         let since = VersionID(rawValue: try reader.read())
-        let life = try reader.readOptional { (reader) throws(FormatError) in
+        let driveCreated = try reader.readOptional { (reader) throws(FormatError) in
             try reader.readTimestamp()
         }
         self.init(
-            below: folder, since: since, life: life, in: drive, for: subject,
-            start: try reader.readMessages(field: "places", limit: CatalogLimits.itemDepth),
+            below: folder, since: since, driveCreated: driveCreated, in: drive, for: subject,
+            start: try reader.readMessages(field: "positions", limit: CatalogLimits.itemDepth),
             limit: try reader.readPageLimit(CatalogLimits.listPage))
     }
 }
 
-extension ChangePlace: WireMessage {
+extension ChangePosition: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.folder.rawValue)
         writer.write(self.since.rawValue)
@@ -271,7 +277,7 @@ extension ChangePlace: WireMessage {
 extension ItemChanges: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.folder)
-        writer.write(self.life)
+        writer.write(self.driveCreated)
         writer.write(self.isComplete)
         writer.writeMessages(self.entries)
         writer.writeMessages(self.next)
@@ -279,10 +285,10 @@ extension ItemChanges: WireMessage {
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
-            folder: try LocatedItem(from: &reader), life: try reader.readTimestamp(),
+            folder: try LocatedItem(from: &reader), driveCreated: try reader.readTimestamp(),
             isComplete: try reader.readBool())
         self.entries = try reader.readMessages(field: "changes", limit: CatalogLimits.listPage)
-        self.next = try reader.readMessages(field: "places", limit: CatalogLimits.itemDepth)
+        self.next = try reader.readMessages(field: "positions", limit: CatalogLimits.itemDepth)
     }
 }
 

@@ -1,22 +1,22 @@
 package import Primitives
 internal import Wire
 
-/// The number of a file or folder in its drive. It never changes and is never used again.
+/// The ID of a file or folder within its drive. It never changes and is never reused.
 package struct ItemNumber: RawRepresentable, Hashable, Comparable, Sendable,
     CustomStringConvertible
 {
     package let rawValue: UInt64
     package init(rawValue: UInt64) { self.rawValue = rawValue }
 
-    /// The drive's own folder, which everything else is in.
+    /// The drive's root folder.
     package static let root = ItemNumber(rawValue: 1)
-    /// The folder of the root.
+    /// The parent of the root, which is not an item.
     package static let none = ItemNumber(rawValue: 0)
 
-    /// In base 36, as ids of files have it.
+    /// The number in base 36, as it appears in file IDs.
     package var text: String { String(self.rawValue, radix: 36) }
 
-    /// Nil for what `text` never writes.
+    /// Parses the canonical form that `text` produces. Returns `nil` for anything else, and for 0.
     package init?(text: some StringProtocol) {
         guard let number = UInt64(text, radix: 36), number > 0,
             String(number, radix: 36) == text
@@ -28,20 +28,21 @@ package struct ItemNumber: RawRepresentable, Hashable, Comparable, Sendable,
     package var description: String { self.text }
 }
 
-/// The name of a file or folder: 1 to 255 bytes of UTF-8 without slashes and control characters, and
+/// The name of a file or folder: 1 to 255 bytes of UTF-8 without slashes or control characters, and
 /// neither `.` nor `..`.
 package struct ItemName: Hashable, Sendable, CustomStringConvertible {
-    /// As it was given.
+    /// The name in its original spelling.
     package let utf8: [UInt8]
-    /// The name after NFC and simple case folding. No folder has two names with the same key.
+    /// The name after NFC normalization and simple case folding. Keys are unique within a folder.
     ///
-    /// The edge makes it, and rows and commands keep it: the next release may know another Unicode.
+    /// The edge computes the key, and rows and commands store it, since another release may use a
+    /// different version of Unicode.
     package let key: [UInt8]
 
-    /// Nil unless the rules hold.
+    /// Returns `nil` if the name is invalid.
     package init?(_ text: String) { self.init(utf8: Array(text.utf8), key: FoldedName.of(text)) }
 
-    /// - Parameter key: as `FoldedName` makes it.
+    /// Creates a name with a key from `FoldedName`. Returns `nil` if either is invalid.
     init?(utf8: [UInt8], key: [UInt8]) {
         guard CatalogLimits.itemNameBytes.contains(utf8.count),
             CatalogLimits.itemKeyBytes.contains(key.count), ObjectKey.isWellFormed(utf8),
@@ -57,7 +58,7 @@ package struct ItemName: Hashable, Sendable, CustomStringConvertible {
         self.key = []
     }
 
-    /// The root has no name.
+    /// The empty name of the root.
     static let root = ItemName()
 
     package var description: String { String(decoding: self.utf8, as: UTF8.self) }
@@ -66,7 +67,7 @@ package struct ItemName: Hashable, Sendable, CustomStringConvertible {
 extension ItemName: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.writeBytes(self.utf8)
-        // Most names are their own keys.
+        // The key is omitted if it equals the name, as it usually does.
         writer.writeOptional(self.key == self.utf8 ? nil : self.key) { $0.writeBytes($1) }
     }
 
@@ -78,7 +79,7 @@ extension ItemName: WireMessage {
         let key = try reader.readOptional { (reader) throws(FormatError) in
             Array(
                 try reader.readBytes(
-                    field: "key of a name", limit: CatalogLimits.itemKeyBytes.upperBound))
+                    field: "name key", limit: CatalogLimits.itemKeyBytes.upperBound))
         }
         guard key != utf8, let name = Self(utf8: utf8, key: key ?? utf8) else {
             throw .invalid(field: "name", offset: at)
@@ -87,10 +88,10 @@ extension ItemName: WireMessage {
     }
 }
 
-/// Names a file or folder, which need not be there: names of folders, and then its own, from a folder on.
+/// A path relative to an item. It need not exist.
 package struct ItemPath: Hashable, Sendable {
     package let start: ItemNumber
-    /// None: the item of the number itself.
+    /// The path's components. If there are none, the path refers to `start` itself.
     package let names: [ItemName]
 
     package init(from start: ItemNumber = .root, _ names: [ItemName] = []) {
@@ -100,8 +101,8 @@ package struct ItemPath: Hashable, Sendable {
 }
 
 extension ItemPath {
-    /// What a client of S3 names by a key. Nil where a part of it is no name. A slash at the end says nothing
-    /// more.
+    /// Converts an S3 key to a path from the root, ignoring a trailing slash. Returns `nil` if a
+    /// component is invalid or the path is too deep.
     package init?(key: ObjectKey) {
         let text = String(decoding: key.utf8, as: UTF8.self)
         var names: [ItemName] = []

@@ -2,15 +2,15 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for a file or folder by its path or number, as one user may see it. One answer has everything
-/// that a request needs: where it is, what the user may do with it, and the manifest of its bytes.
+/// Looks up a file or folder by path or number. The result has everything that a request needs: the
+/// item's path as the subject may see it, their role, and optionally the manifest.
 package struct ItemQuery: Query {
     package static let rules = QueryRules(tag: 64, answerTag: 64, mayAnswerFromMemory: true)
 
     package let drive: BucketName
     package let subject: Subject
     package let path: ItemPath
-    /// A version of the file; nil: the latest.
+    /// The version of the file, or `nil` for the current one.
     package let version: VersionID?
     package let withManifest: Bool
 
@@ -50,7 +50,7 @@ package struct ItemQuery: Query {
 
 package struct FoundItem: Equatable, Sendable {
     package let place: LocatedItem
-    /// The bytes of the file, where they were asked for.
+    /// The file's content, if `withManifest` was set.
     package let object: FoundObject?
 
     package var item: Item { self.place.item }

@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for the jobs of a user, those of the last day included.
+/// Returns a user's jobs, including those that finished within the last day.
 package struct JobsQuery: Query {
     package static let rules = QueryRules(tag: 55, answerTag: 55, mayAnswerFromMemory: false)
 

@@ -2,8 +2,8 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Gives a file or folder another name or another folder, or brings it back from the trash. A folder moves
-/// with everything below it, and costs as much as a file.
+/// Renames or moves a file or folder, or restores it from the trash. Moving a folder costs the same
+/// as moving a file, regardless of its contents.
 package struct MoveItem: DriveCommand {
     package static let rules = CommandRules(
         tag: 66, scope: .dataGroups, proposer: .anyNode, grows: true)
@@ -11,24 +11,26 @@ package struct MoveItem: DriveCommand {
     package let drive: BucketName
     package let subject: Subject
     package let source: ItemPath
-    /// Begins at `ItemNumber.none` for another name in the folder that the item is in at that moment.
+    /// The destination. A path that starts at `ItemNumber.none` is relative to the item's current
+    /// folder.
     package let target: ItemPath
-    package let makesFolders: Bool
-    /// Whether a file at the target gets the source's content as a new version: see `AtomicSave`.
+    package let createsParents: Bool
+    /// Whether an existing file at the target gets the source's content as a new version. See
+    /// `AtomicSave`.
     package let replaces: Bool
-    /// Of the source.
+    /// A condition on the source.
     package let precondition: ItemPrecondition
 
     package init(
         _ source: ItemPath, to target: ItemPath, in drive: BucketName,
         by subject: some SubjectConvertible,
-        makesFolders: Bool = false, replaces: Bool = false, precondition: ItemPrecondition = .none
+        createsParents: Bool = false, replaces: Bool = false, precondition: ItemPrecondition = .none
     ) {
         self.drive = drive
         self.subject = subject.subject
         self.source = source
         self.target = target
-        self.makesFolders = makesFolders
+        self.createsParents = createsParents
         self.replaces = replaces
         self.precondition = precondition
     }
@@ -70,15 +72,16 @@ package struct MoveItem: DriveCommand {
         if let present = target.item {
             guard target.isPresent else { return .noSuchItem }
             let isSame = present.number == item.number
-            // The same name in other letters is the only thing that such a move can change.
+            // Moving an item onto itself can only change the spelling of its name, such as its
+            // case.
             let mayReplace =
                 self.replaces && source.isPresent && !present.isFolder && !item.isFolder
             if !isSame, !mayReplace { return .nameTaken }
             if isSame, name == item.name { return nil }
-        } else if let refusal = target.refusalToCreate(makesFolders: self.makesFolders) {
+        } else if let refusal = target.refusalToCreate(createsParents: self.createsParents) {
             return refusal
         }
-        // What comes back from the trash counts again.
+        // A restored item counts against the quota again.
         if !source.isPresent, let root = target.folders.first,
             item.bytes > tree.drive.freeBytes(beside: root) ?? .max
         {
@@ -90,12 +93,16 @@ package struct MoveItem: DriveCommand {
     private func move(
         _ item: Item, from source: FoundPath, to target: FoundPath, _ tree: DriveTree
     ) throws(StoreError) -> DriveOutcome {
-        guard let name = self.target.names.last else { brokenInvariant("refused before") }
-        tree.takeOut(item, of: source.folders)
-        // Each change writes the folders above it, so they are read again.
+        guard let name = self.target.names.last else {
+            brokenInvariant("a missing target must be refused earlier")
+        }
+        tree.detach(item, of: source.folders)
+        // Detaching may have updated the target's ancestors, so read them again.
         let above = try tree.view.find(
             ItemPath(from: target.folders[target.folders.count - 1].number))
-        guard let folder = above.item else { brokenInvariant("the folder was found before") }
+        guard let folder = above.item else {
+            brokenInvariant("the target folder disappeared during a move")
+        }
         let folders = try tree.createFolders(
             target.missing.dropLast(), in: above.folders + [folder], by: self.subject.user)
         var moved = item
@@ -105,15 +112,15 @@ package struct MoveItem: DriveCommand {
         if try tree.isShared(target.folders, beyond: source.folders) {
             moved.shared = DriveMoment(time: tree.entry.now, change: tree.entry.version)
         } else {
-            // What the folders that it leaves have hidden of its past stays hidden.
+            // History that the former ancestors hid must stay hidden.
             let left = source.items.filter { old in !folders.contains { $0.number == old.number } }
             moved.shared = left.compactMap(\.shared).max { $0.change < $1.change }
         }
-        moved.change(by: self.subject.user, tree.entry)
+        moved.markUpdated(by: self.subject.user, tree.entry)
         try tree.write(moved, from: item)
         tree.atomicSave.noteRename(of: item, to: moved)
-        let marked = tree.mark(folders, FolderDifference(of: moved, isAdded: true))
-        return try tree.changed(moved, in: marked, for: self.subject, as: .moved)
+        let marked = tree.propagate(folders, FolderDelta(of: moved, isAdded: true))
+        return try tree.report(moved, in: marked, for: self.subject, as: .moved)
     }
 }
 
@@ -123,7 +130,7 @@ extension MoveItem: WireMessage {
         writer.write(self.subject)
         writer.write(self.source)
         writer.write(self.target)
-        writer.write(self.makesFolders)
+        writer.write(self.createsParents)
         writer.write(self.replaces)
         writer.write(self.precondition)
     }
@@ -134,7 +141,7 @@ extension MoveItem: WireMessage {
         let source = try ItemPath(from: &reader)
         let target = try ItemPath(from: &reader)
         self.init(
-            source, to: target, in: drive, by: subject, makesFolders: try reader.readBool(),
+            source, to: target, in: drive, by: subject, createsParents: try reader.readBool(),
             replaces: try reader.readBool(), precondition: try ItemPrecondition(from: &reader))
     }
 }

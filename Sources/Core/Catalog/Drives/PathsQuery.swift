@@ -2,8 +2,8 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for one page of the files of a drive, as clients of S3 list objects: by the byte order of their paths.
-/// An empty folder is a key that ends in a slash.
+/// Lists a drive like an S3 bucket: returns one page of files in the byte order of their paths. An
+/// empty folder appears as a key that ends in a slash.
 package struct PathsQuery: Query {
     package static let rules = QueryRules(tag: 70, answerTag: 70, mayAnswerFromMemory: false)
 
@@ -43,19 +43,19 @@ extension PathsQuery: WireMessage {
     }
 }
 
-/// Walks over a drive in the byte order of paths, while each folder keeps its children in another one.
+/// Walks a drive in the byte order of paths, although folders store their children by folded name.
 private struct PathListing {
     private let drive: DriveView
     private let list: ListObjects
     private let limit: Int
     private(set) var page = ObjectPage()
     private var end: ListStart
-    /// The last common prefix that was met. No other path that begins with it adds to the page.
+    /// The most recent common prefix. Further paths with this prefix add nothing to the page.
     private var lastCommonPrefix: [UInt8]?
 
     private static let slash = UInt8(ascii: "/")
-    /// The MD5 of nothing, as S3 has it for an empty object.
-    private static let emptyTag = ObjectETag("d41d8cd98f00b204e9800998ecf8427e")
+    /// The ETag of an empty S3 object: the MD5 of zero bytes.
+    private static let emptyETag = ObjectETag("d41d8cd98f00b204e9800998ecf8427e")
 
     init(_ drive: DriveView, _ list: ListObjects) {
         self.drive = drive
@@ -65,12 +65,12 @@ private struct PathListing {
     }
 
     private struct Child {
-        /// With a slash behind the name of a folder, which orders it as everything below it.
+        /// The full path. A folder's ends in a slash, so that it sorts with its descendants.
         let path: [UInt8]
         let item: Item
     }
 
-    /// Adds what is in a folder. False when the page is full.
+    /// Adds a folder's contents to the page. Returns `false` if the page is full.
     mutating func visit(_ folder: Item, path: [UInt8]) throws(StoreError) -> Bool {
         var last: [UInt8]?
         var batchCount = self.limit + 1
@@ -81,19 +81,19 @@ private struct PathListing {
                 last = child.path
             }
             guard children.count == batchCount else { return true }
-            // Each batch reads the whole folder, and its children may add nothing to the page.
+            // Grow the batch: each one scans the whole folder, and may add nothing to the page.
             batchCount = min(8 * batchCount, CatalogLimits.itemPage)
         }
     }
 
     private mutating func add(_ child: Child) throws(StoreError) -> Bool {
         let common = CatalogView.commonPrefix(
-            of: child.path[...], behind: self.list.prefix.count, self.list.delimiter)
+            of: child.path[...], after: self.list.prefix.count, self.list.delimiter)
         if let common {
             guard self.lastCommonPrefix != common else { return true }
             self.lastCommonPrefix = common
             guard try self.hasPathsAfterStart(below: common) else { return true }
-            guard self.hasRoom() else { return false }
+            guard self.hasCapacity() else { return false }
             self.page.commonPrefixes.append(common)
             self.end = .afterPrefix(common)
             return true
@@ -101,23 +101,24 @@ private struct PathListing {
         if let sums = child.item.sums, !sums.isEmpty {
             return try self.visit(child.item, path: child.path)
         }
-        // Longer ones can't be named by a client of S3.
+        // Paths that exceed S3's key length are skipped.
         guard child.path.starts(with: self.list.prefix), self.isAfterStart(child.path),
             let key = ObjectKey(utf8: child.path),
-            let emptyTag = Self.emptyTag
+            let emptyETag = Self.emptyETag
         else { return true }
-        guard self.hasRoom() else { return false }
+        guard self.hasCapacity() else { return false }
         let item = child.item
         self.page.entries.append(
             item.file.map { ListedObject(child.path, $0.head) }
                 ?? ListedObject(
                     key: key, version: item.revision, size: 0, modified: item.updated,
-                    etag: emptyTag, checksums: []))
+                    etag: emptyETag, checksums: []))
         self.end = .after(child.path)
         return true
     }
 
-    /// Whether anything below a common prefix comes after the start, which may be one of the last paths there.
+    /// Returns whether any path with the common prefix sorts after the start key, which may itself
+    /// have that prefix.
     private func hasPathsAfterStart(below common: [UInt8]) throws(StoreError) -> Bool {
         guard case .after(let key) = self.list.start, key.starts(with: common),
             let root = try self.drive.item(.root)
@@ -130,8 +131,8 @@ private struct PathListing {
         return !probe.page.entries.isEmpty
     }
 
-    /// Whether one more fits. If not, the page says where the next one begins.
-    private mutating func hasRoom() -> Bool {
+    /// Returns whether another entry fits. If not, records the start of the next page.
+    private mutating func hasCapacity() -> Bool {
         guard self.page.entries.count + self.page.commonPrefixes.count == self.limit else {
             return true
         }
@@ -139,8 +140,8 @@ private struct PathListing {
         return false
     }
 
-    /// The first children after a path that may be in the page. Memory is bounded by `maxCount`, however many
-    /// children the folder has.
+    /// Returns the first `maxCount` children after `last` that may contribute to the page. Memory
+    /// use is bounded by `maxCount`, regardless of the folder's size.
     private func children(
         of folder: Item, _ path: [UInt8], after last: [UInt8]?, maxCount: Int
     ) throws(StoreError) -> [Child] {
@@ -165,8 +166,8 @@ private struct PathListing {
         return children
     }
 
-    /// Whether the page may have this very path. An empty folder is met again where something below it was
-    /// the start.
+    /// Returns whether the path itself sorts after the start. A folder is visited again if the
+    /// start key is below it, and may be empty by then.
     private func isAfterStart(_ path: [UInt8]) -> Bool {
         switch self.list.start {
         case .beginning: true
@@ -176,7 +177,7 @@ private struct PathListing {
         }
     }
 
-    /// Whether the path, or one below the folder, has the prefix and comes after the start.
+    /// Returns whether the path, or a descendant, can match the prefix and sort after the start.
     private func mayList(_ path: [UInt8], isFolder: Bool) -> Bool {
         let prefix = self.list.prefix
         guard path.starts(with: prefix) || isFolder && prefix.starts(with: path) else {

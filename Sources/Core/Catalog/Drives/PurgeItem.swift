@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Deletes for good what is in the trash of a drive. Only managers may.
+/// Permanently deletes an item in the trash. Requires the manager role.
 package struct PurgeItem: DriveCommand {
     package static let rules = CommandRules(tag: 69, scope: .dataGroups, proposer: .anyNode)
 
@@ -29,11 +29,11 @@ package struct PurgeItem: DriveCommand {
         else { return .driveRefused(.noSuchItem) }
         guard access.role >= .manager else { return .driveRefused(.forbidden) }
         guard !found.isPresent else { return .driveRefused(.notDeleted) }
-        // Its folder was deleted, and the item with it.
-        if item.isPresent { tree.takeOut(item, of: found.folders) }
+        // The item is in the trash only because an ancestor was deleted.
+        if item.isPresent { tree.detach(item, of: found.folders) }
         try tree.purge(item)
-        return try tree.changed(
-            item, in: found.folders, for: self.subject, as: .deletedForGood)
+        return try tree.report(
+            item, in: found.folders, for: self.subject, as: .permanentlyDeleted)
     }
 }
 

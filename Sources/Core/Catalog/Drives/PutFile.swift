@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Stores a file of a drive, or new bytes for one that is there. What was there is kept as a version.
+/// Creates or overwrites a file in a drive. Overwritten content is kept as an old version.
 package struct PutFile: DriveCommand {
     package static let rules = CommandRules(
         tag: 64, scope: .dataGroups, proposer: .anyNode, grows: true)
@@ -14,7 +14,7 @@ package struct PutFile: DriveCommand {
     package let file: NewFile
     package let content: FileContent
     package let precondition: ItemPrecondition
-    /// If set, the content becomes an old version of the file, not its current one.
+    /// If set, the content is stored as an old version instead of the current one.
     package var imported: ImportedVersion?
 
     package init(
@@ -43,8 +43,8 @@ package struct PutFile: DriveCommand {
             return .bucketReplaced
         }
         var found = try tree.view.find(self.path)
-        let free = try tree.freePlace(
-            for: self.path, found, makesFolders: self.missingFolders != .refused,
+        let free = try tree.uploaderDestination(
+            for: self.path, found, createsParents: self.missingFolders != .refused,
             sentBy: self.subject)
         if let free {
             tree.skipNumbers(for: self.path, to: free)
@@ -59,14 +59,14 @@ package struct PutFile: DriveCommand {
         var upload: Upload?
         switch self.content {
         case .object(let content):
-            if let chunk = try entry.chunks.condemnedChunk(in: content, of: self.drive.slot) {
-                return .chunkCondemned(chunk)
+            if let chunk = try entry.chunks.markedChunk(in: content, of: self.drive.slot) {
+                return .chunkMarkedForDeletion(chunk)
             }
             manifest = ManifestID(rawValue: entry.version.rawValue)
             try entry.manifests.add(content, as: manifest, in: self.drive)
         case .upload(let id, let revision, let parts, let leftOut):
             let name = UploadName(bucket: self.drive, id: id)
-            // An announced upload has a plan and an owner, which only `CompleteFileUpload` checks.
+            // A `FileUpload` has a plan and an owner, which only `CompleteFileUpload` checks.
             guard try entry.view.progress(of: name)?.revision == revision,
                 try entry.view.fileUpload(name) == nil
             else {
@@ -75,7 +75,7 @@ package struct PutFile: DriveCommand {
             manifest = id.manifest
             upload = try entry.view.upload(name)
             try entry.uploads.deleteRows(of: name)
-            entry.manifests.doom(leftOut, of: manifest, in: self.drive)
+            entry.manifests.queueForSweep(leftOut, of: manifest, in: self.drive)
             entry.put(
                 CatalogFamilies.manifests, CatalogKeys.manifest(manifest, in: self.drive),
                 Manifest.parts(parts).row)
@@ -90,7 +90,7 @@ package struct PutFile: DriveCommand {
             details: self.file.details)
         if let upload, !upload.isImplicit {
             let name = UploadName(bucket: self.drive, id: upload.id)
-            try entry.uploads.remember(stored.head, of: upload, in: name)
+            try entry.uploads.recordCompletion(stored.head, of: upload, in: name)
         }
         if let imported { return try imported.store(stored, at: found, in: tree, by: self.subject) }
         return try tree.store(stored, at: found, self.missingFolders, by: self.subject)
@@ -119,15 +119,15 @@ package struct PutFile: DriveCommand {
         if let item = found.item {
             return !found.isPresent ? .noSuchItem : item.isFolder ? .wrongKind : nil
         }
-        return found.refusalToCreate(makesFolders: self.missingFolders != .refused)
+        return found.refusalToCreate(createsParents: self.missingFolders != .refused)
     }
 }
 
-/// The bytes of a file, as they were stored for the command.
+/// The content of a new file, whose chunks are already stored.
 package enum FileContent: Equatable, Sendable {
     case object(ObjectContent)
-    /// More chunks than a command can name. They came as the parts of an upload, which ends with this.
-    /// - `leftOut`: parts that the upload had and the file doesn't.
+    /// Content with more chunks than fit into one command. It was stored as a multipart upload,
+    /// which this command completes. `leftOut` holds the uploaded parts that the file doesn't use.
     case upload(UploadID, revision: UInt64, PartTable, leftOut: PartSet = PartSet())
 
     var isInline: Bool {
@@ -166,15 +166,15 @@ extension FileContent: WireMessage {
             let parts = try PartTable(from: &reader)
             let leftOut = try PartSet(from: &reader)
             guard leftOut.isDisjoint(with: parts) else {
-                throw .invalid(field: "parts left out", offset: at)
+                throw .invalid(field: "omitted parts", offset: at)
             }
             self = .upload(id, revision: revision, parts, leftOut: leftOut)
-        default: throw .invalid(field: "content of a file", offset: at)
+        default: throw .invalid(field: "file content", offset: at)
         }
     }
 }
 
-/// What is stored of a file beside its bytes.
+/// The metadata of a new file.
 package struct NewFile: Equatable, Sendable {
     package let size: UInt64
     package let etag: ObjectETag
@@ -198,9 +198,9 @@ package struct NewFile: Equatable, Sendable {
 }
 
 extension DriveTree {
-    /// Gives bytes to the file that was found, or makes one, with the folders that are missing.
+    /// Overwrites the file at `found`, or creates it along with any missing folders.
     ///
-    /// - Parameter number: see `create`.
+    /// - Parameter number: A previously allocated number for a new file, or `nil` to allocate one.
     func store(
         _ file: StoredFile, at found: FoundPath, _ missingFolders: MissingFolders,
         by subject: Subject, number: ItemNumber? = nil
@@ -209,31 +209,31 @@ extension DriveTree {
             try self.keepVersion(of: before)
             var item = before
             item.content = .file(file)
-            item.change(by: subject.user, self.entry)
+            item.markUpdated(by: subject.user, self.entry)
             try self.write(item, from: before)
-            self.mark(found.folders, FolderDifference(from: before.bytes, to: item.bytes))
-            return try self.changed(item, in: found.folders, for: subject, as: .changed)
+            self.propagate(found.folders, FolderDelta(from: before.bytes, to: item.bytes))
+            return try self.report(item, in: found.folders, for: subject, as: .changed)
         }
         if number == nil, let original = try self.atomicSave.reclaim(found, by: subject) {
             return try self.store(file, at: original, missingFolders, by: subject)
         }
         guard let name = found.missing.last else {
-            brokenInvariant("a path without an item lacks a name")
+            brokenInvariant("an unresolved path must have a missing name")
         }
         let folders = try self.createFolders(
             found.missing.dropLast(), in: found.folders, by: subject.user,
-            isForPath: missingFolders == .madeForPath)
+            isImplicit: missingFolders == .implicit)
         let made = try self.create(
             name, in: folders, by: subject.user, .file(file), number: number)
-        return try self.changed(made.item, in: made.folders, for: subject, as: .created)
+        return try self.report(made.item, in: made.folders, for: subject, as: .created)
     }
 }
 
 extension Item {
-    mutating func change(by user: UserName, _ entry: OpenEntry) {
+    mutating func markUpdated(by user: UserName, _ entry: OpenEntry) {
         self.updated = entry.now
         self.updatedBy = user
-        self.note(entry.version)
+        self.recordChange(entry.version)
     }
 }
 

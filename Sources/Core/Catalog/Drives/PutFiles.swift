@@ -2,14 +2,14 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Stores many small files of a drive. Each is stored or refused by itself, as if by a `PutFile` of its own.
+/// Stores a batch of small files. Each succeeds or fails independently, as with its own `PutFile`.
 ///
-/// One command for many files leaves one result in the session, and one entry in the audit log for each folder.
+/// The batch produces a single result in the session, and one audit entry per folder and action.
 package struct PutFiles: SubjectCommand {
     package static let rules = CommandRules(
         tag: 90, scope: .dataGroups, proposer: .anyNode, grows: true)
 
-    /// A file whose bytes the command carries, or names as chunks. Folders of its path that are missing are made.
+    /// A file with inline content or a list of chunks. Missing parent folders are created.
     package struct File: Equatable, Sendable {
         package let path: ItemPath
         package let file: NewFile
@@ -34,17 +34,17 @@ package struct PutFiles: SubjectCommand {
     }
 
     package struct Outcome: CommandOutcome {
-        /// What became of each file, in their order.
+        /// The outcome for each file, in the order of the command.
         package let files: [FileOutcome]
     }
 
     package enum FileOutcome: Equatable, Sendable {
-        /// The name is the one that the file has. It may be another than the one that was asked for.
+        /// The name is the stored one, which may differ from the requested one.
         case stored(ItemNumber, ItemName, change: VersionID)
         case refused(DriveRefusal)
         /// See `PutObject.Outcome`.
         case bucketReplaced
-        case chunkCondemned(ChunkName)
+        case chunkMarkedForDeletion(ChunkName)
     }
 
     package var slot: Slot? { self.drive.slot }
@@ -57,20 +57,20 @@ package struct PutFiles: SubjectCommand {
         guard entry.hasVersions(for: self.files.count) else {
             return self.outcome(refusedFor: .limitReached)
         }
-        // The entries for the audit log are written below.
+        // Suppress per-file audit entries. Aggregated ones are written below.
         var subject = self.subject
         subject.origin = nil
         var outcomes: [FileOutcome] = []
         var folders: [(folder: ItemNumber, action: AuditAction, count: UInt32)] = []
-        for (place, file) in self.files.enumerated() {
-            if place > 0 { entry.takeNextVersion() }
+        for (ordinal, file) in self.files.enumerated() {
+            if ordinal > 0 { entry.takeNextVersion() }
             let outcome = try PutFile(
                 file.file, .object(file.content), to: file.path, in: self.drive, by: subject,
-                missingFolders: .made
+                missingFolders: .created
             ).apply(to: entry)
             switch outcome {
             case .itemChanged(let stored):
-                let item = stored.hidingName(behind: file.path.names.last).item
+                let item = stored.maskingName(as: file.path.names.last).item
                 outcomes.append(.stored(item.number, item.name, change: item.change))
                 let action: AuditAction = item.created == entry.now ? .created : .changed
                 if let known = folders.firstIndex(where: {
@@ -82,7 +82,7 @@ package struct PutFiles: SubjectCommand {
                 }
             case .driveRefused(let refusal): outcomes.append(.refused(refusal))
             case .bucketReplaced: outcomes.append(.bucketReplaced)
-            case .chunkCondemned(let name): outcomes.append(.chunkCondemned(name))
+            case .chunkMarkedForDeletion(let name): outcomes.append(.chunkMarkedForDeletion(name))
             }
         }
         try self.audit(folders, in: entry)
@@ -93,12 +93,12 @@ package struct PutFiles: SubjectCommand {
         _ folders: [(folder: ItemNumber, action: AuditAction, count: UInt32)], in entry: OpenEntry
     ) throws(StoreError) {
         guard self.subject.origin != nil, let tree = try entry.tree(of: self.drive) else { return }
-        for (place, folder) in folders.enumerated() {
+        for (ordinal, folder) in folders.enumerated() {
             let item = try tree.view.item(folder.folder)
             try entry.audit(
                 folder.action, by: self.subject, item: folder.folder,
                 name: item.map { tree.title(of: $0) } ?? "", in: self.drive, count: folder.count,
-                place: UInt16(place))
+                ordinal: UInt16(ordinal))
         }
     }
 }
@@ -132,7 +132,7 @@ extension PutFiles.File: WireMessage {
         let file = try NewFile(from: &reader)
         let content = try ObjectContent(from: &reader)
         guard content.allows(size: file.size) else {
-            throw .invalid(field: "content of a file", offset: at)
+            throw .invalid(field: "file content", offset: at)
         }
         self.init(file, content, to: path)
     }
@@ -161,7 +161,7 @@ extension PutFiles.FileOutcome: WireMessage {
             }
         case .refused(let refusal): writer.write(tag: 2) { $0.write(refusal.rawValue) }
         case .bucketReplaced: writer.write(UInt8(3))
-        case .chunkCondemned(let name): writer.write(tag: 4) { $0.write(name) }
+        case .chunkMarkedForDeletion(let name): writer.write(tag: 4) { $0.write(name) }
         }
     }
 
@@ -178,8 +178,8 @@ extension PutFiles.FileOutcome: WireMessage {
             }
             self = .refused(refusal)
         case 3: self = .bucketReplaced
-        case 4: self = .chunkCondemned(try ChunkName(from: &reader))
-        default: throw .invalid(field: "outcome of a file", offset: at)
+        case 4: self = .chunkMarkedForDeletion(try ChunkName(from: &reader))
+        default: throw .invalid(field: "file outcome", offset: at)
         }
     }
 }

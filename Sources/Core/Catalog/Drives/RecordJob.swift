@@ -2,13 +2,14 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Writes down how far a job has come.
+/// Records the progress of a `DriveJob`.
 package struct RecordJob: Command {
     package static let rules = CommandRules(
         tag: 62, scope: .dataGroups, proposer: .anyNode, grows: true)
 
     package let job: DriveJob
-    /// `DriveJob.updated`, as the edge knows it. If it is another time, another edge has taken the job over.
+    /// The last `DriveJob.updated` that the edge has seen. If the stored value differs, another
+    /// edge has taken over the job.
     package let known: Timestamp
 
     package init(_ job: DriveJob, known: Timestamp) {
@@ -52,7 +53,7 @@ package struct RecordJob: Command {
             return .limitReached
         }
         var job = self.job
-        // Two records in one millisecond must differ.
+        // Two updates within one millisecond must get different timestamps.
         job.updated = max(entry.now, self.known + .milliseconds(1))
         try entry.slotRows.set(DriveJobRows.self, key, to: job.encoded)
         return .jobRecorded(at: job.updated)

@@ -2,19 +2,20 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for files and folders below a folder whose names contain a text. Ignores case.
+/// Searches a folder's descendants for names that contain a string, ignoring case.
 ///
-/// One answer reads a bounded number of items, so it may be short, or empty, and still have a next page.
+/// Each query examines a bounded number of items, so a page may be short or empty without being the
+/// last one.
 package struct SearchQuery: Query {
     package static let rules = QueryRules(tag: 75, answerTag: 75, mayAnswerFromMemory: false)
 
     package let drive: BucketName
     package let subject: Subject
     package let folder: ItemPath
-    /// As `FoldedName.of` makes it.
+    /// The search string, folded with `FoldedName.of`.
     package let text: [UInt8]
-    /// Where the page before ended; empty: the first page.
-    package let start: [SearchPlace]
+    /// The previous page's `next`, or empty for the first page.
+    package let start: [SearchPosition]
     /// At most `CatalogLimits.listPage`.
     package let limit: Int
 
@@ -23,7 +24,7 @@ package struct SearchQuery: Query {
     package init(
         for text: [UInt8], below folder: ItemPath, in drive: BucketName,
         for subject: some SubjectConvertible,
-        start: [SearchPlace] = [], limit: Int = CatalogLimits.listPage
+        start: [SearchPosition] = [], limit: Int = CatalogLimits.listPage
     ) {
         self.drive = drive
         self.subject = subject.subject
@@ -43,53 +44,54 @@ package struct SearchQuery: Query {
             let access = try drive.access(of: self.subject, to: found.items, ownedBy: owner)
         else { return .absent }
         var page = SearchPage()
-        let steps = try drive.countOfSteps(self.start.lazy.map(\.folder), from: folder.number)
-        var places = steps == 0 ? [SearchPlace(folder: folder.number)] : Array(self.start[..<steps])
+        let steps = try drive.validDepth(self.start.lazy.map(\.folder), from: folder.number)
+        var positions =
+            steps == 0 ? [SearchPosition(folder: folder.number)] : Array(self.start[..<steps])
         var read = 0
-        while let place = places.last, page.items.count < self.limit, read < Self.maxItems {
-            // A folder that was moved or deleted since the page before has left the search.
-            guard let item = try drive.item(place.folder), item.isPresent,
+        while let position = positions.last, page.items.count < self.limit, read < Self.maxItems {
+            // Skip a folder that was moved or deleted since the previous page.
+            guard let item = try drive.item(position.folder), item.isPresent,
                 let above = try drive.folders(above: item)
             else {
-                places.removeLast()
+                positions.removeLast()
                 continue
             }
-            let prefix = CatalogKeys.children(of: place.folder, in: self.drive)
+            let prefix = CatalogKeys.children(of: position.folder, in: self.drive)
             let cursor = view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
-            if let after = place.after { cursor.seek(prefix + after + [0]) }
+            if let after = position.after { cursor.seek(prefix + after + [0]) }
             var entered = false
             while page.items.count < self.limit, read < Self.maxItems, !entered {
                 guard let row = try cursor.next() else { break }
                 read += 1
                 let child: Item = try CatalogView.decode(
                     row.value, of: CatalogFamilies.rows, row.key)
-                places[places.count - 1].after = child.name.key
+                positions[positions.count - 1].after = child.name.key
                 if child.name.key.contains(self.text) {
                     page.items.append(LocatedItem(child, in: above + [item], for: access))
                 }
-                if child.isFolder, places.count < CatalogLimits.itemDepth {
-                    places.append(SearchPlace(folder: child.number))
+                if child.isFolder, positions.count < CatalogLimits.itemDepth {
+                    positions.append(SearchPosition(folder: child.number))
                     entered = true
                 }
             }
             let isFull = page.items.count >= self.limit || read >= Self.maxItems
-            if !entered, !isFull { places.removeLast() }
+            if !entered, !isFull { positions.removeLast() }
         }
-        page.next = places
+        page.next = positions
         return .found(page)
     }
 }
 
 package struct SearchPage: Equatable, Sendable {
     package fileprivate(set) var items: [LocatedItem] = []
-    /// Where the next page begins; empty: there is none.
-    package fileprivate(set) var next: [SearchPlace] = []
+    /// The start of the next page, or empty if this is the last one.
+    package fileprivate(set) var next: [SearchPosition] = []
 }
 
-/// How far a search has come in one folder.
-package struct SearchPlace: Equatable, Sendable {
+/// The position of a search in one folder.
+package struct SearchPosition: Equatable, Sendable {
     package let folder: ItemNumber
-    /// The key of the last name; nil: none yet.
+    /// The `ItemName.key` of the last child examined, or `nil` if there is none yet.
     package fileprivate(set) var after: [UInt8]?
 
     fileprivate init(folder: ItemNumber) { self.folder = folder }
@@ -113,7 +115,7 @@ extension SearchQuery: WireMessage {
             field: "text", limit: CatalogLimits.itemKeyBytes.upperBound)
         self.init(
             for: Array(text), below: folder, in: drive, for: subject,
-            start: try reader.readMessages(field: "places", limit: CatalogLimits.itemDepth),
+            start: try reader.readMessages(field: "positions", limit: CatalogLimits.itemDepth),
             limit: try reader.readPageLimit(CatalogLimits.listPage))
     }
 }
@@ -126,11 +128,11 @@ extension SearchPage: WireMessage {
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.items = try reader.readMessages(field: "items", limit: CatalogLimits.listPage)
-        self.next = try reader.readMessages(field: "places", limit: CatalogLimits.itemDepth)
+        self.next = try reader.readMessages(field: "positions", limit: CatalogLimits.itemDepth)
     }
 }
 
-extension SearchPlace: WireMessage {
+extension SearchPosition: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.folder.rawValue)
         writer.writeOptional(self.after) { $0.writeBytes($1) }
@@ -141,7 +143,7 @@ extension SearchPlace: WireMessage {
         self.after = try reader.readOptional { (reader) throws(FormatError) in
             Array(
                 try reader.readBytes(
-                    field: "key of a name", limit: CatalogLimits.itemKeyBytes.upperBound))
+                    field: "name key", limit: CatalogLimits.itemKeyBytes.upperBound))
         }
     }
 }

@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Replaces the properties that clients have given a folder.
+/// Replaces a folder's client-defined properties.
 package struct SetProperties: DriveCommand {
     package static let rules = CommandRules(
         tag: 88, scope: .dataGroups, proposer: .anyNode, grows: true)
@@ -10,7 +10,7 @@ package struct SetProperties: DriveCommand {
     package let drive: BucketName
     package let subject: Subject
     package let path: ItemPath
-    /// At most `CatalogLimits.folderPropertyBytes`; none deletes them.
+    /// At most `CatalogLimits.folderPropertyBytes` bytes. An empty value removes the properties.
     package let properties: [UInt8]
     package let precondition: ItemPrecondition
 
@@ -40,10 +40,10 @@ package struct SetProperties: DriveCommand {
         guard self.precondition.holds(for: item) else { return .driveRefused(.changed) }
         var changed = item
         changed.properties = self.properties
-        changed.change(by: self.subject.user, entry)
+        changed.markUpdated(by: self.subject.user, entry)
         try tree.write(changed, from: item)
-        let folders = tree.mark(found.folders, FolderDifference())
-        return try tree.changed(changed, in: folders, for: self.subject, as: .changed)
+        let folders = tree.propagate(found.folders, FolderDelta())
+        return try tree.report(changed, in: folders, for: self.subject, as: .changed)
     }
 }
 

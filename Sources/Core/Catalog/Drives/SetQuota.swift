@@ -2,13 +2,13 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Sets how much the files of a drive may take. What is there stays, even if it is more.
+/// Sets a drive's quota. Existing files are kept even if they exceed it.
 package struct SetQuota: Command {
     package static let rules = CommandRules(
-        tag: 70, scope: .dataGroups, proposer: .operator, mayRepeat: true)
+        tag: 70, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
     package let drive: BucketName
-    /// Nil: no bound.
+    /// The quota in bytes, or `nil` for unlimited.
     package let quotaBytes: UInt64?
 
     package init(_ quotaBytes: UInt64?, of drive: BucketName) {
@@ -23,7 +23,7 @@ package struct SetQuota: Command {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func isAllowed(to proof: PersonalProof) -> Bool { proof.isOfAdministrator }
+    package func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let tree = try entry.tree(of: self.drive) else { return .noSuchBucket }

@@ -1,23 +1,23 @@
 package import Primitives
 internal import Wire
 
-/// Who asks for something in a drive: a user with their teams, through a session or a link that may allow less
-/// than the user may do.
+/// The principal of a drive request: a user, their teams, and the scope of their session or link.
 ///
-/// Edges learn all of this at most a second before they ask. The drive's group decides by it alone.
+/// The edge supplies these from a cache that is at most one second old. The drive's group
+/// authorizes the request from the subject alone.
 package struct Subject: Equatable, Sendable {
     package let user: UserName
     package var teams: [Membership] = []
-    /// Nil: the session allows everything that the user may do.
+    /// The scope, or `nil` if the session has all of the user's permissions.
     package var scope: AccessScope?
-    /// Nil: the request leaves no trace in the audit log.
+    /// The origin of the request, or `nil` if it isn't audited.
     package var origin: RequestOrigin?
 
     package init(_ user: UserName) { self.user = user }
 }
 
-/// A user's role in a team. It holds for the drives that the team owns. What others share with the team is open to all
-/// members alike.
+/// A user's role in a team. It applies to the drives that the team owns. Items shared with the team
+/// are equally accessible to all members.
 package struct Membership: Equatable, Sendable {
     package let team: UserName
     package let role: DriveRole
@@ -28,11 +28,11 @@ package struct Membership: Equatable, Sendable {
     }
 }
 
-/// The most that a session or a link allows, even if its user may do more.
+/// An upper bound on the permissions of a session or link, regardless of its user's.
 package struct AccessScope: Equatable, Sendable {
-    /// Only this item and everything below it; nil: all drives.
+    /// The subtree that may be accessed, or `nil` for all drives.
     package let item: DriveItem?
-    /// The strongest role that is left.
+    /// The strongest role allowed.
     package let role: DriveRole
 
     package init(_ role: DriveRole, on item: DriveItem? = nil) {
@@ -41,9 +41,9 @@ package struct AccessScope: Equatable, Sendable {
     }
 }
 
-/// From where a request came, for the audit log.
+/// The origin of a request, for the audit log.
 package struct RequestOrigin: Equatable, Sendable {
-    /// The client's.
+    /// The client's network address.
     package let address: String
     /// The label of the session or link.
     package let label: String
@@ -54,7 +54,7 @@ package struct RequestOrigin: Equatable, Sendable {
     }
 }
 
-/// A subject, or a user without teams who may do everything that is theirs.
+/// A subject, or a user name, which stands for that user without teams or scope.
 package protocol SubjectConvertible {
     var subject: Subject { get }
 }
@@ -67,7 +67,7 @@ extension UserName: SubjectConvertible {
     package var subject: Subject { Subject(self) }
 }
 
-/// A user alone is written as their name. Everything else begins with an empty name.
+/// A plain user is encoded as just the name. The full form starts with an empty name.
 extension Subject: WireMessage {
     private static let formatVersion: UInt8 = 1
 

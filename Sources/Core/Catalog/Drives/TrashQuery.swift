@@ -2,19 +2,19 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for one page of what is in the trash of a drive, the latest first.
+/// Returns one page of a drive's trash, most recently deleted first.
 package struct TrashQuery: Query {
     package static let rules = QueryRules(tag: 66, answerTag: 66, mayAnswerFromMemory: false)
 
     package let drive: BucketName
     package let subject: Subject
-    /// The last item of the page before, and when it was deleted; nil: the first page.
-    package let after: TrashPlace?
+    /// The previous page's `next`, or `nil` for the first page.
+    package let after: TrashPosition?
     /// At most `CatalogLimits.listPage`.
     package let limit: Int
 
     package init(
-        of drive: BucketName, for subject: some SubjectConvertible, after: TrashPlace? = nil,
+        of drive: BucketName, for subject: some SubjectConvertible, after: TrashPosition? = nil,
         limit: Int = CatalogLimits.listPage
     ) {
         self.drive = drive
@@ -25,8 +25,8 @@ package struct TrashQuery: Query {
 
     package var slot: Slot? { self.drive.slot }
 
-    /// The rows that one answer may read, including the folders above each item and their grants.
-    /// A user who sees little of a large trash gets it in short pages.
+    /// The maximum number of rows that one query reads, including each item's ancestors and their
+    /// grants. A user who may see little of a large trash gets short pages.
     private static let maxRows = 150_000
 
     package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<TrashPage> {
@@ -38,50 +38,53 @@ package struct TrashQuery: Query {
             cursor.seek(CatalogKeys.trash(after.item, at: after.deleted, in: self.drive) + [0])
         }
         var page = TrashPage()
-        // Two rows find an item. One more holds the grant to the user, and one that to each team.
+        // Each level costs two rows to find the item, one for the user's grant, and one per team.
         let rowsPerLevel = 3 + self.subject.teams.count
         var rows = 0
         while let row = try cursor.next() {
-            let place = try Self.place(ofKey: row.key, prefixBytes: prefix.count)
-            // The folders are missing if one was permanently deleted, or if they are too deep.
-            if let item = try drive.item(place.item), let folders = try drive.folders(above: item) {
+            let position = try Self.position(ofKey: row.key, prefixBytes: prefix.count)
+            // The ancestors are unavailable if one is permanently deleted or the path is too deep.
+            if let item = try drive.item(position.item),
+                let folders = try drive.folders(above: item)
+            {
                 rows += (folders.count + 1) * rowsPerLevel
                 let access = try drive.access(
                     of: self.subject, to: folders + [item], ownedBy: owner)
-                if let access, access.reaches(back: place.deleted) {
+                if let access, access.seesHistory(at: position.deleted) {
                     page.items.append(LocatedItem(item, in: folders, for: access))
                 }
             } else {
                 rows += 2 * CatalogLimits.itemDepth
             }
             guard page.items.count < self.limit, rows < Self.maxRows else {
-                page.next = place
+                page.next = position
                 break
             }
         }
         return .found(page)
     }
 
-    private static func place(ofKey key: [UInt8], prefixBytes: Int) throws(StoreError) -> TrashPlace
+    private static func position(ofKey key: [UInt8], prefixBytes: Int) throws(StoreError)
+        -> TrashPosition
     {
         var reader = KeyReader(Array(key.dropFirst(prefixBytes)))
         do throws(FormatError) {
             let milliseconds: Int64 = try reader.readDescending()
-            return TrashPlace(
+            return TrashPosition(
                 deleted: Timestamp(milliseconds: milliseconds), item: ItemNumber(atEndOf: key))
-        } catch { throw .corrupt("\(Hex.encode(key)) names no item in the trash: \(error)") }
+        } catch { throw .corrupt("invalid trash index key \(Hex.encode(key)): \(error)") }
     }
 }
 
 package struct TrashPage: Equatable, Sendable {
     package fileprivate(set) var items: [LocatedItem] = []
-    /// Where the next page begins; nil: there is none.
-    package fileprivate(set) var next: TrashPlace?
+    /// The start of the next page, or `nil` if this is the last one.
+    package fileprivate(set) var next: TrashPosition?
 
     package init() {}
 }
 
-package struct TrashPlace: Equatable, Sendable {
+package struct TrashPosition: Equatable, Sendable {
     package let deleted: Timestamp
     package let item: ItemNumber
 
@@ -108,7 +111,7 @@ extension TrashQuery: WireMessage {
     }
 }
 
-extension TrashPlace: WireMessage {
+extension TrashPosition: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.deleted)
         writer.write(self.item.rawValue)

@@ -1,11 +1,11 @@
 internal import OrderedStorage
 internal import Primitives
 
-/// The invariants and permissions that every write of an item must satisfy, whichever command
-/// makes it. `DriveTree.write` rolls the command back if one doesn't hold.
+/// The invariants and permissions that every write of an item must satisfy, regardless of the
+/// command. `DriveTree.write` rolls the command back on a violation.
 ///
-/// Commands also check permissions before they look at anything else, so that an error reveals
-/// nothing about an item that the user may not see.
+/// Commands also check permissions before anything else, so that an error reveals nothing about an
+/// item that the user may not see.
 struct WriteRules {
     let tree: DriveTree
 
@@ -14,11 +14,11 @@ struct WriteRules {
     /// - Parameter before: The item's previous state, or `nil` if it is new.
     func violation(writing item: Item, over before: Item?) throws(StoreError) -> DriveRefusal? {
         guard let folders = try self.tree.view.folders(above: item) else { return .noSuchItem }
-        // Nothing in the trash changes, except by leaving it.
-        if before?.place == item.place, !item.isPresent || !folders.allSatisfy(\.isPresent) {
+        // An item in the trash can't change, except by leaving the trash.
+        if before?.location == item.location, !item.isPresent || !folders.allSatisfy(\.isPresent) {
             return .noSuchItem
         }
-        if item.isPresent, before?.place != item.place,
+        if item.isPresent, before?.location != item.location,
             let violation = try self.violation(placing: item, in: folders)
         {
             return violation
@@ -33,14 +33,14 @@ struct WriteRules {
         if !folders.allSatisfy(\.isFolder) { return .wrongKind }
         if folders.contains(where: { $0.number == item.number }) { return .insideItself }
         if folders.count + item.height > CatalogLimits.itemDepth { return .tooDeep }
-        return try self.tree.view.item(at: item.place) == nil ? nil : .nameTaken
+        return try self.tree.view.item(at: item.location) == nil ? nil : .nameTaken
     }
 
     private func permits(
         _ item: Item, over before: Item?, in folders: [Item]
     ) throws(StoreError) -> Bool {
         guard let command = self.tree.entry.command else { return true }
-        // A command that acts for no user must come from a leader or an operator.
+        // A command without a subject must come from a leader or an operator.
         guard let subject = (command as? any SubjectCommand)?.subject else {
             return command.proposer != .anyNode
         }
@@ -50,8 +50,9 @@ struct WriteRules {
         guard let before else {
             return try self.tree.rights(of: subject, to: folders)?.mayAdd ?? false
         }
-        // A name belongs to its folder, so a role on the item alone doesn't move or delete it.
-        if before.place == item.place, before.name == item.name {
+        // A name belongs to its folder, so a role on the item alone doesn't allow moving or
+        // deleting it.
+        if before.location == item.location, before.name == item.name {
             return try mayEdit(folders + [item])
         }
         guard try mayEdit(folders) else { return false }

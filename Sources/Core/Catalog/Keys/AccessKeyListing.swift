@@ -2,7 +2,7 @@ internal import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for one page of the access keys that the group holds, in the order of slot and identity.
+/// A request for one page of the group's access keys, ordered by slot and ID.
 package struct ListAccessKeys: Equatable, Sendable {
     /// The page begins after this key.
     package let after: AccessKeyID?

@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for an access key.
+/// Returns an access key.
 package struct AccessKeyQuery: Query {
     package static let rules = QueryRules(
         tag: 6, answerTag: 9, mayAnswerFromMemory: true)

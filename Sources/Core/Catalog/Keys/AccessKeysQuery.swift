@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for one page of the access keys that the group holds.
+/// Returns one page of the group's access keys.
 package struct AccessKeysQuery: Query {
     package static let rules = QueryRules(
         tag: 144, answerTag: 144, mayAnswerFromMemory: false)
@@ -36,7 +36,7 @@ extension AccessKeysQuery: WireMessage {
 
 package struct AccessKeyPage: Equatable, Sendable {
     package let keys: [AccessKey]
-    /// The slots that the group owned when it answered. No key of these slots is missing.
+    /// The slots that the group owned when it answered. The listing is complete for them.
     package let slots: SlotTally
 
     package init(_ keys: [AccessKey], of slots: SlotTally) {

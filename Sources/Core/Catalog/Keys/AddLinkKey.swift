@@ -2,21 +2,20 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Adds a key that links are signed with, if its identity is free.
+/// Adds a key for signing links, if its ID is available.
 package struct AddLinkKey: Command {
     package static let rules = CommandRules(
-        tag: 38, scope: .systemGroup, proposer: .operator, mayRepeat: true)
+        tag: 38, scope: .systemGroup, proposer: .operator, isIdempotent: true)
 
     package let key: LinkKey
     package init(_ key: LinkKey) { self.key = key }
 
     package enum Outcome: UInt8, CommandOutcome, SecretOutcome {
         case linkKeyAdded = 74
-        /// There is a key of this identity, with other contents.
+        /// A different key has this ID.
         case linkKeyTaken = 75
         case wrongMasterKey = 192
-        /// There are `CatalogLimits.linkKeys` link keys, or secrets under
-        /// `CatalogLimits.masterKeys` keys.
+        /// The limit of `CatalogLimits.linkKeys` or `CatalogLimits.masterKeys` was reached.
         case limitReached = 5
     }
 

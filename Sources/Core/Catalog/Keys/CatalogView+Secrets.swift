@@ -10,15 +10,17 @@ extension CatalogView {
 
     /// One page of a scan over all wrapped secrets of a group.
     package struct SecretPage: Sendable {
-        /// The secrets that are not wrapped by the wanted key.
+        /// The secrets that aren't wrapped by the requested key.
         package var secrets: [StoredSecret] = []
-        /// Where the scan continues. Nil at the end.
+        /// The cursor for the next page, or `nil` if this is the last.
         package var next: [UInt8]?
     }
 
-    /// The secrets that are not wrapped by `key`, from `start` on (nil: from the first).
+    /// Returns one page of the secrets that aren't wrapped by `key`.
     ///
-    /// - Parameter limit: how many rows to read at most.
+    /// - Parameters:
+    ///   - start: The previous page's `next`, or `nil` for the first page.
+    ///   - limit: The maximum number of rows to scan.
     package func secrets(
         notUnder key: MasterKeyID, from start: [UInt8]?, rows limit: Int
     ) throws(StoreError) -> SecretPage {
@@ -46,7 +48,8 @@ extension CatalogView {
         return page
     }
 
-    /// Nil for the row of a cluster whose first access key has moved to its data group.
+    /// Returns the row's secret, or `nil` for a cluster row that no longer holds the first access
+    /// key.
     private static func secret(of pair: KeyValue) throws(StoreError) -> StoredSecret? {
         func row<Row: WireMessage>(_ type: Row.Type) throws(StoreError) -> Row {
             try Self.decode(pair.value, of: CatalogFamilies.rows, pair.key)
@@ -64,10 +67,7 @@ extension CatalogView {
             return StoredSecret(place: .linkKey(key.id), envelope: key.wrappedPrivateKey)
         }
         if pair.key.starts(with: CatalogKeys.twoFactors) {
-            let user: UserName
-            do throws(FormatError) {
-                user = try CatalogKeys.user(ofTwoFactor: pair.key)
-            } catch { throw .corrupt("\(Hex.encode(pair.key)) names no user: \(error)") }
+            let user = try Self.parse(pair.key, with: CatalogKeys.user(ofTwoFactor:))
             return StoredSecret(
                 place: .twoFactor(user), envelope: try row(TwoFactor.self).wrappedSecret)
         }

@@ -2,17 +2,17 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Adds an access key, if its identity is free.
+/// Creates an access key, if its ID is available.
 package struct CreateAccessKey: Command {
     package static let rules = CommandRules(
-        tag: 8, scope: .dataGroups, proposer: .operator, mayRepeat: true, grows: true)
+        tag: 8, scope: .dataGroups, proposer: .operator, isIdempotent: true, grows: true)
 
     package let key: AccessKey
     package init(_ key: AccessKey) { self.key = key }
 
     package enum Outcome: UInt8, CommandOutcome, SecretOutcome {
         case accessKeyCreated = 27
-        /// There is a key of this identity, with other contents.
+        /// A different key has this ID.
         case accessKeyTaken = 28
         case wrongMasterKey = 192
         case limitReached = 5
@@ -20,8 +20,8 @@ package struct CreateAccessKey: Command {
 
     package var slot: Slot? { self.key.id.slot }
 
-    package func isAllowed(to proof: PersonalProof) -> Bool {
-        proof.isOf(self.key.owner) && !self.key.id.isFromOperator
+    package func isAllowed(to proof: VerifiedCredential) -> Bool {
+        proof.isUser(self.key.owner) && !self.key.id.isFromOperator
     }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {

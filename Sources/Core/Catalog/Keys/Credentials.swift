@@ -1,14 +1,13 @@
 package import Primitives
 internal import Wire
 
-/// An S3 credential as it is stored. Its secret is sealed under the master key, which only meta
-/// nodes have.
+/// A stored S3 credential. Its secret is wrapped by the master key, which only meta nodes have.
 package struct AccessKey: Equatable, Sendable {
     package let id: AccessKeyID
     package let owner: OwnerID
     package private(set) var state: AccessKeyState
     package private(set) var wrappedSecret: [UInt8]
-    /// The owner's `User.keyEpoch` when the key was created; 0 if the owner was no user.
+    /// The owner's `User.keyEpoch` when the key was created, or 0 if the owner wasn't a user.
     package let epoch: UInt32
 
     package init(
@@ -26,9 +25,9 @@ package struct AccessKey: Equatable, Sendable {
 extension AccessKey {
     package var withoutSecret: AccessKey { self.with(wrappedSecret: []) }
 
-    /// Whether a new password of the owner has revoked the key. Keys for backups are exempt.
+    /// Returns whether a password change has revoked the key. Backup keys are exempt.
     ///
-    /// - Parameter user: The key's owner, or `nil` if the owner is no user.
+    /// - Parameter user: The key's owner, or `nil` if the owner isn't a user.
     package func isRevoked(by user: User?) -> Bool {
         !self.id.isForBackup && self.epoch != user?.keyEpoch ?? 0
     }
@@ -46,24 +45,24 @@ extension AccessKey {
     }
 }
 
-/// Raw values never change.
+/// Whether an access key can be used. Raw values never change.
 package enum AccessKeyState: UInt8, Sendable {
     case active = 1
-    /// Requests that are signed with the key are refused.
+    /// Requests signed with the key are refused.
     case disabled = 2
 }
 
 /// A key pair that signs links. Edges get only the public key.
 package struct LinkKey: Equatable, Sendable {
-    /// The name by which links refer to the key: 1 to 64 visible characters.
+    /// The ID by which links refer to the key: 1 to 64 visible characters.
     package let id: String
     package let algorithm: LinkKeyAlgorithm
     package let publicKey: [UInt8]
-    /// The private key, sealed under the master key. Empty if it was left out of an answer, or if
-    /// the key is an owner's own.
+    /// The private key, wrapped by the master key. It is empty if it was omitted from an answer, or
+    /// if an owner supplied the key.
     package let wrappedPrivateKey: [UInt8]
-    /// What the key gives access to, if it is an owner's own. Nil for the cluster's keys, whose
-    /// links contain a policy that the cluster made.
+    /// The scope of an owner-supplied key. It is `nil` for the cluster's keys, whose links carry a
+    /// policy issued by the cluster.
     package let grant: LinkKeyGrant?
 
     package init(
@@ -86,18 +85,18 @@ package struct LinkKey: Equatable, Sendable {
     }
 }
 
-/// Raw values never change.
+/// The signature algorithm of a link key. Raw values never change.
 package enum LinkKeyAlgorithm: UInt8, Sendable {
-    /// 32 bytes of public key (RFC 8032).
+    /// The public key is 32 raw bytes (RFC 8032).
     case ed25519 = 1
-    /// For PKCS #1 v1.5; the public key is a SubjectPublicKeyInfo in DER (RFC 5280 §4.1.2.7).
+    /// PKCS #1 v1.5. The public key is a DER SubjectPublicKeyInfo (RFC 5280 §4.1.2.7).
     case rsa = 2
-    /// The public key is as for `rsa`.
+    /// The public key is encoded as for `rsa`.
     case ecdsaP256 = 3
 }
 
 extension AccessKey: WireMessage {
-    /// Version 2 adds the epoch at the end, and is used only if that isn't 0.
+    /// Version 2 appends the epoch, and is used only if that is nonzero.
     private static let versionWithEpoch: UInt8 = 2
 
     package func encode(into writer: inout ByteWriter) {
@@ -134,7 +133,7 @@ extension AccessKeyState {
 
 extension LinkKey: WireMessage {
     private static let formatVersion: UInt8 = 1
-    /// The format with a grant at its end.
+    /// Version 2 appends the grant.
     private static let grantedFormatVersion: UInt8 = 2
 
     package func encode(into writer: inout ByteWriter) {

@@ -2,10 +2,10 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Deletes an access key, if there is one of this identity.
+/// Deletes an access key, if it exists.
 package struct DeleteAccessKey: Command {
     package static let rules = CommandRules(
-        tag: 9, scope: .dataGroups, proposer: .operator, mayRepeat: true)
+        tag: 9, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
     package let id: AccessKeyID
     package init(_ id: AccessKeyID) { self.id = id }

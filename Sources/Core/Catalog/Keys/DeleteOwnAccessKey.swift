@@ -2,10 +2,10 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Deletes an access key if it belongs to this owner. So users can end their own keys.
+/// Deletes an access key if it belongs to `owner`, which lets users revoke their own keys.
 package struct DeleteOwnAccessKey: Command {
     package static let rules = CommandRules(
-        tag: 10, scope: .dataGroups, proposer: .operator, mayRepeat: true)
+        tag: 10, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
     package let id: AccessKeyID
     package let owner: OwnerID
@@ -22,7 +22,7 @@ package struct DeleteOwnAccessKey: Command {
 
     package var slot: Slot? { self.id.slot }
 
-    package func isAllowed(to proof: PersonalProof) -> Bool { proof.isOf(self.owner) }
+    package func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isUser(self.owner) }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let key = try entry.view.accessKey(self.id), key.owner == self.owner else {

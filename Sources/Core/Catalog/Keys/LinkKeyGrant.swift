@@ -1,18 +1,18 @@
 package import Primitives
 internal import Wire
 
-/// What links can open that are signed with an owner's own key. The cluster has only its public
+/// The scope of links signed with an owner-supplied key, of which the cluster has only the public
 /// half.
 package struct LinkKeyGrant: Equatable, Sendable {
-    /// Links open only buckets of this owner.
+    /// The owner whose buckets the links may access.
     package let owner: OwnerID
-    /// Prefixes such as `bucket/` or `bucket/folder/`. A link opens an object only if its name
-    /// begins with one of them. Empty: all objects of the owner.
+    /// The allowed prefixes, such as `bucket/` or `bucket/folder/`. An empty list allows all of the
+    /// owner's objects.
     package let prefixes: [String]
-    /// Whether signatures over SHA-1 are refused.
+    /// Whether SHA-1 signatures are refused.
     package let onlySHA256: Bool
 
-    /// Nil if there are too many prefixes, or if one is malformed.
+    /// Returns `nil` if there are too many prefixes or one is malformed.
     package init?(owner: OwnerID, prefixes: [String] = [], onlySHA256: Bool = false) {
         guard prefixes.count <= CatalogLimits.linkKeyPrefixes,
             prefixes.allSatisfy(Self.isPrefix)
@@ -28,7 +28,7 @@ package struct LinkKeyGrant: Equatable, Sendable {
             && text.utf8.count <= CatalogLimits.linkKeyPrefixBytes
     }
 
-    /// - Parameter name: `bucket/key`, decoded.
+    /// Returns whether the prefixes cover an object, given as decoded `bucket/key`.
     package func covers(_ name: [UInt8]) -> Bool {
         self.prefixes.isEmpty || self.prefixes.contains { name.starts(with: $0.utf8) }
     }
@@ -51,7 +51,7 @@ extension LinkKeyGrant: WireMessage {
         }
         let onlySHA256 = try reader.readBool(field: "only SHA-256")
         guard let grant = Self(owner: owner, prefixes: prefixes, onlySHA256: onlySHA256) else {
-            throw .invalid(field: "grant of a link key", offset: at)
+            throw .invalid(field: "link key grant", offset: at)
         }
         self = grant
     }

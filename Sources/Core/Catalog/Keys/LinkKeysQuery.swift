@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for the keys that links are signed with.
+/// Returns all keys for signing links.
 package struct LinkKeysQuery: Query {
     package static let rules = QueryRules(
         tag: 36, answerTag: 37, mayAnswerFromMemory: false)

@@ -1,30 +1,29 @@
 package import Primitives
 internal import Wire
 
-/// What a group knows about the master keys that wrap its secrets. The keys themselves are in files
-/// on the meta nodes, never in a group's state.
+/// A group's record of the master keys that wrap its secrets. The keys themselves are files on the
+/// meta nodes, and never part of a group's state.
 ///
-/// A rotation has these steps. A crash between or during them does no harm:
+/// Rotation has four steps, and is safe against a crash at any point:
 ///
-/// 1. Every meta node gets a new key. Group 0 logs that this key wraps secrets from now on.
-/// 2. Each other group logs the same. From then on it refuses commands with a secret that the old
-///    key wraps, so the number of such secrets can only fall.
-/// 3. The leader of each group wraps the group's secrets again, a few per command.
-/// 4. When no group has a secret under the old key, group 0 logs that the key is retired. It may
-///    then be deleted.
+/// 1. Every meta node receives the new key. Group 0 records it as the wrapping key.
+/// 2. Every other group does the same. It then refuses secrets wrapped by the old key, so their
+///    number can only fall.
+/// 3. Each group's leader rewraps its secrets, a few per command.
+/// 4. Once no group has a secret under the old key, group 0 retires the key, which may then be
+///    deleted.
 package struct MasterKeys: Equatable, Sendable {
-    /// Counts the changes of `wrapping`; 0 before the first.
+    /// The number of times `wrapping` has changed.
     package var generation: UInt64
-    /// The key in force. It wraps new secrets, and older ones are wrapped again. Nil: none was
-    /// chosen yet.
+    /// The current key, which wraps new and rewrapped secrets, or `nil` if none is set yet.
     package var wrapping: MasterKeyID?
-    /// How many of the group's secrets each key wraps, by ascending key.
+    /// The number of secrets under each key, in key order.
     package var secrets: [SecretCount]
-    /// Keys that were in force earlier, oldest first. Commands can't add secrets under them. In
-    /// group 0, only those that may still be needed.
+    /// The previous wrapping keys, oldest first. Commands can't add secrets under them. Group 0
+    /// lists only those that may still be needed.
     package var former: [MasterKeyID]
-    /// In group 0: keys that nothing in the cluster needs any more; the last
-    /// `CatalogLimits.masterKeys` of them, in the order they were retired.
+    /// The last `CatalogLimits.masterKeys` keys that the cluster no longer needs, in order of
+    /// retirement. Only group 0 keeps this list.
     package var retired: [MasterKeyID]
 
     package struct SecretCount: Equatable, Sendable {
@@ -47,18 +46,18 @@ package struct MasterKeys: Equatable, Sendable {
         self.retired = retired
     }
 
-    /// The command that makes `key` the key in force, for group 0 in this state. The other groups
-    /// follow with `choice(for:)`.
-    package func choosing(_ key: MasterKeyID) -> SetWrappingKey {
+    /// Returns the command that makes `key` the wrapping key of group 0, whose state this must be.
+    /// Other groups follow with `rotation(for:)`.
+    package func rotation(to key: MasterKeyID) -> SetWrappingKey {
         let former = self.retired + self.former + (self.wrapping.map { [$0] } ?? [])
         return SetWrappingKey(
             generation: self.generation &+ 1, key: key,
             former: former.suffix(CatalogLimits.masterKeys))
     }
 
-    /// The command that makes the choice of group 0, whose state this is, in another group. Nil if
-    /// no key was chosen, or if the other group has made this choice already.
-    package func choice(for other: MasterKeys) -> SetWrappingKey? {
+    /// Returns the command that brings another group in line with group 0, whose state this must
+    /// be. Returns `nil` if no key is set or the other group is up to date.
+    package func rotation(for other: MasterKeys) -> SetWrappingKey? {
         guard let wrapping = self.wrapping, self.generation > other.generation else { return nil }
         return SetWrappingKey(
             generation: self.generation, key: wrapping,
@@ -69,7 +68,7 @@ package struct MasterKeys: Equatable, Sendable {
         self.secrets.first { $0.key == key }?.count ?? 0
     }
 
-    /// Secrets that still wait to be wrapped by the key in force.
+    /// The number of secrets that have yet to be rewrapped with the current key.
     package var secretsUnderOlderKeys: UInt64 {
         guard let wrapping = self.wrapping else { return 0 }
         return self.secrets.reduce(0) { $0 + ($1.key == wrapping ? 0 : $1.count) }
@@ -88,35 +87,35 @@ package struct MasterKeys: Equatable, Sendable {
     }
 }
 
-/// The row of a group that contains a wrapped secret.
-package enum SecretPlace: Hashable, Sendable {
+/// Identifies the row that holds a wrapped secret.
+package enum SecretLocation: Hashable, Sendable {
     case bucket(BucketName)
     case accessKey(AccessKeyID)
     case linkKey(String)
-    /// In the cluster's row of group 0, until the data group has the key.
+    /// The cluster row of group 0, which holds the key until its data group has stored it.
     case firstAccessKey(AccessKeyID)
     case twoFactor(UserName)
 }
 
-/// A wrapped secret and its place.
+/// A wrapped secret and its location.
 package struct StoredSecret: Equatable, Sendable {
-    package let place: SecretPlace
+    package let place: SecretLocation
     package let envelope: [UInt8]
 
-    package init(place: SecretPlace, envelope: [UInt8]) {
+    package init(place: SecretLocation, envelope: [UInt8]) {
         self.place = place
         self.envelope = envelope
     }
 }
 
-/// A secret that was wrapped again by the key in force. It is ignored if the stored secret no
-/// longer equals `old`, byte for byte.
+/// A secret rewrapped with the current key. It is ignored unless the stored secret is still
+/// identical to `old`.
 package struct RewrappedSecret: Equatable, Sendable {
-    package let place: SecretPlace
+    package let place: SecretLocation
     package let old: [UInt8]
     package let new: [UInt8]
 
-    package init(place: SecretPlace, old: [UInt8], new: [UInt8]) {
+    package init(place: SecretLocation, old: [UInt8], new: [UInt8]) {
         self.place = place
         self.old = old
         self.new = new
@@ -159,8 +158,19 @@ extension MasterKeys: WireMessage {
     }
 }
 
-/// A tag, and what names the row. Tags never change.
-extension SecretPlace: WireMessage {
+/// A location is encoded as a tag followed by the row's identifier. Tags never change.
+extension SecretLocation: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .bucket(let name): "key of bucket \(name)"
+        case .accessKey(let id), .firstAccessKey(let id): "access key \(id)"
+        case .linkKey(let id): "link key \(id)"
+        case .twoFactor(let user): "two-factor secret of \(user)"
+        }
+    }
+}
+
+extension SecretLocation: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         switch self {
         case .bucket(let name): writer.write(tag: 1) { $0.write(name) }
@@ -181,7 +191,7 @@ extension SecretPlace: WireMessage {
                 try reader.readString(field: "link key", bounds: CatalogLimits.linkKeyIDBytes))
         case 4: self = .firstAccessKey(try AccessKeyID(from: &reader))
         case 5: self = .twoFactor(try UserName(from: &reader))
-        default: throw .invalid(field: "place of a secret", offset: at)
+        default: throw .invalid(field: "secret location", offset: at)
         }
     }
 }
@@ -196,7 +206,7 @@ extension RewrappedSecret: WireMessage {
     package init(from reader: inout ByteReader) throws(FormatError) {
         let limit = CatalogLimits.wrappedBytes
         self.init(
-            place: try SecretPlace(from: &reader),
+            place: try SecretLocation(from: &reader),
             old: Array(try reader.readBytes(field: "old envelope", limit: limit)),
             new: Array(try reader.readBytes(field: "new envelope", limit: limit)))
     }

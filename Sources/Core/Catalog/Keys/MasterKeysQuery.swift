@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks what the group knows about master keys.
+/// Returns the group's `MasterKeys`.
 package struct MasterKeysQuery: Query {
     package static let rules = QueryRules(
         tag: 192, answerTag: 192, mayAnswerFromMemory: true)

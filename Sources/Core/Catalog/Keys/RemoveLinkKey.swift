@@ -2,10 +2,10 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Removes a key that links are signed with, if there is one of this identity.
+/// Removes a key for signing links, if it exists.
 package struct RemoveLinkKey: Command {
     package static let rules = CommandRules(
-        tag: 39, scope: .systemGroup, proposer: .operator, mayRepeat: true)
+        tag: 39, scope: .systemGroup, proposer: .operator, isIdempotent: true)
 
     package let id: String
     package init(id: String) { self.id = id }

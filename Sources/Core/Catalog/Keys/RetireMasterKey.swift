@@ -2,17 +2,17 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Records that nothing in the cluster needs a master key any more. The proposer must first read
-/// the group table, and then ask every other group for secrets under the key.
+/// Records that the cluster no longer needs a master key. The proposer must first read the group
+/// table, then check every other group for secrets under the key.
 ///
-/// The command is refused if slots are moving, or have moved since the table was read. A secret may
-/// then have moved from a group that was asked later to one that was asked earlier.
+/// The command is refused if slots are moving or have moved since the table was read, because a
+/// secret could have moved from a group checked later to one checked earlier.
 package struct RetireMasterKey: Command {
     package static let rules = CommandRules(
-        tag: 194, scope: .systemGroup, proposer: .leader, mayRepeat: true)
+        tag: 194, scope: .systemGroup, proposer: .leader, isIdempotent: true)
 
     package let key: MasterKeyID
-    /// The version of the group table that was read first. 0 if there was none.
+    /// The version of the group table that the proposer read, or 0 if there was none.
     package let tableVersion: UInt64
 
     package init(key: MasterKeyID, tableVersion: UInt64) {
@@ -22,8 +22,8 @@ package struct RetireMasterKey: Command {
 
     package enum Outcome: UInt8, CommandOutcome {
         case masterKeyRetired = 196
-        /// The key is in force, was never replaced, or wraps secrets of group 0. Or slots are
-        /// moving or have moved, so that it may wrap secrets of other groups.
+        /// The key isn't a former wrapping key, or still wraps secrets in group 0. Or slots are
+        /// moving or have moved, so it may wrap secrets in other groups.
         case masterKeyNeeded = 197
     }
 

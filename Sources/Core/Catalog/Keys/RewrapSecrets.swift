@@ -2,17 +2,17 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Replaces secrets with the same secrets, wrapped by the master key in force.
+/// Replaces secrets with copies wrapped by the current master key.
 package struct RewrapSecrets: Command {
     package static let rules = CommandRules(
-        tag: 193, scope: .anyGroup, proposer: .leader, mayRepeat: true)
+        tag: 193, scope: .anyGroup, proposer: .leader, isIdempotent: true)
 
     /// At most `CatalogLimits.secretsPerCommand`.
     package let secrets: [RewrappedSecret]
     package init(_ secrets: [RewrappedSecret]) { self.secrets = secrets }
 
     package enum Outcome: CommandOutcome {
-        /// - `count`: how many secrets were replaced. The others have changed since they were read.
+        /// `count` secrets were replaced. The others had changed since they were read.
         case secretsRewrapped(count: UInt32)
 
         package func encode(into writer: inout ByteWriter) {

@@ -2,11 +2,11 @@ internal import OrderedStorage
 internal import Primitives
 internal import Wire
 
-/// The wrapped secrets of a group, which it counts by the master key that wraps them.
+/// Updates a group's wrapped secrets and their counts per master key.
 struct Secrets {
     let entry: OpenEntry
 
-    /// Nil if a command may add this secret.
+    /// Returns the reason to refuse this secret, or `nil` if it may be added.
     func refusal<Outcome: SecretOutcome>(
         of envelope: [UInt8]
     ) throws(StoreError) -> Outcome? {
@@ -17,7 +17,7 @@ struct Secrets {
         return isKnown || keys.secrets.count < CatalogLimits.masterKeys ? nil : .limitReached
     }
 
-    /// Must be called when a secret was added to the group's rows, or was removed from them.
+    /// Updates the counts. Call it whenever a secret is added to or removed from a row.
     func count(_ envelope: [UInt8], isAdded: Bool) throws(StoreError) {
         guard WrappedSecret.masterKey(of: envelope) != nil else { return }
         var keys = try self.entry.view.masterKeys()
@@ -29,8 +29,7 @@ struct Secrets {
         self.entry.put(CatalogFamilies.rows, CatalogKeys.masterKeys, keys.row)
     }
 
-    /// Replaces a secret with the same one under another master key. Returns false if the row no
-    /// longer contains the old secret.
+    /// Stores a rewrapped secret. Returns false if the row no longer holds the old one.
     func replace(_ secret: RewrappedSecret) throws(StoreError) -> Bool {
         let (entry, rows) = (self.entry, CatalogFamilies.rows)
         switch secret.place {
@@ -72,8 +71,7 @@ struct Secrets {
 
 /// The outcomes of a command that adds a wrapped secret.
 protocol SecretOutcome {
-    /// The secret is wrapped by a master key that was replaced. Ask for another envelope and try
-    /// again.
+    /// The secret is wrapped by a former master key. Wrap it again and retry.
     static var wrongMasterKey: Self { get }
     /// The group would have secrets under more than `CatalogLimits.masterKeys` keys.
     static var limitReached: Self { get }

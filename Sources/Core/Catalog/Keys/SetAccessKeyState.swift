@@ -5,7 +5,7 @@ internal import Wire
 /// Enables or disables an access key.
 package struct SetAccessKeyState: Command {
     package static let rules = CommandRules(
-        tag: 144, scope: .dataGroups, proposer: .operator, mayRepeat: true)
+        tag: 144, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
     package let id: AccessKeyID
     package let state: AccessKeyState

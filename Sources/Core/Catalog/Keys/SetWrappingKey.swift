@@ -2,16 +2,15 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Chooses the master key that wraps the group's secrets from now on, unless the group knows a
-/// later choice.
+/// Sets the master key that wraps the group's secrets, unless the group has seen a later rotation.
 package struct SetWrappingKey: Command {
     package static let rules = CommandRules(
-        tag: 192, scope: .anyGroup, proposer: .leader, mayRepeat: true)
+        tag: 192, scope: .anyGroup, proposer: .leader, isIdempotent: true)
 
-    /// In group 0, one more than its generation. In other groups, group 0's generation.
+    /// The new generation: the next one for group 0, and group 0's current one for other groups.
     package let generation: UInt64
     package let key: MasterKeyID
-    /// All keys that were in force before, the oldest first.
+    /// All previous wrapping keys, oldest first.
     package let former: [MasterKeyID]
 
     package init(generation: UInt64, key: MasterKeyID, former: [MasterKeyID]) {
@@ -22,8 +21,7 @@ package struct SetWrappingKey: Command {
 
     package enum Outcome: CommandOutcome {
         case wrappingKeySet(generation: UInt64)
-        /// The group knows a choice of this generation or a later one, or the key was in force
-        /// before.
+        /// The group is already at this generation or a later one, or the key was used before.
         case wrappingKeyKept(generation: UInt64)
     }
 
@@ -32,8 +30,8 @@ package struct SetWrappingKey: Command {
         if keys.generation == self.generation, keys.wrapping == self.key {
             return .wrappingKeySet(generation: keys.generation)
         }
-        // A replaced key never comes into force again. Otherwise a leader with an old key file
-        // could reverse a rotation.
+        // A former key never becomes current again. Otherwise a leader with a stale key file could
+        // undo a rotation.
         guard self.generation > keys.generation,
             !(keys.former + keys.retired + self.former).contains(self.key),
             keys.wrapping.map(self.former.contains) ?? true

@@ -1,12 +1,12 @@
 package import Primitives
 internal import Wire
 
-/// The part of a bucket's row that is about its links. It tells an edge which links are revoked, or
-/// that the edge must ask for the list of revoked links.
+/// The revocation state of a bucket's signed links, stored in the bucket's row. It tells an edge
+/// whether it has to fetch the list of revoked links.
 package struct BucketLinks: Equatable, Sendable {
-    /// A link is valid only if it carries exactly this epoch. The first epoch is the bucket's
-    /// version. `RaiseLinkEpoch` replaces it with the version of that command. So an epoch never
-    /// returns, not even in a later bucket of the same name.
+    /// The epoch that a link must carry to be valid. It starts as the bucket's version, and
+    /// `RaiseLinkEpoch` replaces it with that command's version. An epoch therefore never recurs,
+    /// even in a later bucket of the same name.
     package let epoch: VersionID
     /// The revision of the list of revoked links. It changes whenever the list does.
     package let revision: VersionID
@@ -19,7 +19,7 @@ package struct BucketLinks: Equatable, Sendable {
         self.revokedCount = revokedCount
     }
 
-    /// For a new bucket, or one whose links were all revoked.
+    /// Creates the state of a new bucket, or of one whose links were all revoked.
     package init(epoch: VersionID) {
         self.init(epoch: epoch, revision: epoch, revokedCount: 0)
     }
@@ -27,9 +27,9 @@ package struct BucketLinks: Equatable, Sendable {
 
 /// A link that was revoked before it expired.
 package struct RevokedLink: Hashable, Comparable, Sendable {
-    /// When the link expires, in seconds since 1970. After that the group can forget it.
+    /// The link's expiry in seconds since 1970, after which the group can drop the entry.
     package let expirySeconds: Int64
-    /// The number that the link's policy contains.
+    /// The link's number, from its policy.
     package let number: UInt64
 
     package init(expirySeconds: Int64, number: UInt64) {
@@ -42,10 +42,10 @@ package struct RevokedLink: Hashable, Comparable, Sendable {
     }
 }
 
-/// The links of a bucket that were revoked one by one, as they were at one moment.
+/// A snapshot of a bucket's individually revoked links.
 package struct RevokedLinks: Equatable, Sendable {
     package let links: BucketLinks
-    /// In the order in which they expire, at most `CatalogLimits.revokedLinksPerBucket`.
+    /// The links, ordered by expiry; at most `CatalogLimits.revokedLinksPerBucket`.
     package let revoked: [RevokedLink]
 
     package init(links: BucketLinks, revoked: [RevokedLink]) {

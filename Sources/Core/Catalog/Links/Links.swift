@@ -2,12 +2,12 @@ internal import OrderedStorage
 internal import Primitives
 internal import Wire
 
-/// The links of buckets that were revoked one by one, each until it expires.
+/// Maintains each bucket's list of individually revoked links, which are kept until they expire.
 struct Links {
     let entry: OpenEntry
 
-    /// Whether the link expired so long ago that every edge refuses it as expired.
-    func isForgotten(_ link: RevokedLink) -> Bool {
+    /// Returns whether the link expired so long ago that every edge rejects it as expired.
+    func isLongExpired(_ link: RevokedLink) -> Bool {
         let margin = CatalogLimits.revokedLinkMargin.components.seconds
         return link.expirySeconds < self.entry.now.seconds - margin
     }

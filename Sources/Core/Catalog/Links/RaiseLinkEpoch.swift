@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Revokes every link into a bucket that was made so far.
+/// Revokes all existing signed links to a bucket.
 package struct RaiseLinkEpoch: Command {
     package static let rules = CommandRules(tag: 97, scope: .dataGroups, proposer: .anyNode)
 
@@ -10,7 +10,7 @@ package struct RaiseLinkEpoch: Command {
     package init(of bucket: BucketName) { self.bucket = bucket }
 
     package enum Outcome: CommandOutcome {
-        /// Links that were made before carry a lower epoch.
+        /// Carries the new epoch, which is greater than that of any existing link.
         case linkEpochRaised(VersionID)
         case noSuchBucket
     }
@@ -19,7 +19,7 @@ package struct RaiseLinkEpoch: Command {
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.bucket(self.bucket) else { return .noSuchBucket }
-        // The list names links of older epochs, which are all refused from now on.
+        // The list only has links from older epochs, which are all invalid from now on.
         try entry.links.deleteRevokedLinks(of: self.bucket)
         let epoch = entry.version
         entry.setBucket(self.bucket, bucket.with(links: BucketLinks(epoch: epoch)))

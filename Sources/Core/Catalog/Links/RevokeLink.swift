@@ -2,10 +2,10 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Revokes one link of a bucket until it expires.
+/// Revokes one signed link to a bucket.
 package struct RevokeLink: Command {
     package static let rules = CommandRules(
-        tag: 96, scope: .dataGroups, proposer: .anyNode, mayRepeat: true)
+        tag: 96, scope: .dataGroups, proposer: .anyNode, isIdempotent: true)
 
     package let bucket: BucketName
     package let link: RevokedLink
@@ -16,11 +16,11 @@ package struct RevokeLink: Command {
     }
 
     package enum Outcome: UInt8, CommandOutcome {
-        /// The link is on the list, or has expired anyway.
+        /// The link is on the revocation list, or has already expired.
         case linkRevoked = 96
         case noSuchBucket = 21
-        /// The bucket has `CatalogLimits.revokedLinksPerBucket` revoked links. `RaiseLinkEpoch`
-        /// revokes all at once.
+        /// The bucket already has `CatalogLimits.revokedLinksPerBucket` revoked links. Use
+        /// `RaiseLinkEpoch` to revoke all links at once.
         case limitReached = 5
     }
 
@@ -31,12 +31,12 @@ package struct RevokeLink: Command {
         guard let bucket = try entry.bucket(self.bucket) else { return .noSuchBucket }
         let key = CatalogKeys.revokedLink(self.link, of: self.bucket)
         guard try entry.view.value(rows, key) == nil else { return .linkRevoked }
-        guard !entry.links.isForgotten(self.link) else { return .linkRevoked }
+        guard !entry.links.isLongExpired(self.link) else { return .linkRevoked }
 
         var count = bucket.links.revokedCount
         let oldest = try entry.view.revokedLinks(
             of: self.bucket, limit: CatalogLimits.revokedLinksSwept)
-        for link in oldest where entry.links.isForgotten(link) {
+        for link in oldest where entry.links.isLongExpired(link) {
             entry.delete(rows, CatalogKeys.revokedLink(link, of: self.bucket))
             count -= 1
         }

@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for the links of a bucket that were revoked one by one.
+/// Returns a bucket's individually revoked links.
 package struct RevokedLinksQuery: Query {
     package static let rules = QueryRules(tag: 96, answerTag: 96, mayAnswerFromMemory: false)
 

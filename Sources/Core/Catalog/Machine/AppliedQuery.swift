@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for the group's applied position.
+/// Returns the group's applied position.
 package struct AppliedQuery: Query {
     package static let rules = QueryRules(
         tag: 9, answerTag: 12, mayAnswerFromMemory: true)

@@ -1,24 +1,34 @@
+// Catalog is the replicated state machine that holds all metadata: buckets, objects, chunks, users,
+// drives and the cluster's own tables. It performs no I/O beyond reading an ordered key-value
+// store. `Catalog.apply` turns a log entry into results and a write batch, and `CatalogView`
+// answers queries. Start with `Command` and `Query`, whose implementations are listed in
+// `CommandTable` and `QueryTable`, then follow `PutObject` through `OpenEntry`. `CatalogKeys`
+// defines the key space and `CatalogLimits` the bounds. `Machine/` holds this core, and every other
+// folder one domain's commands, queries and rows.
+
 package import OrderedStorage
 package import Primitives
 internal import Wire
 
 /// The replicated state machine of a group. It takes a log entry and a view of the group's state,
-/// and returns the results and the changes.
+/// and returns the commands' results and a batch of writes.
 ///
-/// This is a pure function: every replica that applies the same entries to the same state makes the
-/// same batches, byte for byte. All conditions are decided here. The leader's checks before a
-/// proposal only save work. A refused command changes nothing but its session, and doesn't affect
-/// the other commands of its entry.
+/// It is a pure function: replicas that apply the same entries to the same state produce
+/// byte-identical batches. Every condition is evaluated here; the leader's checks before a proposal
+/// are only an optimization. A refused command changes nothing except its session, and doesn't
+/// affect the other commands in its entry.
 package struct Catalog: Sendable {
     package let group: GroupID
 
     package init(group: GroupID) { self.group = group }
 
-    /// Applies the payload of an entry. Only the applied position changes if the payload is empty
-    /// (a leader's first entry) or can't be read as an entry.
+    /// Decodes and applies a log entry. An empty payload (a new leader's first entry) or one that
+    /// can't be decoded only advances the applied position.
     ///
-    /// - Parameter reader: the state after the previous entry. Entries are applied in order, each
-    ///   once.
+    /// - Parameter reader: The state after the previous entry. Entries must be applied in order,
+    ///   exactly once.
+    /// - Throws: `StoreError` if the store fails or holds a corrupt row. Refusals are results, not
+    ///   errors.
     package func apply(
         payload: [UInt8], at index: LogIndex, term: Term, reading reader: any OrderedReader
     ) throws(StoreError) -> Applied {
@@ -38,19 +48,20 @@ package struct Catalog: Sendable {
         at index: LogIndex, term: Term, time: Timestamp, reading reader: any OrderedReader
     ) throws(StoreError) -> AppliedPosition {
         let before = try CatalogView(reader).applied() ?? .start
-        invariant(index > before.index, "entry \(index) is applied after \(before.index)")
+        invariant(index > before.index, "entry \(index) must follow applied entry \(before.index)")
 
-        // The time never decreases, even if the clock of a new leader is behind that of the
-        // previous one.
+        // Log time never decreases, even if a new leader's clock is behind its predecessor's.
         return AppliedPosition(
             index: index, term: term, time: max(before.time, time), digest: before.digest)
     }
 
-    /// Applies the commands of an entry in order. A command that aborts leaves only its result.
+    /// Applies an entry's commands in order. A command that aborts leaves only its result.
     ///
-    /// To roll a command back, this discards the whole `OpenEntry`, with every row that it has
-    /// cached, and applies the commands since the last savepoint to a new one. A savepoint follows
-    /// each rollback, so no command runs more than twice.
+    /// Rolling a command back discards the whole `OpenEntry`, including its cached rows, and
+    /// replays the commands since the last savepoint. Each rollback is followed by a savepoint, so
+    /// no command runs more than twice.
+    ///
+    /// - Throws: `StoreError` if the store fails or holds a corrupt row.
     package func apply(
         _ entry: CatalogEntry, at index: LogIndex, term: Term, reading reader: any OrderedReader
     ) throws(StoreError) -> Applied {
@@ -64,14 +75,14 @@ package struct Catalog: Sendable {
             }
             let replay = OpenEntry(group: self.group, position: position, from: savepoint)
             let other = try replay.performRemaining(entry.commands[..<abort.index])
-            invariant(other == nil, "commands that succeeded on this state succeed again")
+            invariant(other == nil, "a command that had succeeded aborted on replay")
             try replay.perform(entry.commands[abort.index], rejectedWith: abort.result)
             savepoint = try replay.save()
         }
     }
 
-    /// Stores a configuration of the group, as Raft encoded it. The configuration is in force from
-    /// this entry on, and every later snapshot contains it.
+    /// Stores the group's Raft configuration as opaque bytes, so that every later snapshot includes
+    /// it. It takes effect at this entry.
     package func applyConfiguration(
         _ configuration: [UInt8], at index: LogIndex, term: Term, reading reader: any OrderedReader
     ) throws(StoreError) -> Applied {
@@ -82,7 +93,7 @@ package struct Catalog: Sendable {
         return try entry.finish()
     }
 
-    /// Moves the applied position over an entry that holds no commands.
+    /// Advances the applied position past an entry without commands.
     package func applyEmpty(
         at index: LogIndex, term: Term, reading reader: any OrderedReader
     ) throws(StoreError) -> Applied {
@@ -94,26 +105,25 @@ package struct Catalog: Sendable {
 
 /// The result of applying an entry.
 package struct Applied: Equatable, Sendable {
-    /// One for each command, in their order.
+    /// One result per command, in command order.
     package let results: [CommandResult]
-    /// Must be written atomically. It contains the applied position.
+    /// The writes, including the new applied position. They must be committed atomically.
     package let batch: WriteBatch
-    /// What caches must no longer use, in the order of the changes.
+    /// The cache invalidations, in the order of the changes that caused them.
     package let invalidations: [Invalidation]
     package let position: AppliedPosition
-    /// How many of the commands had been applied before. Their sessions returned the earlier
-    /// results.
+    /// The number of duplicate commands, whose results came from their sessions.
     package let sessionHits: Int
 }
 
-/// A change after which cached answers may be wrong.
+/// A change that makes cached answers stale.
 package enum Invalidation: Equatable, Sendable {
-    /// The key has another current version, or none any more.
+    /// The object's current version was replaced or deleted.
     case object(BucketName, ObjectKey)
     /// The bucket was created or deleted.
     case bucket(BucketName)
-    /// Something in the drive has changed.
+    /// The drive's contents changed.
     case drive(BucketName)
-    /// The group now owns the slots, or no longer does. Caches must forget its answers about them.
+    /// The group gained or lost these slots, so its cached answers about them must be dropped.
     case slots(SlotRange)
 }

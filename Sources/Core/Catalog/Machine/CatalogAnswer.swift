@@ -1,30 +1,30 @@
 package import Primitives
 internal import Wire
 
-/// The answer of a group to a query of any type.
+/// A group's type-erased answer to a query.
 package enum CatalogAnswer: Equatable, Sendable {
     case found(AnyAnswer)
-    /// The group doesn't own the slot: ask group 0 for the table and try again.
+    /// The group doesn't own the slot. The caller should refresh the group table and retry.
     case slotNotOwned(Epoch)
     /// See `QueryResult`.
     case absent
     case noSuchBucket
 
-    /// The result of a query of this type. Nil if the group doesn't own the slot, or if this is no
-    /// answer to such a query.
-    package func result<Asked: Query>(of query: Asked.Type) -> QueryResult<Asked.Answer>? {
+    /// Returns the typed result, or `nil` if the group doesn't own the slot or the answer belongs
+    /// to another query type.
+    package func result<Q: Query>(of query: Q.Type) -> QueryResult<Q.Answer>? {
         switch self {
-        case .found(let answer): answer.read(as: Asked.self).map { .found($0) }
+        case .found(let answer): answer.read(as: Q.self).map { .found($0) }
         case .absent: .absent
         case .noSuchBucket: .noSuchBucket
         case .slotNotOwned: nil
         }
     }
 
-    /// What a query of this type found. Nil if it found nothing, or if this is no answer to such a
-    /// query.
-    package func found<Asked: Query>(by query: Asked.Type) -> Asked.Answer? {
-        self.result(of: Asked.self)?.found
+    /// Returns the value that the query found, or `nil` if it found nothing or the answer belongs
+    /// to another query type.
+    package func found<Q: Query>(by query: Q.Type) -> Q.Answer? {
+        self.result(of: Q.self)?.found
     }
 
     /// See `Query.withoutSecrets`.
@@ -36,8 +36,8 @@ package enum CatalogAnswer: Equatable, Sendable {
     }
 }
 
-/// The answer to a query of any type: a value that was read from the state, or bytes that another
-/// node sent.
+/// A type-erased answer: either a value read from the local state, or bytes received from another
+/// node.
 package struct AnyAnswer: Sendable {
     private enum Content: Sendable {
         case value(any AnswerValue)
@@ -46,11 +46,11 @@ package struct AnyAnswer: Sendable {
 
     private let content: Content
 
-    package init<Asked: Query>(_ answer: Asked.Answer, to query: Asked.Type) {
-        self.content = .value(Value<Asked>(answer: answer))
+    package init<Q: Query>(_ answer: Q.Answer, to query: Q.Type) {
+        self.content = .value(Value<Q>(answer: answer))
     }
 
-    /// An answer that was received, beginning with its tag.
+    /// Wraps an encoded answer, including its tag.
     fileprivate init(received bytes: ArraySlice<UInt8>) { self.content = .bytes(bytes) }
 
     fileprivate func write(into writer: inout ByteWriter) {
@@ -69,22 +69,22 @@ package struct AnyAnswer: Sendable {
     fileprivate var withoutSecrets: AnyAnswer {
         switch self.content {
         case .value(let value): value.withoutSecrets
-        // The node that sent the answer has removed the secrets.
+        // The sender has already removed the secrets.
         case .bytes: self
         }
     }
 
-    /// Nil if this is no answer to such a query.
-    fileprivate func read<Asked: Query>(as query: Asked.Type) -> Asked.Answer? {
+    /// Returns the typed answer, or `nil` if it belongs to another query type or is malformed.
+    fileprivate func read<Q: Query>(as query: Q.Type) -> Q.Answer? {
         switch self.content {
-        case .value(let value): return (value as? Value<Asked>)?.answer
+        case .value(let value): return (value as? Value<Q>)?.answer
         case .bytes(let bytes):
             var reader = ByteReader(bytes)
             do throws(FormatError) {
-                if let tag = Asked.rules.answerTag {
+                if let tag = Q.rules.answerTag {
                     guard try reader.read(UInt8.self) == tag else { return nil }
                 }
-                let answer = try Asked.readAnswer(from: &reader)
+                let answer = try Q.readAnswer(from: &reader)
                 try reader.finish()
                 return answer
             } catch { return nil }
@@ -101,20 +101,21 @@ private protocol AnswerValue: Sendable {
     var withoutSecrets: AnyAnswer { get }
 }
 
-private struct Value<Asked: Query>: AnswerValue {
-    let answer: Asked.Answer
+private struct Value<Q: Query>: AnswerValue {
+    let answer: Q.Answer
 
     func write(into writer: inout ByteWriter) {
-        if let tag = Asked.rules.answerTag { writer.write(tag) }
-        Asked.write(self.answer, into: &writer)
+        if let tag = Q.rules.answerTag { writer.write(tag) }
+        Q.write(self.answer, into: &writer)
     }
 
     var withoutSecrets: AnyAnswer {
-        AnyAnswer(Asked.withoutSecrets(self.answer), to: Asked.self)
+        AnyAnswer(Q.withoutSecrets(self.answer), to: Q.self)
     }
 }
 
-/// A tag and the fields of the answer, which take the rest of the message. Tags never change.
+/// An answer is encoded as a tag followed by fields that fill the rest of the message. Tags never
+/// change.
 extension CatalogAnswer: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         switch self {

@@ -1,9 +1,9 @@
 package import Primitives
 internal import Wire
 
-/// A command as it is sent to a group. Its outcome is decided when the group applies its entry.
+/// A command together with its session identity, as sent to a group.
 package struct CatalogCommand: Equatable, Sendable {
-    /// Lets the group recognise a repeated command. Nil only if `operation.mayRepeat`.
+    /// Lets the group detect a duplicate. It may be `nil` only if `operation.isIdempotent`.
     package let identity: CommandIdentity?
     package let operation: AnyCommand
 
@@ -17,14 +17,13 @@ package struct CatalogCommand: Equatable, Sendable {
     }
 }
 
-/// Identifies a command among all that its client ever sends to the group (Raft thesis §6.3).
+/// Uniquely identifies a command among all those that a client sends to a group (Raft thesis §6.3).
 package struct CommandIdentity: Equatable, Sendable {
     package let session: SessionID
-    /// Increases by one with each new command, from the `firstSequence` that `OpenSession`
-    /// returned. A retry has the same number.
+    /// The sequence number. It starts at the `firstSequence` that `OpenSession` returned and
+    /// increases by one per command. A retry reuses the number.
     package let sequence: UInt64
-    /// The client has received the results of all commands below this one, or no longer waits for
-    /// them.
+    /// The lowest sequence number whose result the client still waits for.
     package let firstUnacknowledged: UInt64
 
     package init(session: SessionID, sequence: UInt64, firstUnacknowledged: UInt64) {
@@ -48,7 +47,7 @@ extension CatalogCommand: WireMessage {
         let identity = try reader.readOptionalMessage(CommandIdentity.self)
         let at = reader.offset
         let operation = try AnyCommand(from: &reader)
-        guard identity != nil || operation.mayRepeat else {
+        guard identity != nil || operation.isIdempotent else {
             throw .invalid(field: "command identity", offset: at)
         }
         self.init(identity: identity, operation: operation)

@@ -1,13 +1,13 @@
 package import Primitives
 internal import Wire
 
-/// The payload of one Raft entry: the time when the leader proposed it, and its commands.
+/// The payload of a Raft entry: the leader's timestamp and a batch of commands.
 ///
-/// The length of each command is stored before it, so a command that can't be read doesn't affect
-/// the others. Every replica reads it as `UnreadableCommand`, whose result is `.malformed`.
+/// Commands are length-prefixed, so one that can't be decoded doesn't affect the others. Every
+/// replica decodes it as `UnreadableCommand`, whose result is `.malformed`.
 package struct CatalogEntry: Equatable, Sendable {
-    /// The leader's wall clock. The time of the entry is this, or the time of the previous entry if
-    /// that is later.
+    /// The leader's wall-clock time. The entry's *log time* is the later of this and the previous
+    /// entry's log time.
     package let timestamp: Timestamp
     package let commands: [CatalogCommand]
 
@@ -18,8 +18,7 @@ package struct CatalogEntry: Equatable, Sendable {
         self.commands = commands
     }
 
-    /// The payload for commands that are already encoded. With it a leader batches the commands of
-    /// edges without decoding them.
+    /// Builds a payload from encoded commands, so that a leader can batch them without decoding.
     package static func payload(timestamp: Timestamp, commands: [[UInt8]]) -> [UInt8] {
         var writer = ByteWriter(capacity: commands.reduce(13) { $0 + $1.count + 4 })
         Self.writeHead(timestamp: timestamp, into: &writer)

@@ -1,11 +1,11 @@
 internal import OrderedStorage
 internal import Primitives
 
-/// The keys of a group's rows. In the family `rows`, the first byte of a key is the kind of its
-/// row, and never changes.
+/// Builds and parses the keys of a group's rows. In the `rows` family, a key's first byte is its
+/// `Kind`.
 package enum CatalogKeys {
-    /// The kinds of rows in the family `rows`. Those from 0x40 on belong to a slot, or are derived
-    /// from rows of a slot. All others belong to the group itself.
+    /// The kinds of rows in the `rows` family. Those from 0x40 up belong to a slot or index a
+    /// slot's rows; the others belong to the group itself. Raw values never change.
     package enum Kind: UInt8, CaseIterable {
         case applied = 0x01
         case sessionCount = 0x02
@@ -13,7 +13,7 @@ package enum CatalogKeys {
         case cluster = 0x04
         case layout = 0x05
         case groupTable = 0x06
-        case greatestNode = 0x07
+        case maxNodeID = 0x07
         case masterKeys = 0x08
         case configuration = 0x09
         case nodesVersion = 0x0a
@@ -38,14 +38,14 @@ package enum CatalogKeys {
         case bucketSetting = 0x48
         case drive = 0x49
         case item = 0x4a
-        case itemPlace = 0x4b
-        case tombstone = 0x4c
+        case itemLocation = 0x4b
+        case itemTombstone = 0x4c
         case fileVersion = 0x4d
         case user = 0x4e
         case userSession = 0x4f
         case chunkQueue = 0x60
         case deletion = 0x61
-        case owedCopy = 0x62
+        case pendingCopy = 0x62
         case upload = 0x50
         case uploadProgress = 0x51
         case uploadOfKey = 0x52
@@ -67,31 +67,31 @@ package enum CatalogKeys {
         case driveJob = 0x6d
         case mounts = 0x6e
         case thumbnail = 0x6f
-        case ending = 0x63
+        case expiry = 0x63
         case itemChange = 0x64
-        case driveRemains = 0x65
+        case trashByAge = 0x65
         case sessionOfUser = 0x66
         case linkOfItem = 0x67
-        case remainsAge = 0x68
+        case historyByAge = 0x68
         case bucketUsage = 0x7b
         case bucketCharges = 0x7c
 
-        package var isOfSlots: Bool { self.rawValue >= 0x40 }
+        package var belongsToSlot: Bool { self.rawValue >= 0x40 }
     }
 
-    /// The key of the `AppliedPosition`, in the family `rows`. A meta node also reads the value
-    /// that is already durable.
+    /// The key of the `AppliedPosition` in the `rows` family. Meta nodes also use it to read the
+    /// durable position.
     package static let applied: [UInt8] = [Kind.applied.rawValue]
 
-    /// The key of the group's configuration, which is stored as Raft encoded it.
+    /// The key of the group's encoded Raft configuration.
     static let configuration: [UInt8] = [Kind.configuration.rawValue]
     static let sessionCount: [UInt8] = [Kind.sessionCount.rawValue]
     static let incarnation: [UInt8] = [Kind.incarnation.rawValue]
     static let cluster: [UInt8] = [Kind.cluster.rawValue]
     static let layout: [UInt8] = [Kind.layout.rawValue]
     static let groupTable: [UInt8] = [Kind.groupTable.rawValue]
-    static let greatestNode: [UInt8] = [Kind.greatestNode.rawValue]
-    /// How often the nodes' records have changed.
+    static let maxNodeID: [UInt8] = [Kind.maxNodeID.rawValue]
+    /// The key of the counter of changes to node records.
     static let nodesVersion: [UInt8] = [Kind.nodesVersion.rawValue]
     static let masterKeys: [UInt8] = [Kind.masterKeys.rawValue]
     static let repairLedger: [UInt8] = [Kind.repairLedger.rawValue]
@@ -100,7 +100,7 @@ package enum CatalogKeys {
     static let sessionAges: [UInt8] = [Kind.sessionAge.rawValue]
     static let buckets: [UInt8] = [Kind.bucket.rawValue]
     static let accessKeys: [UInt8] = [Kind.accessKey.rawValue]
-    /// The prefixes of the keys of all rows that contain wrapped secrets, ascending.
+    /// The key prefixes of all rows that hold wrapped secrets, in ascending order.
     static let secrets = [
         Self.cluster, Self.linkKeys, Self.buckets, Self.accessKeys, Self.twoFactors,
     ]
@@ -113,7 +113,7 @@ package enum CatalogKeys {
         Self.key(.session) { $0.write(id.rawValue) }
     }
 
-    /// Orders the sessions by their last use, the oldest first.
+    /// Orders sessions from least to most recently used.
     static func sessionAge(_ id: SessionID, lastUsed: Timestamp) -> [UInt8] {
         Self.key(.sessionAge) {
             $0.write(lastUsed.milliseconds)
@@ -121,7 +121,7 @@ package enum CatalogKeys {
         }
     }
 
-    /// The session and the time of its last use, from a key that `sessionAge` made.
+    /// Parses a `sessionAge` key into the session and its last use.
     static func session(ofAge key: [UInt8]) throws(FormatError) -> (SessionID, Timestamp) {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
@@ -135,8 +135,8 @@ package enum CatalogKeys {
         Self.key(.result) { $0.write(session.rawValue) }
     }
 
-    /// The key of a result in the session's ring of results. A new result replaces the one that has
-    /// left the window.
+    /// Returns a result's key in the session's ring of results. A new result overwrites the one
+    /// that left the window.
     static func result(of session: SessionID, sequence: UInt64) -> [UInt8] {
         Self.key(.result) {
             $0.write(session.rawValue)
@@ -197,8 +197,8 @@ package enum CatalogKeys {
         }
     }
 
-    /// Slot ‖ first 20 bits of the name's hash ‖ name. No layout distinguishes partitions by more
-    /// bits. So inside a slot the chunks of a partition are one range, in every layout.
+    /// Returns slot ‖ first 20 bits of the name's hash ‖ name. No layout uses more partition bits,
+    /// so within a slot each partition's chunks form one key range under every layout.
     static func chunk(_ name: ChunkName, in slot: Slot) -> [UInt8] {
         Self.key(.chunk) {
             $0.write(slot.rawValue)
@@ -218,48 +218,49 @@ package enum CatalogKeys {
         }
     }
 
-    // Versions that are not current.
+    // Noncurrent versions.
 
-    /// The prefix of the rows of all versions whose keys begin with `prefix`.
+    /// Returns the row prefix of all versions whose object keys begin with `prefix`.
     static func versions(of bucket: BucketName, prefix: [UInt8] = []) -> [UInt8] {
         Self.key(.version) {
-            $0.write(membersOf: bucket)
+            $0.write(bucketPrefix: bucket)
             $0.writeEscapedPrefix(prefix)
         }
     }
 
-    /// The prefix of the rows of all versions of one key.
+    /// Returns the row prefix of all versions of one object.
     static func versions(of key: [UInt8], in bucket: BucketName) -> [UInt8] {
         Self.key(.version) {
-            $0.write(membersOf: bucket)
+            $0.write(bucketPrefix: bucket)
             $0.writeEscaped(key)
         }
     }
 
-    /// Orders the versions of a bucket by key, and those of one key from the latest to the oldest.
+    /// Orders a bucket's versions by object key, then from newest to oldest.
     static func version(_ version: VersionID, of key: [UInt8], in bucket: BucketName) -> [UInt8] {
         Self.key(.version) {
-            $0.write(membersOf: bucket)
+            $0.write(bucketPrefix: bucket)
             $0.writeEscaped(key)
             $0.write(~version.place)
         }
     }
 
-    /// The object's key in a key that `version` made.
+    /// Parses the object key from a `version` key.
     static func object(ofVersion key: [UInt8]) throws(FormatError) -> [UInt8] {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
-        _ = try reader.readMembers()
+        _ = try reader.readBucketPrefix()
         let object = try reader.readEscaped(field: "object key")
         _ = try reader.read(UInt64.self)
         try reader.finish()
         return object
     }
 
-    /// The row under this key names the version without a number, if that is not the current one.
+    /// Returns the key of the row that points to the object's `null` version, if that is
+    /// noncurrent.
     static func nullVersion(of key: [UInt8], in bucket: BucketName) -> [UInt8] {
         Self.key(.nullVersion) {
-            $0.write(membersOf: bucket)
+            $0.write(bucketPrefix: bucket)
             $0.writeRaw(key)
         }
     }
@@ -267,13 +268,13 @@ package enum CatalogKeys {
     // Links.
 
     static func revokedLinks(of bucket: BucketName) -> [UInt8] {
-        Self.key(.revokedLink) { $0.write(membersOf: bucket) }
+        Self.key(.revokedLink) { $0.write(bucketPrefix: bucket) }
     }
 
-    /// Orders the links by the time when they expire, so that expired links come first.
+    /// Orders revoked links by expiry, so that expired ones come first.
     static func revokedLink(_ link: RevokedLink, of bucket: BucketName) -> [UInt8] {
         Self.key(.revokedLink) {
-            $0.write(membersOf: bucket)
+            $0.write(bucketPrefix: bucket)
             $0.write(link.expirySeconds)
             $0.write(link.number)
         }
@@ -282,7 +283,7 @@ package enum CatalogKeys {
     static func revokedLink(ofKey key: [UInt8]) throws(FormatError) -> RevokedLink {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
-        _ = try reader.readMembers()
+        _ = try reader.readBucketPrefix()
         let link = RevokedLink(expirySeconds: try reader.read(), number: try reader.read())
         try reader.finish()
         return link
@@ -290,9 +291,10 @@ package enum CatalogKeys {
 
     // Uploads.
 
-    /// Uploads of a bucket, in the order they were opened.
+    /// Returns the row prefix of a bucket's uploads, which are ordered by the time they were
+    /// opened.
     static func uploads(of bucket: BucketName) -> [UInt8] {
-        Self.key(.upload) { $0.write(membersOf: bucket) }
+        Self.key(.upload) { $0.write(bucketPrefix: bucket) }
     }
 
     static func upload(_ name: UploadName) -> [UInt8] { Self.key(.upload, of: name) }
@@ -305,26 +307,26 @@ package enum CatalogKeys {
         Self.key(.completedUpload, of: name)
     }
 
-    /// The prefix of the listing rows of all uploads whose keys begin with `prefix`.
+    /// Returns the listing prefix of all uploads whose object keys begin with `prefix`.
     static func uploadListing(of bucket: BucketName, prefix: [UInt8] = []) -> [UInt8] {
         Self.key(.uploadOfKey) {
-            $0.write(membersOf: bucket)
+            $0.write(bucketPrefix: bucket)
             $0.writeEscapedPrefix(prefix)
         }
     }
 
-    /// The prefix of the listing rows of all uploads of one key.
+    /// Returns the listing prefix of all uploads of one object.
     static func uploadListing(of bucket: BucketName, key: [UInt8]) -> [UInt8] {
         Self.key(.uploadOfKey) {
-            $0.write(membersOf: bucket)
+            $0.write(bucketPrefix: bucket)
             $0.writeEscaped(key)
         }
     }
 
-    /// Orders the uploads of a bucket by key, and then by when they were opened.
+    /// Orders a bucket's uploads by object key, then by the time they were opened.
     static func uploadListing(of bucket: BucketName, key: [UInt8], _ id: UploadID) -> [UInt8] {
         Self.key(.uploadOfKey) {
-            $0.write(membersOf: bucket)
+            $0.write(bucketPrefix: bucket)
             $0.writeEscaped(key)
             $0.write(id.rawValue)
         }
@@ -334,7 +336,7 @@ package enum CatalogKeys {
     static let completedUploadAges: [UInt8] = [Kind.completedUploadAge.rawValue]
     static let unreferencedManifestAges: [UInt8] = [Kind.unreferencedManifestAge.rawValue]
 
-    /// Orders the uploads by the time when they last received a part, the oldest first.
+    /// Orders uploads by the time of their last part, oldest first.
     static func uploadAge(_ name: UploadName, touched: Timestamp) -> [UInt8] {
         Self.key(.uploadAge, at: touched, name.bucket, name.id.rawValue)
     }
@@ -345,17 +347,18 @@ package enum CatalogKeys {
 
     static func unreferencedManifest(_ name: UnreferencedManifest) -> [UInt8] {
         Self.key(.unreferencedManifest) {
-            $0.write(membersOf: name.bucket)
+            $0.write(bucketPrefix: name.bucket)
             $0.write(name.manifest.rawValue)
             $0.write(name.unreferenced.milliseconds)
         }
     }
 
-    /// The manifest in a key that `unreferencedManifest` made.
-    static func unreferencedManifest(ofKey key: [UInt8]) throws(FormatError) -> UnreferencedManifest {
+    /// Parses an `unreferencedManifest` key.
+    static func unreferencedManifest(ofKey key: [UInt8]) throws(FormatError) -> UnreferencedManifest
+    {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
-        let bucket = try reader.readMembers()
+        let bucket = try reader.readBucketPrefix()
         let manifest = ManifestID(rawValue: try reader.read())
         let unreferenced = Timestamp(milliseconds: try reader.read())
         try reader.finish()
@@ -363,25 +366,26 @@ package enum CatalogKeys {
     }
 
     static func unreferencedManifestAge(_ name: UnreferencedManifest) -> [UInt8] {
-        Self.key(.unreferencedManifestAge, at: name.unreferenced, name.bucket, name.manifest.rawValue)
+        Self.key(
+            .unreferencedManifestAge, at: name.unreferenced, name.bucket, name.manifest.rawValue)
     }
 
-    /// The bucket and the number in the key of an upload, or of a row that belongs to one.
-    static func member(_ key: [UInt8]) throws(FormatError) -> (BucketName, UInt64) {
+    /// Parses the bucket and upload number from the key of an upload or one of its related rows.
+    static func bucketAndNumber(ofKey key: [UInt8]) throws(FormatError) -> (BucketName, UInt64) {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
-        let bucket = try reader.readMembers()
+        let bucket = try reader.readBucketPrefix()
         let number = try reader.read(UInt64.self)
         try reader.finish()
         return (bucket, number)
     }
 
-    /// The time, the bucket and the number in a key of a queue that is ordered by time.
+    /// Parses the time, bucket and number from the key of a time-ordered queue entry.
     static func queued(_ key: [UInt8]) throws(FormatError) -> (Timestamp, BucketName, UInt64) {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         let time = Timestamp(milliseconds: try reader.read())
-        let bucket = try reader.readMembers()
+        let bucket = try reader.readBucketPrefix()
         let number = try reader.read(UInt64.self)
         try reader.finish()
         return (time, bucket, number)
@@ -392,19 +396,20 @@ package enum CatalogKeys {
     ) -> [UInt8] {
         Self.key(kind) {
             $0.write(time.milliseconds)
-            $0.write(membersOf: bucket)
+            $0.write(bucketPrefix: bucket)
             $0.write(number)
         }
     }
 
     private static func key(_ kind: Kind, of name: UploadName) -> [UInt8] {
         Self.key(kind) {
-            $0.write(membersOf: name.bucket)
+            $0.write(bucketPrefix: name.bucket)
             $0.write(name.id.rawValue)
         }
     }
 
-    /// Contains the slot and not the bucket, because two buckets never have the same fingerprint.
+    /// Returns the key of a fingerprint index row. It omits the bucket, because buckets never share
+    /// a fingerprint.
     static func fingerprint(_ fingerprint: ChunkFingerprint, in slot: Slot) -> [UInt8] {
         Self.key(.fingerprint) {
             $0.write(slot.rawValue)
@@ -414,36 +419,36 @@ package enum CatalogKeys {
 
     // Keys in the other families.
 
-    /// Slot ‖ bucket: the prefix of the keys of all heads, or of all manifests, of the bucket.
-    static func members(of bucket: BucketName) -> [UInt8] {
+    /// Returns slot ‖ bucket, the prefix of all the bucket's keys in `heads` and in `manifests`.
+    static func bucketPrefix(of bucket: BucketName) -> [UInt8] {
         var writer = KeyWriter(capacity: 2 + bucket.text.utf8.count + 2 + 64)
-        writer.write(membersOf: bucket)
+        writer.write(bucketPrefix: bucket)
         return writer.key
     }
 
     static func head(_ key: ObjectKey, in bucket: BucketName) -> [UInt8] {
-        var row = Self.members(of: bucket)
+        var row = Self.bucketPrefix(of: bucket)
         row.append(contentsOf: key.utf8)
         return row
     }
 
     static func manifest(_ id: ManifestID, in bucket: BucketName) -> [UInt8] {
         var writer = KeyWriter(capacity: 2 + bucket.text.utf8.count + 2 + 8)
-        writer.write(membersOf: bucket)
+        writer.write(bucketPrefix: bucket)
         writer.write(id.rawValue)
         return writer.key
     }
 
-    /// Sorts after the root of its manifest, and before the root of the next one.
+    /// Returns a key that sorts after its manifest's root and before the next manifest.
     static func part(_ number: PartNumber, of id: ManifestID, in bucket: BucketName) -> [UInt8] {
         var writer = KeyWriter(capacity: 2 + bucket.text.utf8.count + 2 + 8 + 2)
-        writer.write(membersOf: bucket)
+        writer.write(bucketPrefix: bucket)
         writer.write(id.rawValue)
         writer.write(number.rawValue)
         return writer.key
     }
 
-    /// The rows of a manifest's parts from `first` on.
+    /// Returns the key range of a manifest's parts, starting at `first`.
     static func parts(
         of id: ManifestID, in bucket: BucketName, from first: PartNumber
     ) -> KeyRange {
@@ -461,8 +466,8 @@ package enum CatalogKeys {
 }
 
 extension KeyReader {
-    /// Slot ‖ bucket.
-    mutating func readMembers() throws(FormatError) -> BucketName {
+    /// Reads slot ‖ bucket.
+    mutating func readBucketPrefix() throws(FormatError) -> BucketName {
         let slot = Slot(rawValue: try self.read())
         let text = try self.readEscaped(field: "bucket name")
         guard let bucket = BucketName(String(decoding: text, as: UTF8.self)), bucket.slot == slot
@@ -472,8 +477,8 @@ extension KeyReader {
 }
 
 extension KeyWriter {
-    /// Slot ‖ bucket.
-    mutating func write(membersOf bucket: BucketName) {
+    /// Writes slot ‖ bucket.
+    mutating func write(bucketPrefix bucket: BucketName) {
         self.write(bucket.slot.rawValue)
         self.writeEscaped(bucket.text.utf8)
     }

@@ -3,15 +3,17 @@ package import Placement
 package import Primitives
 internal import Wire
 
-/// Reads the rows of a group as values. The reader can be the current state, a snapshot, or the
-/// state with the changes of an entry that is being applied.
+/// Typed, read-only access to a group's rows. The underlying reader can be the live state, a
+/// snapshot, or the state overlaid with the writes of an entry being applied.
+///
+/// Every read throws `StoreError` if the store fails or a row is corrupt.
 package struct CatalogView: Sendable {
     private let reader: any OrderedReader
 
     package init(_ reader: any OrderedReader) { self.reader = reader }
 
-    /// A row that can't be read is a fault of the store, because its value was checked before it
-    /// was written.
+    /// Reads and decodes a row. Values are validated before they are written, so one that can't be
+    /// decoded is reported as `StoreError.corrupt`.
     func row<Row: WireMessage>(
         _ family: Family, _ key: [UInt8], as type: Row.Type = Row.self
     ) throws(StoreError) -> Row? {
@@ -25,8 +27,15 @@ package struct CatalogView: Sendable {
         do throws(FormatError) {
             return try Row(decoding: value)
         } catch {
-            throw .corrupt("\(family) \(Hex.encode(key)) is no \(type): \(error)")
+            throw .corrupt("cannot decode row \(Hex.encode(key)) in \(family.name): \(error)")
         }
+    }
+
+    /// Parses a row's key, and reports a malformed one as `StoreError.corrupt`.
+    static func parse<Value>(
+        _ key: [UInt8], with body: ([UInt8]) throws(FormatError) -> Value
+    ) throws(StoreError) -> Value {
+        do throws(FormatError) { return try body(key) } catch { throw .undecodable(key, error) }
     }
 
     func value(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
@@ -37,8 +46,8 @@ package struct CatalogView: Sendable {
         self.reader.scan(family, range)
     }
 
-    /// Answers a query from this one view. Only the owner of a slot answers for it, so that a reader with an
-    /// old group table gets a refusal instead of an old state.
+    /// Answers a query from this view. Only a slot's owner answers for it, so a caller with a stale
+    /// group table gets `.slotNotOwned` instead of stale data.
     package func answer(_ query: AnyQuery) throws(StoreError) -> CatalogAnswer {
         if let slot = query.slot {
             switch try self.ownership(of: slot) {
@@ -67,16 +76,12 @@ package struct CatalogView: Sendable {
         try self.counter(CatalogKeys.sessionCount) ?? 0
     }
 
-    /// The session that was silent longest, and when it was last used.
+    /// Returns the least recently used session and the time of its last use.
     func oldestSession() throws(StoreError) -> (SessionID, Timestamp)? {
         let cursor = self.scan(
             CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.sessionAges))
         guard let pair = try cursor.next() else { return nil }
-        do throws(FormatError) {
-            return try CatalogKeys.session(ofAge: pair.key)
-        } catch {
-            throw .corrupt("rows \(Hex.encode(pair.key)) is no session's age: \(error)")
-        }
+        return try Self.parse(pair.key, with: CatalogKeys.session(ofAge:))
     }
 
     // Data groups.
@@ -85,19 +90,14 @@ package struct CatalogView: Sendable {
         try self.row(CatalogFamilies.rows, CatalogKeys.slot(slot))
     }
 
-    /// The slots of a range that the group owns or has owned, in their order.
+    /// Returns the slots in `range` that the group owns or once owned, in ascending order.
     package func ownerships(
         of range: SlotRange
     ) throws(StoreError) -> [(Slot, SlotOwnership)] {
         let cursor = self.scan(CatalogFamilies.rows, CatalogKeys.slots(range))
         var known: [(Slot, SlotOwnership)] = []
         while let pair = try cursor.next() {
-            let slot: Slot
-            do throws(FormatError) {
-                slot = try CatalogKeys.slot(ofKey: pair.key)
-            } catch {
-                throw .corrupt("rows \(Hex.encode(pair.key)) is no slot: \(error)")
-            }
+            let slot = try Self.parse(pair.key, with: CatalogKeys.slot(ofKey:))
             known.append(
                 (slot, try Self.decode(pair.value, of: CatalogFamilies.rows, pair.key)))
         }
@@ -112,9 +112,9 @@ package struct CatalogView: Sendable {
         try self.reader.get(CatalogFamilies.rows, CatalogKeys.bucket(name)) != nil
     }
 
-    /// Whether the bucket has any version of any object, or a delete marker.
+    /// Returns whether the bucket has any object version or delete marker.
     package func hasObjects(_ bucket: BucketName) throws(StoreError) -> Bool {
-        let heads = KeyRange(prefix: CatalogKeys.members(of: bucket))
+        let heads = KeyRange(prefix: CatalogKeys.bucketPrefix(of: bucket))
         if try self.scan(CatalogFamilies.heads, heads).next() != nil { return true }
         let versions = KeyRange(prefix: CatalogKeys.versions(of: bucket))
         return try self.scan(CatalogFamilies.rows, versions).next() != nil
@@ -132,7 +132,7 @@ package struct CatalogView: Sendable {
         try self.row(CatalogFamilies.manifests, CatalogKeys.manifest(id, in: bucket))
     }
 
-    /// How many versions and parts refer to the manifest, provided that it exists.
+    /// Returns the number of versions and parts that reference the manifest, which must exist.
     package func references(
         to id: ManifestID, in bucket: BucketName
     ) throws(StoreError) -> UInt64 {
@@ -161,8 +161,8 @@ package struct CatalogView: Sendable {
         try self.row(CatalogFamilies.rows, CatalogKeys.groupTable)
     }
 
-    /// The configuration that was applied last, as Raft encoded it. Nil while the group has its
-    /// first one.
+    /// Returns the last applied Raft configuration, or `nil` if the group still has its initial
+    /// one.
     package func configuration() throws(StoreError) -> [UInt8]? {
         try self.reader.get(CatalogFamilies.rows, CatalogKeys.configuration)
     }
@@ -171,41 +171,47 @@ package struct CatalogView: Sendable {
         try self.row(CatalogFamilies.rows, CatalogKeys.node(id))
     }
 
-    /// By ascending identity.
+    /// Returns all nodes in ID order.
     package func nodes() throws(StoreError) -> [NodeRecord] {
         try self.rows(KeyRange(prefix: CatalogKeys.nodes))
     }
 
-    /// By ascending identity. The private keys are sealed.
+    /// Returns all link keys in ID order. Their private keys are wrapped.
     package func linkKeys() throws(StoreError) -> [LinkKey] {
         try self.rows(KeyRange(prefix: CatalogKeys.linkKeys))
     }
 
-    /// The greatest incarnation given out; 0 before the first.
-    package func greatestIncarnation() throws(StoreError) -> UInt64 {
+    /// Returns the highest incarnation allocated so far, or 0 if there is none.
+    package func maxIncarnation() throws(StoreError) -> UInt64 {
         try self.counter(CatalogKeys.incarnation) ?? 0
     }
 
-    /// How often the nodes' records have changed; 0 before the cluster was made.
+    /// Returns the number of changes to node records, or 0 before bootstrap.
     func nodesVersion() throws(StoreError) -> UInt64 {
         try self.counter(CatalogKeys.nodesVersion) ?? 0
     }
 
-    func greatestNode() throws(StoreError) -> NodeID {
-        NodeID(UInt32(truncatingIfNeeded: try self.counter(CatalogKeys.greatestNode) ?? 0))
+    func maxNodeID() throws(StoreError) -> NodeID {
+        NodeID(UInt32(truncatingIfNeeded: try self.counter(CatalogKeys.maxNodeID) ?? 0))
     }
 
     private func counter(_ key: [UInt8]) throws(StoreError) -> UInt64? {
         try self.row(CatalogFamilies.rows, key, as: Counter.self)?.value
     }
 
-    /// All rows of a range. Only for rows whose number is bounded by `CatalogLimits`.
-    private func rows<Row: WireMessage>(_ range: KeyRange) throws(StoreError) -> [Row] {
+    /// Returns all rows in a range. Use it only where `CatalogLimits` bounds their number.
+    func rows<Row: WireMessage>(_ range: KeyRange) throws(StoreError) -> [Row] {
         let cursor = self.scan(CatalogFamilies.rows, range)
         var rows: [Row] = []
         while let pair = try cursor.next() {
             rows.append(try Self.decode(pair.value, of: CatalogFamilies.rows, pair.key))
         }
         return rows
+    }
+}
+
+extension StoreError {
+    static func undecodable(_ key: [UInt8], _ error: FormatError) -> Self {
+        .corrupt("cannot decode row \(Hex.encode(key)): \(error)")
     }
 }

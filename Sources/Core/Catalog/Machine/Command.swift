@@ -2,55 +2,58 @@ package import OrderedStorage
 package import Primitives
 package import Wire
 
-/// A command to a group. Every replica applies the same commands in the same order, and decides
-/// their outcomes then.
+/// A state change of a group. Every replica applies the same commands in the same order and
+/// computes the same outcomes.
 ///
-/// A command is one file, with its tag, its rules, its codec, its outcomes and its `apply`, and one
-/// line in `CommandTable`. Everything else is derived from them: how an entry decodes it, who may
-/// propose it, whether a leader refuses it on a full disk, how its session remembers the outcome,
-/// and what `ClusterClient.submit` returns.
+/// To add a command, write one file with its rules, codec, outcomes and `apply`, and add a line to
+/// `CommandTable`. The rest is derived: how an entry decodes it, who may propose it, whether a
+/// leader refuses it on a full disk, how sessions store its outcome, and what
+/// `ClusterClient.submit` returns.
 ///
-/// A command is boxed once, when its entry is read. `result(in:)` then runs code that was compiled
-/// for its type, so `apply` costs no more than in a `switch` over all commands.
+/// A command is boxed once, when its entry is decoded. `result(in:)` then runs code specialized for
+/// its type, so `apply` costs no more than a `switch` over all commands would.
 package protocol Command: WireMessage, Equatable {
-    /// The outcomes of this command, apart from those that every command can have
-    /// (`CommandRefusal`).
+    /// The command's own outcomes. Any command can also be refused with a `CommandRefusal`.
     associatedtype Outcome: CommandOutcome
 
     static var rules: CommandRules { get }
 
-    /// The slot whose owner decides the command. Nil for a command that concerns a whole group, or
-    /// chunks of many slots: then the group decides each chunk by its own slot.
+    /// The slot whose owner applies the command. It is `nil` if the command concerns the whole
+    /// group, or chunks in many slots, whose ownership is then checked one by one.
     var slot: Slot? { get }
 
-    /// Who may propose this command. Implemented only if `rules` name no proposer.
+    /// Who may propose this command. Implement it only if `rules.proposer` is `nil`.
     var proposer: CommandProposer { get }
 
-    /// Whether the group's leader may propose this command for a user who has proven this.
-    func isAllowed(to proof: PersonalProof) -> Bool
+    /// Returns whether the leader may propose this command on behalf of a user with this
+    /// credential.
+    func isAllowed(to proof: VerifiedCredential) -> Bool
 
-    /// Whether this command permanently enlarges the state. A leader refuses such commands while
-    /// disks are full. Implemented only if it depends on the command's fields.
+    /// Whether this command permanently enlarges the state. Leaders refuse such commands while
+    /// disks are full. Implement it only if the answer depends on the command's fields.
     ///
-    /// It is false for every command that signing in, reading, deleting or revoking needs (promise
-    /// P8). That includes setting a role, which may be a downgrade.
+    /// It is false for every command needed to sign in, read, delete or revoke (promise P8). That
+    /// includes setting a role, which may be a downgrade.
     var grows: Bool { get }
 
-    /// Decides the command and writes what it changes. A command that is refused must change nothing:
-    /// it returns before its first write, or throws `OpenEntry.abort(with:)`.
+    /// Applies the command and returns its outcome. A refused command must change nothing: it
+    /// either returns before its first write or throws `OpenEntry.abort(with:)`.
+    ///
+    /// - Throws: `StoreError.aborted` to roll the command back, or another `StoreError` if the
+    ///   store fails or holds a corrupt row.
     func apply(to entry: OpenEntry) throws(StoreError) -> Outcome
 
-    /// Calls `apply` and returns the outcome as it is stored. There is one implementation, which is
-    /// compiled separately for each type.
+    /// Calls `apply` and encodes the outcome. The single default implementation is specialized for
+    /// each command type.
     func result(in entry: OpenEntry) throws(StoreError) -> CommandResult
 }
 
 extension Command {
     package var slot: Slot? { nil }
-    /// Only the leader, if neither the rules nor the command say otherwise.
+    /// Defaults to the leader if neither the rules nor the command specify a proposer.
     package var proposer: CommandProposer { Self.rules.proposer ?? .leader }
     package var grows: Bool { Self.rules.grows }
-    package func isAllowed(to proof: PersonalProof) -> Bool { false }
+    package func isAllowed(to proof: VerifiedCredential) -> Bool { false }
 
     package func result(in entry: OpenEntry) throws(StoreError) -> CommandResult {
         CommandResult(try self.apply(to: entry))
@@ -59,30 +62,33 @@ extension Command {
     fileprivate func isEqual(to other: any Command) -> Bool { (other as? Self) == self }
 }
 
-/// The rules for all commands of a type.
+/// The static properties of a command type.
 package struct CommandRules: Sendable {
-    /// The first byte of the encoded command. Logs keep it, so it never changes and is never used again.
+    /// The first byte of the encoded command. It is stored in logs, so it is never changed or
+    /// reused.
     package let tag: UInt8
     package let scope: CommandScope
-    /// Nil if it depends on the command. Such a command implements `proposer`.
+    /// Who may propose the command, or `nil` if that depends on its fields and it implements
+    /// `Command.proposer`.
     package let proposer: CommandProposer?
-    /// Whether applying the command twice does no harm. Such a command needs no session.
-    package let mayRepeat: Bool
+    /// Whether applying the command twice is harmless, so that it needs no session.
+    package let isIdempotent: Bool
+    /// The default value of `Command.grows`.
     package let grows: Bool
 
     package init(
-        tag: UInt8, scope: CommandScope, proposer: CommandProposer?, mayRepeat: Bool = false,
+        tag: UInt8, scope: CommandScope, proposer: CommandProposer?, isIdempotent: Bool = false,
         grows: Bool = false
     ) {
         self.tag = tag
         self.scope = scope
         self.proposer = proposer
-        self.mayRepeat = mayRepeat
+        self.isIdempotent = isIdempotent
         self.grows = grows
     }
 }
 
-/// The groups that carry out a command.
+/// The groups that accept a command.
 package enum CommandScope: Sendable {
     case anyGroup
     case dataGroups
@@ -97,7 +103,7 @@ package enum CommandScope: Sendable {
     }
 }
 
-/// A command of any type. It is encoded as its tag, followed by its fields.
+/// A type-erased command, encoded as its tag followed by its fields.
 package struct AnyCommand: Equatable, Sendable {
     package let command: any Command
 
@@ -107,8 +113,10 @@ package struct AnyCommand: Equatable, Sendable {
     package var slot: Slot? { self.command.slot }
     package var proposer: CommandProposer { self.command.proposer }
     package var grows: Bool { self.command.grows }
-    package func isAllowed(to proof: PersonalProof) -> Bool { self.command.isAllowed(to: proof) }
-    package var mayRepeat: Bool { self.rules.mayRepeat }
+    package func isAllowed(to proof: VerifiedCredential) -> Bool {
+        self.command.isAllowed(to: proof)
+    }
+    package var isIdempotent: Bool { self.rules.isIdempotent }
 
     package static func == (a: Self, b: Self) -> Bool { a.command.isEqual(to: b.command) }
 }
@@ -128,10 +136,10 @@ extension AnyCommand: WireMessage {
     }
 }
 
-/// Takes the place of a command that this release can't read, so that the other commands of the
-/// entry are still applied. It is never written.
+/// A placeholder for a command that this release can't decode, which lets the rest of its entry be
+/// applied. It is never encoded.
 struct UnreadableCommand: Command {
-    static let rules = CommandRules(tag: 0, scope: .anyGroup, proposer: .leader, mayRepeat: true)
+    static let rules = CommandRules(tag: 0, scope: .anyGroup, proposer: .leader, isIdempotent: true)
 
     enum Outcome: UInt8, CommandOutcome {
         case malformed = 1

@@ -1,11 +1,11 @@
 package import Primitives
 package import Wire
 
-/// The outcome of a command. Each command has an enumeration of its own, inside its type.
+/// The outcome of a command, usually an enum nested in the command's type.
 ///
-/// An outcome is encoded as a tag and its fields. Sessions store outcomes, so tags never change.
-/// Outcomes with the same meaning have the same tag and the same name in every command. An
-/// enumeration without fields has its tags as raw values, and its codec is implemented here.
+/// An outcome is encoded as a tag followed by its fields. Sessions store outcomes, so tags never
+/// change. Equivalent outcomes have the same tag and name in every command. An enum without
+/// associated values uses its tags as raw values and gets its codec from the extension below.
 package protocol CommandOutcome: WireMessage, Equatable {}
 
 extension CommandOutcome where Self: RawRepresentable, Self.RawValue == UInt8 {
@@ -18,6 +18,6 @@ extension CommandOutcome where Self: RawRepresentable, Self.RawValue == UInt8 {
 }
 
 extension ByteReader {
-    /// The fault for the tag that was just read, if the command has no such outcome.
+    /// The error for an unknown outcome tag that was just read.
     var unknownOutcome: FormatError { .invalid(field: "command result", offset: self.offset - 1) }
 }

@@ -1,30 +1,30 @@
 package import Primitives
 internal import Wire
 
-/// Who may propose a command. Every node of the cluster may propose most commands.
+/// Who may propose a command. Most commands are open to every node.
 ///
-/// The others could do damage if a stolen node proposed them. Only a leader decides when chunks may
-/// be deleted, and a store reports only on its own copies. Only the operator changes the nodes, the
-/// layout, the owners of slots and the keys. So a removed node stays removed. A wrong layout would
-/// hide data or copy it to the wrong nodes, and a key that a stolen node made would open data long
-/// after the node was removed.
+/// The rest are restricted to limit the damage that a compromised node can do. Only a leader
+/// decides when chunks may be deleted, and a store reports only on its own copies. Only the
+/// operator changes nodes, the layout, slot ownership and keys. Otherwise a removed node could
+/// rejoin, a bad layout could hide data or copy it to the wrong nodes, and a planted key would give
+/// access long after the node's removal.
 package enum CommandProposer: Equatable, Sendable {
     case anyNode
-    /// The group's leader alone. It refuses such a command in a call of any node.
+    /// Only the group's leader. It refuses such a command from any other node.
     case leader
-    /// Any meta node, because the leader of another group proposes the command. Meta nodes may hold
-    /// everything that this group holds anyway.
+    /// Any meta node, because another group's leader proposes the command. Meta nodes are already
+    /// trusted with everything that this group stores.
     case metaNode
-    /// The user who holds the cluster's authority, through a process without a role.
+    /// The holder of the cluster's certificate authority, using a process without a role.
     case `operator`
-    /// This node, for itself.
+    /// Only this node, on its own behalf.
     case node(NodeID)
 
-    /// The node ID that the operator's processes use. It is the greatest one, and other nodes are
-    /// numbered from the lowest.
+    /// The node ID of the operator's processes. It is the maximum; real nodes are numbered from the
+    /// bottom.
     package static let operatorNode = NodeID(.max)
 
-    /// Whether `peer` may send the command in a call.
+    /// Returns whether `peer` may submit the command over the network.
     package func allows(_ peer: NodeID, metaNodes: @autoclosure () -> [NodeID]) -> Bool {
         switch self {
         case .anyNode: true
@@ -37,10 +37,10 @@ package enum CommandProposer: Equatable, Sendable {
 }
 
 extension CatalogCommand {
-    /// Who may propose an encoded command. The command is decoded only if this depends on its
-    /// fields.
+    /// Returns who may propose an encoded command, decoding it only if that depends on its fields.
     ///
-    /// - Throws: if this release does not know the command. No node may propose such a command.
+    /// - Throws: `FormatError` if this release can't decode the command, which no node may then
+    ///   propose.
     package static func proposer(ofEncoded bytes: [UInt8]) throws(FormatError) -> CommandProposer {
         guard let type = CommandTable.type(of: Self.tag(ofEncoded: bytes)) else {
             throw .invalid(field: "operation", offset: 0)
@@ -49,8 +49,8 @@ extension CatalogCommand {
         return try CatalogCommand(decoding: bytes).operation.proposer
     }
 
-    /// The tag of the operation. It follows the version of the format and the identity, if there is
-    /// one. 0, which no command has, if the bytes are too short.
+    /// Returns the command's tag, which follows the format version and the optional identity. If
+    /// the input is too short, returns the unused tag 0.
     private static func tag(ofEncoded bytes: [UInt8]) -> UInt8 {
         guard bytes.count > 2 else { return 0 }
         let place = bytes[1] == 0 ? 2 : 2 + CommandIdentity.encodedBytes

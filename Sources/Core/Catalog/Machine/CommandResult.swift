@@ -1,10 +1,10 @@
 package import Primitives
 internal import Wire
 
-/// The outcome of a command as sessions store it and calls transfer it: a tag and its fields. It is
-/// the same on every replica, and a repeated command gets the same one.
+/// An encoded command outcome, as stored in sessions and sent between nodes. It is identical on
+/// every replica, and a duplicate command gets the same result.
 ///
-/// What the bytes mean depends on the type of the command: see `outcome(of:)`.
+/// Its meaning depends on the command's type; see `outcome(of:)`.
 package struct CommandResult: Equatable, Sendable {
     package let bytes: [UInt8]
 
@@ -12,38 +12,39 @@ package struct CommandResult: Equatable, Sendable {
 
     package static func refused(_ refusal: CommandRefusal) -> Self { Self(refusal) }
 
-    /// A result that was stored or received.
+    /// Wraps stored or received bytes.
     init(bytes: ArraySlice<UInt8>) { self.bytes = Array(bytes) }
 
-    /// The outcome of a command of this type. Throws the refusal if the group refused the command.
-    package func outcome<Asked: Command>(
-        of type: Asked.Type
-    ) throws(CommandRefusal) -> Asked.Outcome {
-        if let outcome = self.read(as: Asked.Outcome.self) { return outcome }
+    /// Decodes the outcome of a command of the given type.
+    ///
+    /// - Throws: The group's refusal, or `.malformed` if the bytes are neither outcome nor refusal.
+    package func outcome<C: Command>(
+        of type: C.Type
+    ) throws(CommandRefusal) -> C.Outcome {
+        if let outcome = self.read(as: C.Outcome.self) { return outcome }
         throw self.read(as: CommandRefusal.self) ?? .malformed
     }
 
-    /// Nil if the result is no outcome of this kind.
+    /// Decodes the result as the given outcome type, or returns `nil` if it isn't one.
     package func read<Outcome: CommandOutcome>(as type: Outcome.Type) -> Outcome? {
         do throws(FormatError) { return try Outcome(decoding: self.bytes) } catch { return nil }
     }
 }
 
-/// The reasons for which a group can refuse any command. A refused command changes nothing.
+/// A reason for refusing any kind of command. A refused command changes nothing.
 package enum CommandRefusal: Error, CommandOutcome {
-    /// The group's release can't read the command, or this release can't read the result.
+    /// The group can't decode the command, or this release can't decode the result.
     case malformed
-    /// The command is for group 0 and was sent to a data group, or the other way round.
+    /// A command for group 0 was sent to a data group, or vice versa.
     case wrongGroup
-    /// The session never existed, has expired, or no longer has the command's result. The command
-    /// was not applied now. It is unknown whether it was applied before.
+    /// The session doesn't exist, has expired, or no longer holds the command's result. The command
+    /// was not applied this time, but it may have been applied earlier.
     case sessionUnknown
-    /// The group doesn't own the slot. The epoch is the latest that it knows for the slot, or 0 if
-    /// it knows none.
+    /// The group doesn't own the slot. The epoch is the latest it knows for the slot, or 0.
     case slotNotOwned(Epoch)
-    /// The command read and wrote more than `CatalogLimits.rowsPerCommand` rows, and was rolled back.
+    /// The command accessed more than `CatalogLimits.rowsPerCommand` rows and was rolled back.
     case overBudget
-    /// The command wrote a row that breaks an invariant, and was rolled back.
+    /// The command wrote an invalid row and was rolled back.
     case invalidRow
 
     package func encode(into writer: inout ByteWriter) {
@@ -70,10 +71,24 @@ package enum CommandRefusal: Error, CommandOutcome {
     }
 }
 
+extension CommandRefusal: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .malformed: "the command or its result could not be decoded"
+        case .wrongGroup: "the command was sent to the wrong kind of group"
+        case .sessionUnknown: "the session is unknown or has expired"
+        case .slotNotOwned(let epoch): "the group does not own the slot (epoch \(epoch.rawValue))"
+        case .overBudget: "the command accessed too many rows"
+        case .invalidRow: "the command would have written an invalid row"
+        }
+    }
+}
+
 // MARK: Without the command's type
 
 extension CommandResult: CustomStringConvertible {
-    /// For logs. Outcomes with the same tag have the same name in every command.
+    /// The outcome in words, for logs. Outcomes with the same tag have the same name in every
+    /// command, so the command's type isn't needed.
     package var description: String {
         if let refusal = self.read(as: CommandRefusal.self) { return "\(refusal)" }
         for type in CommandTable.commands {
@@ -85,7 +100,15 @@ extension CommandResult: CustomStringConvertible {
 
 extension Command {
     fileprivate static func describe(_ result: CommandResult) -> String? {
-        result.read(as: Outcome.self).map { "\($0)" }
+        guard let outcome = result.read(as: Outcome.self) else { return nil }
+        if let described = outcome as? any CustomStringConvertible { return described.description }
+        let payload = Mirror(reflecting: outcome).children.first
+        let name = payload?.label ?? "\(outcome)"
+        let words = name.map { $0.isUppercase ? " " + $0.lowercased() : String($0) }.joined()
+        guard let detail = payload?.value as? any CustomStringConvertible,
+            !(detail is any Collection)
+        else { return words }
+        return "\(words) (\(detail))"
     }
 
     fileprivate static func skipOutcome(_ reader: inout ByteReader) -> Bool {
@@ -94,8 +117,7 @@ extension Command {
 }
 
 extension CommandOutcome {
-    /// Reads past an outcome. Returns false and reads nothing if the bytes are no outcome of this
-    /// kind.
+    /// Skips one outcome of this type. Returns false without advancing if the bytes aren't one.
     fileprivate static func skip(_ reader: inout ByteReader) -> Bool {
         var ahead = reader
         do throws(FormatError) { _ = try Self(from: &ahead) } catch { return false }
@@ -109,12 +131,13 @@ extension CommandResult {
         writer.writeArray(results) { $0.writeRaw($1.bytes) }
     }
 
-    /// Reads what `write` wrote, to the end of the message.
+    /// Reads the results written by `write`, which must extend to the end of the message.
     ///
-    /// Results are encoded without their lengths. A single one takes all the remaining bytes, and
-    /// this is what clients receive. To find the end of one of several results, this reads it as an
-    /// outcome of any command that has its tag: outcomes with the same tag have the same fields in
-    /// every command.
+    /// Results have no length prefix. A single result, which is what clients receive, takes all
+    /// remaining bytes. With several, each is delimited by decoding it as an outcome of any command
+    /// that uses its tag, since equal tags have equal fields.
+    ///
+    /// - Throws: `FormatError` if there are more than `limit` results, or one has an unknown tag.
     package static func readAll(
         from reader: inout ByteReader, limit: Int
     ) throws(FormatError) -> [CommandResult] {

@@ -1,6 +1,6 @@
 internal import Primitives
 
-/// All commands that a log may hold, each with one line.
+/// The registry of all command types that a log may contain.
 enum CommandTable {
     static let commands: [any Command.Type] = [
         // Any group.
@@ -37,7 +37,7 @@ enum CommandTable {
         SweepManifest.self,
 
         // Chunks.
-        CondemnChunks.self,
+        MarkChunksForDeletion.self,
         AuthoriseDeletions.self,
         ConfirmDeletions.self,
         ForgetChunks.self,
@@ -45,7 +45,7 @@ enum CommandTable {
         FollowLayout.self,
         PlaceChunks.self,
         ConfirmCopies.self,
-        FileBadCopy.self,
+        ReportBadCopy.self,
 
         // Slots.
         AdoptSlots.self,
@@ -54,7 +54,7 @@ enum CommandTable {
         ClearImport.self,
         ImportRows.self,
         DropRows.self,
-        EndRows.self,
+        ExpireRows.self,
 
         // Users.
         CreateUser.self,
@@ -64,11 +64,11 @@ enum CommandTable {
         SetPassword.self,
         RemoveUser.self,
         CreateUserSession.self,
-        EndUserSession.self,
+        RevokeUserSession.self,
         TouchUserSession.self,
         SetTwoFactor.self,
         CreateTeam.self,
-        ListTeamMember.self,
+        SetTeamMember.self,
         SetMembership.self,
         RemoveTeam.self,
         RecordJob.self,
@@ -78,7 +78,7 @@ enum CommandTable {
         PutFiles.self,
         CreateFolder.self,
         SetProperties.self,
-        DescribeFile.self,
+        SetFileMetadata.self,
         MoveItem.self,
         CopyFile.self,
         DeleteItem.self,
@@ -87,7 +87,7 @@ enum CommandTable {
         DeleteFileVersions.self,
         SetQuota.self,
         CreateDrive.self,
-        HandOverDrive.self,
+        TransferDrive.self,
         OpenFileUpload.self,
         CompleteFileUpload.self,
         RecordAudit.self,
@@ -125,14 +125,14 @@ enum CommandTable {
         RetireMasterKey.self,
     ]
 
-    /// Nil for a tag that no command of this release has.
+    /// Returns the command type with this tag, or `nil` if this release has none.
     static func type(of tag: UInt8) -> (any Command.Type)? { Self.types[Int(tag)] }
 
     private static let types: [(any Command.Type)?] = {
         var types = [(any Command.Type)?](repeating: nil, count: Int(UInt8.max) + 1)
         for type in Self.commands {
             let tag = type.rules.tag
-            invariant(tag != 0 && types[Int(tag)] == nil, "tag \(tag) belongs to one command")
+            invariant(tag != 0 && types[Int(tag)] == nil, "tag \(tag) is zero or not unique")
             types[Int(tag)] = type
         }
         return types

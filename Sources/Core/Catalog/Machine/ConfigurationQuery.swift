@@ -2,8 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for the group's configuration, as Raft encoded it. Absent while the group has its first
-/// one.
+/// Returns the group's encoded Raft configuration, or `.absent` if it still has its initial one.
 package struct ConfigurationQuery: Query {
     package static let rules = QueryRules(
         tag: 10, answerTag: 13, mayAnswerFromMemory: true)

@@ -2,29 +2,29 @@ internal import OrderedStorage
 internal import Primitives
 internal import Wire
 
-/// Makes sure that each command is applied exactly once (Raft thesis §6.3): a session remembers the
-/// results of its last commands.
+/// Exactly-once semantics (Raft thesis §6.3): each session stores the results of its most recent
+/// commands.
 extension OpenEntry {
-    /// A session, as the commands of this entry have left it so far.
+    /// A session, including the changes made so far in this entry.
     struct SessionState {
-        /// Nil if there is no such session, or if it was removed.
+        /// The session, or `nil` if it doesn't exist or was removed.
         var session: Session?
         var isChanged = false
     }
 
-    enum Recollection {
-        /// The command was applied before, with this result.
-        case answered(CommandResult)
+    enum SessionLookup {
+        /// The command was already applied, with this result.
+        case duplicate(CommandResult)
         case refused(CommandRefusal)
         case new
     }
 
-    /// Looks up a command in its session, and records which results the client has acknowledged.
-    func recall(_ identity: CommandIdentity) throws(StoreError) -> Recollection {
+    /// Looks up a command in its session and records which results the client has acknowledged.
+    func lookUp(_ identity: CommandIdentity) throws(StoreError) -> SessionLookup {
         guard var session = try self.session(identity.session),
             identity.sequence >= session.firstSequence
         else { return .refused(.sessionUnknown) }
-        // A client's later sessions must have greater numbers than its earlier ones.
+        // A client's later sessions must start above every number that its earlier ones used.
         guard
             identity.sequence >> CatalogLimits.sequenceBitsPerIndex < self.position.index.rawValue
         else { return .refused(.malformed) }
@@ -32,7 +32,7 @@ extension OpenEntry {
         if identity.sequence < session.firstUnused {
             let key = CatalogKeys.result(of: identity.session, sequence: identity.sequence)
             if let stored = try self.view.row(CatalogFamilies.rows, key, as: StoredResult.self) {
-                if stored.sequence == identity.sequence { return .answered(stored.result) }
+                if stored.sequence == identity.sequence { return .duplicate(stored.result) }
                 if stored.sequence > identity.sequence { return .refused(.sessionUnknown) }
             }
         }
@@ -51,18 +51,18 @@ extension OpenEntry {
         self.sessions[identity.session] = SessionState(session: session, isChanged: true)
     }
 
-    func remember(_ result: CommandResult, of identity: CommandIdentity) {
+    func record(_ result: CommandResult, of identity: CommandIdentity) {
         let key = CatalogKeys.result(of: identity.session, sequence: identity.sequence)
         let stored = StoredResult(sequence: identity.sequence, result: result)
         self.put(CatalogFamilies.rows, key, stored.row)
     }
 
-    /// Opens a session if it is not open yet. Returns the number of the session's first command.
+    /// Opens a session unless it is already open, and returns its first sequence number.
     func openSession(_ id: SessionID) throws(StoreError) -> UInt64 {
         if let session = try self.session(id) {
             return session.firstSequence
         }
-        try self.makeRoomForSession()
+        try self.evictSessions()
         let first = self.position.index.rawValue << CatalogLimits.sequenceBitsPerIndex
         let session = Session(
             firstSequence: first, firstUnacknowledged: first, firstUnused: first, lastUsed: self.now
@@ -74,7 +74,7 @@ extension OpenEntry {
         return first
     }
 
-    /// Writes the sessions that changed, in the order of their names.
+    /// Writes the changed sessions in ID order.
     func writeSessions() {
         for id in self.sessions.keys.sorted() {
             guard let state = self.sessions[id], state.isChanged, let session = state.session else {
@@ -84,7 +84,7 @@ extension OpenEntry {
         }
     }
 
-    /// Nil if there is no such session. Removes the session if it has been silent for too long.
+    /// Returns the session, or `nil` if there is none. An expired session is removed.
     private func session(_ id: SessionID) throws(StoreError) -> Session? {
         let state: SessionState
         if let known = self.sessions[id] {
@@ -111,16 +111,16 @@ extension OpenEntry {
         self.sessions[id] = SessionState(session: session, isChanged: true)
     }
 
-    /// Removes some of the expired sessions. If the group is full and none has expired, removes the
-    /// one that was silent longest.
-    private func makeRoomForSession() throws(StoreError) {
-        var room = try self.view.sessionCount() < CatalogLimits.sessionsPerGroup
+    /// Removes a bounded number of expired sessions. If the group is at its limit and none has
+    /// expired, evicts the least recently used.
+    private func evictSessions() throws(StoreError) {
+        var hasCapacity = try self.view.sessionCount() < CatalogLimits.sessionsPerGroup
         for _ in 0..<CatalogLimits.sessionsSweptPerOpening {
             guard let (id, lastUsed) = try self.view.oldestSession() else { return }
             let isExpired = self.now - lastUsed > CatalogLimits.sessionLifetime
-            guard isExpired || !room else { return }
+            guard isExpired || !hasCapacity else { return }
             try self.removeSession(id, lastUsed: lastUsed)
-            room = true
+            hasCapacity = true
         }
     }
 
@@ -142,7 +142,7 @@ extension OpenEntry {
     }
 }
 
-/// A row in the ring of a session's results.
+/// A row in a session's ring of results.
 struct StoredResult: WireMessage {
     private static let formatVersion: UInt8 = 1
 

@@ -2,37 +2,38 @@ internal import OrderedStorage
 internal import Primitives
 internal import Wire
 
-/// A log entry while it is applied. It holds the changes of its commands so far, and the rows that
-/// they read more than once.
+/// The transaction in which a log entry is applied. It buffers the writes of the entry's commands
+/// and caches the rows that they read repeatedly.
 ///
-/// Commands change the state through small types, one for each domain. These types share the entry.
+/// Commands change the state through small per-domain types, such as `Chunks` and `Objects`, which
+/// share the entry.
 package final class OpenEntry {
     let group: GroupID
     let position: AppliedPosition
     let view: CatalogView
-    /// How many versions were taken before the current one. Each command has at least one.
+    /// The current version's position within the entry. Each command takes at least one.
     private var ordinal: Int
-    /// What is added to log indices in the versions that the current command makes.
+    /// The offset added to the log index in versions that the current command creates.
     private var versionBase: UInt64 = 0
-    /// What the entry's commands have produced so far, apart from rows.
+    /// The results and invalidations produced so far.
     private var output: Output
     /// Counts the rows that the current command reads and writes.
     let meter: MeteredReader
     private var budgetRows = Int.max
-    /// The command that is running. Nil while the entry does work of its own.
+    /// The running command, or `nil` between commands.
     private(set) var command: (any Command)?
-    /// The result of the current command, once it has aborted.
+    /// The current command's result, if it has aborted.
     private var abortResult: CommandResult?
-    /// The sessions of this entry's commands. Their rows are written once, at the end.
+    /// The sessions used in this entry. Their rows are written once, at the end.
     var sessions: [SessionID: SessionState] = [:]
     private var ownerships: [Slot: SlotOwnership] = [:]
-    /// The buckets that this entry has read, as its commands have left them so far.
+    /// The buckets read in this entry, including their changes so far.
     private var buckets: [BucketName: Bucket] = [:]
-    /// Nil until a command needs it.
+    /// The repair ledger, loaded on first use.
     private var ledger: RepairLedger?
     private var isLedgerChanged = false
     private let overlay: OverlayReader
-    /// The trees of drives that commands of the entry change. Their rows are written after the last of these
+    /// The drive trees being changed. Their rows are written after the last of a run of drive
     /// commands.
     private var trees: [DriveTree] = []
     private let base: Savepoint
@@ -43,11 +44,11 @@ package final class OpenEntry {
         var sessionHits = 0
     }
 
-    /// The state after some commands of an entry, with nothing cached.
+    /// The state after a prefix of an entry's commands, with nothing cached.
     struct Savepoint {
         /// The state before the entry.
         fileprivate let store: any OrderedReader
-        /// The rows that these commands wrote. Nil at the start of the entry.
+        /// The rows that those commands wrote, or `nil` at the start of the entry.
         fileprivate var written: OverlayReader?
         fileprivate var ordinal = -1
         fileprivate var output = Output()
@@ -66,7 +67,7 @@ package final class OpenEntry {
         self.view = CatalogView(self.meter)
     }
 
-    // The types by which commands change the state. Each may call only those before it.
+    // The per-domain writers. Each may call only those listed before it.
 
     var chunks: Chunks { Chunks(entry: self) }
     var manifests: Manifests { Manifests(entry: self) }
@@ -83,9 +84,9 @@ package final class OpenEntry {
     var commandIndex: Int { self.output.results.count }
     var now: Timestamp { self.position.time }
 
-    /// Performs the commands that have no result yet, until one aborts.
+    /// Performs the commands that have no result yet, stopping if one aborts.
     ///
-    /// - Returns: The command that aborted, or `nil`. After an abort the entry must be discarded.
+    /// - Returns: The command that aborted, or `nil`. After an abort, the entry must be discarded.
     func performRemaining(
         _ commands: ArraySlice<CatalogCommand>
     ) throws(StoreError) -> (index: Int, result: CommandResult)? {
@@ -98,9 +99,9 @@ package final class OpenEntry {
         return nil
     }
 
-    /// Performs a command at most once for its session, and records its result.
+    /// Performs a command at most once per session and records its result.
     ///
-    /// - Parameter rejection: The result to record without running the command.
+    /// - Parameter rejection: A result to record instead of running the command.
     func perform(
         _ command: CatalogCommand, rejectedWith rejection: CommandResult? = nil
     ) throws(StoreError) {
@@ -109,21 +110,21 @@ package final class OpenEntry {
         if let result { return self.output.results.append(result) }
         let outcome =
             if let rejection { rejection } else { try self.run(command.operation.command) }
-        if let identity = command.identity { self.remember(outcome, of: identity) }
+        if let identity = command.identity { self.record(outcome, of: identity) }
         self.output.results.append(outcome)
     }
 
-    /// The result of a command that must not run, because it is misdirected or has run before.
+    /// Returns the result of a command that must not run, because it is misdirected or a duplicate.
     private func earlyResult(of command: CatalogCommand) throws(StoreError) -> CommandResult? {
         let rules = command.operation.rules
         guard rules.scope.contains(self.group) else { return .refused(.wrongGroup) }
         guard let identity = command.identity else {
-            return rules.mayRepeat ? nil : .refused(.malformed)
+            return rules.isIdempotent ? nil : .refused(.malformed)
         }
-        // The session is checked before the slot's owner: a repeated command gets the outcome that
-        // was decided here, even if the slot has moved away since.
-        switch try self.recall(identity) {
-        case .answered(let result):
+        // Check the session before slot ownership, so that a duplicate gets its original outcome
+        // even if the slot has since moved.
+        switch try self.lookUp(identity) {
+        case .duplicate(let result):
             self.output.sessionHits += 1
             return result
         case .refused(let refusal): return .refused(refusal)
@@ -132,7 +133,7 @@ package final class OpenEntry {
     }
 
     private func run(_ command: any Command) throws(StoreError) -> CommandResult {
-        // Other commands read and write the rows of drives without their trees.
+        // Other commands access drive rows directly, so cached trees must be written first.
         try self.finishTrees(unless: command)
         self.versionBase = 0
         if let slot = command.slot {
@@ -156,8 +157,8 @@ package final class OpenEntry {
         self.meter.remainingRows = self.budgetRows
     }
 
-    /// Rolls the current command back and gives it this result. Every later read of the command
-    /// throws the returned error, so a caller that can't throw may ignore it.
+    /// Rolls the current command back and gives it this result. All of its later reads throw the
+    /// returned error, so a caller that can't throw may ignore it.
     @discardableResult
     func abort(with result: CommandResult) -> StoreError {
         if self.command != nil, self.meter.remainingRows >= 0 {
@@ -168,9 +169,9 @@ package final class OpenEntry {
     }
 
     /// Whether resumable work may take another step. Deletion and expiry stop when this is false
-    /// and go on in a later command, so they never exceed the budget.
+    /// and continue in a later command, so they never exceed the row budget.
     var hasSpareRows: Bool {
-        self.budgetRows - CatalogLimits.rowsPerResumablePiece < self.meter.remainingRows
+        self.budgetRows - CatalogLimits.rowsPerResumableStep < self.meter.remainingRows
     }
 
     private func finishTrees(unless command: any Command) throws(StoreError) {
@@ -183,7 +184,7 @@ package final class OpenEntry {
         self.trees = []
     }
 
-    /// The tree of a drive; nil where there is no such drive.
+    /// Returns a drive's tree, or `nil` if the drive doesn't exist.
     func tree(of drive: BucketName) throws(StoreError) -> DriveTree? {
         if let known = self.trees.first(where: { $0.name == drive }) { return known }
         guard let tree = try DriveTree(self, drive) else { return nil }
@@ -191,7 +192,7 @@ package final class OpenEntry {
         return tree
     }
 
-    /// Writes the rows that are cached: the trees of drives, the sessions, and the ledger.
+    /// Writes the cached drive trees, sessions and repair ledger.
     private func flush() throws(StoreError) {
         try self.finishTrees()
         self.writeSessions()
@@ -200,7 +201,8 @@ package final class OpenEntry {
         }
     }
 
-    /// Returns a savepoint from which another `OpenEntry` continues. This one must be discarded.
+    /// Returns a savepoint from which a new `OpenEntry` can continue. This one must then be
+    /// discarded.
     func save() throws(StoreError) -> Savepoint {
         try self.flush()
         var savepoint = self.base
@@ -211,7 +213,7 @@ package final class OpenEntry {
         return savepoint
     }
 
-    /// Ends the entry. The applied position is its last write.
+    /// Completes the entry. The applied position is its last write.
     func finish() throws(StoreError) -> Applied {
         try self.flush()
         var batch = self.base.written?.pending ?? WriteBatch()
@@ -223,27 +225,27 @@ package final class OpenEntry {
             position: position, sessionHits: self.output.sessionHits)
     }
 
-    /// The version of what the current command makes. No other command of the slot has the same
-    /// one.
+    /// The version of whatever the current command creates. It is unique within the slot.
     var version: VersionID {
         VersionID(index: self.position.index, ordinal: self.ordinal, base: self.versionBase)
     }
 
-    /// Begins the next version, for a command that makes several things. It must ask `hasVersions` first.
+    /// Advances to the next version, for a command that creates several things. Check `hasVersions`
+    /// first.
     func takeNextVersion() { self.ordinal += 1 }
 
-    /// Whether the entry has enough versions left for a command that makes this many things.
+    /// Returns whether the entry has `count` versions to spare for the current command.
     func hasVersions(for count: Int) -> Bool {
         self.ordinal + count + CatalogLimits.commandsPerEntry <= VersionID.maxPerEntry
     }
 
-    /// The version of an object that the current command makes. It is marked as numbered if the
-    /// bucket keeps versions.
+    /// Returns the version for an object that the current command creates. It is numbered if the
+    /// bucket has versioning enabled.
     func version(in bucket: Bucket) -> VersionID {
         bucket.versioning == .enabled ? self.version.numbered : self.version
     }
 
-    // How commands write.
+    // Writes.
 
     func put(_ family: Family, _ key: [UInt8], _ value: [UInt8]) {
         if self.command != nil {
@@ -271,15 +273,14 @@ package final class OpenEntry {
         self.output.invalidations.append(invalidation)
     }
 
-    // Rows that many commands of an entry read.
+    // Cached rows.
 
-    /// A bucket whose objects have keys. Nil for a drive, so that commands for objects can't change
-    /// one.
+    /// Returns an S3 bucket. Returns `nil` for a drive, so that object commands can't modify one.
     func bucket(_ name: BucketName) throws(StoreError) -> Bucket? {
         try self.anyBucket(name).flatMap { $0.isDrive ? nil : $0 }
     }
 
-    /// A bucket, or a drive.
+    /// Returns a bucket, even if it belongs to a drive.
     func anyBucket(_ name: BucketName) throws(StoreError) -> Bucket? {
         if let known = self.buckets[name] {
             try self.meter.countRow()
@@ -300,7 +301,7 @@ package final class OpenEntry {
         }
     }
 
-    /// Must be called after rows of buckets were changed without `setBucket`.
+    /// Drops the bucket cache. Call it after changing bucket rows without `setBucket`.
     func forgetCachedBuckets() { self.buckets = [:] }
 
     func ownership(of slot: Slot) throws(StoreError) -> SlotOwnership? {
@@ -318,8 +319,7 @@ package final class OpenEntry {
         self.put(CatalogFamilies.rows, CatalogKeys.slot(slot), ownership.row)
     }
 
-    /// The group's ledger, as the commands of this entry have left it so far. It is written once,
-    /// at the end.
+    /// Returns the repair ledger, including this entry's changes. It is written once, at the end.
     func repairLedger() throws(StoreError) -> RepairLedger {
         if let ledger = self.ledger { return ledger }
         let ledger = try self.view.repairLedger()

@@ -2,10 +2,10 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Opens a client's session. A repeated command gets the same outcome.
+/// Opens a client session. Repeating the command returns the same outcome.
 package struct OpenSession: Command {
     package static let rules = CommandRules(
-        tag: 1, scope: .anyGroup, proposer: .anyNode, mayRepeat: true)
+        tag: 1, scope: .anyGroup, proposer: .anyNode, isIdempotent: true)
 
     package let session: SessionID
     package init(_ session: SessionID) { self.session = session }

@@ -2,28 +2,27 @@ package import OrderedStorage
 package import Primitives
 package import Wire
 
-/// A question about the state of a group. A query doesn't say how fresh its answer must be: the
-/// replica that serves it decides when to read, and then answers from one view.
+/// A read of a group's state. A query doesn't specify freshness: the serving replica decides when
+/// to read, then answers from a single view.
 ///
-/// A query is one file, with its tag, its codec, its answer and the answer's codec, and one line in
-/// `QueryTable`. `ClusterClient.query` then returns the query's own type of answer.
+/// To add a query, write one file with its rules, its answer and their codecs, and add a line to
+/// `QueryTable`. `ClusterClient.query` then returns the typed answer.
 package protocol Query: WireMessage, Equatable {
     associatedtype Answer: Equatable, Sendable
 
     static var rules: QueryRules { get }
 
-    /// The slot whose owner must answer. Nil for a query that concerns a whole group, or chunks of
-    /// many slots: then the group answers for each chunk by its own slot.
+    /// The slot whose owner must answer. It is `nil` if the query concerns the whole group, or
+    /// chunks in many slots, whose ownership is then checked one by one.
     var slot: Slot? { get }
 
     func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Answer>
 
-    /// The answer without anything that is sealed under the master key, so that every edge may have
-    /// it. Edges get the keys of buckets only for authorised requests, and never the keys of users
-    /// and links.
+    /// Returns the answer without any wrapped secrets, so that any edge may receive it. Edges get
+    /// bucket keys only for authorized requests, and never get the keys of users or links.
     static func withoutSecrets(_ answer: Answer) -> Answer
 
-    // The answer's codec. An answer that is a message needs none of its own.
+    // The answer's codec. It has a default implementation if the answer is a `WireMessage`.
 
     static func write(_ answer: Answer, into writer: inout ByteWriter)
     static func readAnswer(from reader: inout ByteReader) throws(FormatError) -> Answer
@@ -44,10 +43,10 @@ extension Query where Answer: WireMessage {
     }
 }
 
-/// The result of a query that the slot's owner has answered.
+/// The result of a query, as answered by the slot's owner.
 package enum QueryResult<Answer: Equatable & Sendable>: Equatable, Sendable {
     case found(Answer)
-    /// What the query asks for doesn't exist. Its bucket exists, if it has one.
+    /// The requested row doesn't exist, although its bucket, if any, does.
     case absent
     case noSuchBucket
 
@@ -56,19 +55,19 @@ package enum QueryResult<Answer: Equatable & Sendable>: Equatable, Sendable {
     }
 }
 
-/// The rules for all queries of a type.
+/// The static properties of a query type.
 package struct QueryRules: Sendable {
-    /// The first byte of the encoded query, which never changes.
+    /// The first byte of the encoded query. It never changes.
     package let tag: UInt8
-    /// The first byte of the encoded answer, which never changes. Nil if the answer has several
-    /// forms, and writes the tag of each itself.
+    /// The first byte of the encoded answer, or `nil` if the answer has several forms and writes
+    /// its own tags. It never changes.
     package let answerTag: UInt8?
-    /// Whether the query reads only single rows. Then a replica first tries to answer from memory,
-    /// without a thread that may wait for the disk.
+    /// Whether the query does only point reads. If so, a replica first tries to answer from memory
+    /// before using a thread that may block on the disk.
     package let mayAnswerFromMemory: Bool
 }
 
-/// A query of any type. It is encoded as its tag, followed by its fields.
+/// A type-erased query, encoded as its tag followed by its fields.
 package struct AnyQuery: Equatable, Sendable {
     package let query: any Query
 

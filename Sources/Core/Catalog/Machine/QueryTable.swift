@@ -1,6 +1,6 @@
 internal import Primitives
 
-/// All queries that a group answers, each with one line.
+/// The registry of all query types that a group answers.
 enum QueryTable {
     static let queries: [any Query.Type] = [
         // Buckets and links.
@@ -33,7 +33,7 @@ enum QueryTable {
         ItemQuery.self,
         ChildrenQuery.self,
         FilesQuery.self,
-        RoomQuery.self,
+        UploadPreflightQuery.self,
         PathsQuery.self,
         ItemChangesQuery.self,
         TrashQuery.self,
@@ -63,7 +63,7 @@ enum QueryTable {
         ChunkStatesQuery.self,
         DeduplicatedChunksQuery.self,
         DeletionsQuery.self,
-        OwedCopiesQuery.self,
+        PendingCopiesQuery.self,
         HoldingsQuery.self,
         RepairLedgerQuery.self,
 
@@ -87,14 +87,14 @@ enum QueryTable {
         IncarnationQuery.self,
     ]
 
-    /// Nil for a tag that no query of this release has.
+    /// Returns the query type with this tag, or `nil` if this release has none.
     static func type(of tag: UInt8) -> (any Query.Type)? { Self.types[Int(tag)] }
 
     private static let types: [(any Query.Type)?] = {
         var types = [(any Query.Type)?](repeating: nil, count: Int(UInt8.max) + 1)
         for type in Self.queries {
             let tag = type.rules.tag
-            invariant(types[Int(tag)] == nil, "tag \(tag) belongs to one query")
+            invariant(types[Int(tag)] == nil, "query tag \(tag) is not unique")
             types[Int(tag)] = type
         }
         return types

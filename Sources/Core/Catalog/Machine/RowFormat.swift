@@ -1,7 +1,7 @@
 package import Primitives
 internal import Wire
 
-/// The formats of rows. Each row begins with the version of its format.
+/// The format version with which each of these rows begins.
 private let formatVersion: UInt8 = 1
 
 extension AppliedPosition: WireMessage {
@@ -52,9 +52,9 @@ extension ObjectHead: WireMessage {
 }
 
 extension Bucket: WireMessage {
-    /// Version 2 adds CORS rules at the end, and version 3 then adds whether and how long old
-    /// versions are kept. A bucket without any of these is written in version 1, which nodes of an
-    /// earlier release can read.
+    /// Version 2 appends CORS rules, and version 3 the versioning settings. Version 4 marks a
+    /// drive. A bucket that needs none of them is written as version 1, which earlier releases can
+    /// read.
     private static let versionWithCrossOrigin: UInt8 = 2
     private static let versionWithVersioning: UInt8 = 3
     private static let versionOfDrives: UInt8 = 4

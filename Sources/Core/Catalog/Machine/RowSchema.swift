@@ -3,10 +3,12 @@ internal import Placement
 package import Primitives
 internal import Wire
 
-/// The type of every row's value. A command that writes anything else is rolled back, because a
-/// row that can't be decoded would stop every replica that reads it.
+/// The value type of every kind of row. A command that writes anything else is rolled back, because
+/// an undecodable row would stop every replica that reads it.
 package enum RowSchema {
-    /// Decodes a value as the type that its key requires.
+    /// Validates a value by decoding it as the type that its key requires.
+    ///
+    /// - Throws: `FormatError` if the key is of no known kind or the value can't be decoded.
     package static func check(
         _ value: [UInt8], at key: [UInt8], in family: Family
     ) throws(FormatError) {
@@ -19,20 +21,20 @@ package enum RowSchema {
         if family.index == CatalogFamilies.heads.index { return ObjectHead.self }
         var reader = KeyReader(key)
         if family.index == CatalogFamilies.manifests.index {
-            _ = try reader.readMembers()
+            _ = try reader.readBucketPrefix()
             _ = try reader.read(UInt64.self)
             return reader.readRest().isEmpty ? Manifest.self : ManifestPart.self
         }
         guard let kind = CatalogKeys.Kind(rawValue: try reader.read()) else {
-            throw .invalid(field: "kind of row", offset: 0)
+            throw .invalid(field: "row kind", offset: 0)
         }
         return self.type(of: kind)
     }
 
-    /// Nil for index entries, which have no value, and for values that the catalog doesn't decode.
+    /// Returns `nil` for index entries, which have no value, and for values that aren't validated.
     private static func type(of kind: CatalogKeys.Kind) -> (any WireMessage.Type)? {
         switch kind {
-        case .sessionCount, .incarnation, .greatestNode, .nodesVersion, .manifestReferences,
+        case .sessionCount, .incarnation, .maxNodeID, .nodesVersion, .manifestReferences,
             .nullVersion:
             Counter.self
         case .applied: AppliedPosition.self
@@ -55,8 +57,8 @@ package enum RowSchema {
         case .version: ObjectVersion.self
         case .drive: Drive.self
         case .item: Item.self
-        case .itemPlace: ItemPlace.self
-        case .tombstone: Tombstone.self
+        case .itemLocation: ItemLocation.self
+        case .itemTombstone: ItemTombstone.self
         case .fileVersion: FileVersion.self
         case .user: User.self
         case .userSession: UserSession.self
@@ -79,9 +81,9 @@ package enum RowSchema {
         case .bucketCharges: BucketCharges.self
         case .thumbnail: ThumbnailRow.self
         case .configuration, .bucketSetting, .versionExpiry, .sessionAge, .bucketOfOwner,
-            .revokedLink, .chunkQueue, .deletion, .owedCopy, .uploadOfKey, .uploadAge,
-            .completedUploadAge, .unreferencedManifestAge, .ending, .itemChange, .driveRemains,
-            .sessionOfUser, .linkOfItem, .remainsAge:
+            .revokedLink, .chunkQueue, .deletion, .pendingCopy, .uploadOfKey, .uploadAge,
+            .completedUploadAge, .unreferencedManifestAge, .expiry, .itemChange, .trashByAge,
+            .sessionOfUser, .linkOfItem, .historyByAge:
             nil
         }
     }

@@ -2,15 +2,14 @@ internal import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// The last entry that a group's state contains. It is written in the same batch as the changes of
-/// that entry.
+/// The last entry applied to a group's state. It is written atomically with that entry's changes.
 package struct AppliedPosition: Equatable, Sendable {
     package let index: LogIndex
     package let term: Term
-    /// The time of the last entry. It never decreases.
+    /// The entry's log time, which never decreases.
     package let time: Timestamp
-    /// A hash of everything that the entries up to here have written. If two replicas of a group
-    /// have applied the same entries and have different digests, the state of one of them is wrong.
+    /// A running hash of all writes up to this entry. If two replicas have different digests at the
+    /// same index, one of them has diverged.
     package let digest: UInt64
 
     package init(index: LogIndex, term: Term, time: Timestamp, digest: UInt64) {
@@ -23,7 +22,7 @@ package struct AppliedPosition: Equatable, Sendable {
     package static let start = AppliedPosition(
         index: .zero, term: .zero, time: Timestamp(milliseconds: 0), digest: 0)
 
-    /// This position, with a digest that also covers the `changes` of its entry.
+    /// Returns this position with its entry's `changes` folded into the digest.
     func covering(_ changes: WriteBatch) -> AppliedPosition {
         var hash = RunningHash(from: self.digest)
         hash.absorb(self.index.rawValue)
@@ -53,12 +52,11 @@ package struct AppliedPosition: Equatable, Sendable {
 package struct ObjectHead: Equatable, Sendable {
     package let version: VersionID
     package let manifest: ManifestID
-    /// Whether the manifest contains the object's bytes. Such a manifest names no chunks, so it is
-    /// deleted without being read.
+    /// Whether the manifest holds the object's data. An inline manifest references no chunks, so it
+    /// can be deleted without being read.
     package let isInline: Bool
-    /// The version of the bucket whose key opens the bytes. It is stored here so that a reader gets
-    /// it together with the manifest's name. So the reader never uses the key of an earlier bucket
-    /// of the same name.
+    /// The version of the bucket whose key encrypts the data. Readers get it together with the
+    /// manifest ID, so they never use the key of an earlier bucket with the same name.
     package let sealedFor: VersionID
     package let size: UInt64
     package let modified: Timestamp
@@ -85,25 +83,25 @@ package struct ObjectHead: Equatable, Sendable {
     }
 }
 
+/// A bucket's row.
 package struct Bucket: Equatable, Sendable {
     package let name: BucketName
-    /// Distinguishes the bucket from earlier ones of the same name, which had other keys.
+    /// Distinguishes the bucket from earlier ones with the same name, which had different keys.
     package let version: VersionID
     package private(set) var owner: OwnerID
     package let created: Timestamp
-    /// The bucket's own key, sealed under the master key. Empty if it was left out.
+    /// The bucket's key, wrapped by the master key. It is empty if it was omitted from an answer.
     package private(set) var wrappedKey: [UInt8]
     package private(set) var links: BucketLinks
     package private(set) var crossOrigin: [CrossOriginRule]
     package private(set) var versioning: Versioning
-    /// How long an old version is kept after another has replaced it, in log time. Nil: without a
-    /// limit.
+    /// The log time for which a noncurrent version is kept, or `nil` to keep it indefinitely.
     package private(set) var versionLifetime: Duration?
-    /// Whether the bucket holds the files of a drive. Objects of a drive have no keys, so the commands and
-    /// queries that name objects by keys find none in it.
+    /// Whether the bucket backs a drive. A drive's files have no object keys, so commands and
+    /// queries that address objects by key find nothing in it.
     package let isDrive: Bool
 
-    /// - Parameter links: nil for a new bucket.
+    /// Creates a bucket's row. Pass `nil` as `links` for a new bucket.
     package init(
         name: BucketName, version: VersionID, owner: OwnerID, created: Timestamp,
         wrappedKey: [UInt8], links: BucketLinks? = nil, crossOrigin: [CrossOriginRule] = [],
@@ -160,12 +158,12 @@ package struct Bucket: Equatable, Sendable {
     }
 }
 
-/// Whether the group owns a slot.
+/// A group's ownership of a slot.
 package enum SlotOwnership: Equatable, Sendable {
-    /// - `versionBase`: what is added to log indices in the versions of this slot.
+    /// The group owns the slot, and adds `versionBase` to the log index in the slot's versions.
     case owned(Epoch, versionBase: UInt64)
-    /// Another group adopts, or has adopted, the slot in this epoch.
-    /// - `versionFloor`: no version of the slot has a greater index.
+    /// Another group has adopted the slot in this epoch, or is about to. No version in the slot has
+    /// an index above `versionFloor`.
     case released(Epoch, versionFloor: UInt64)
 
     package var epoch: Epoch {
@@ -177,14 +175,14 @@ package enum SlotOwnership: Equatable, Sendable {
 
 /// A client's session in the group.
 package struct Session: Equatable, Sendable {
-    /// The session's first sequence number. It is greater than every number that an earlier session
-    /// of the same client can have used, so no command of that session is taken for a new one.
+    /// The session's first sequence number. It exceeds any that an earlier session of the same
+    /// client can have used, so old commands are never mistaken for new ones.
     package let firstSequence: UInt64
     package var firstUnacknowledged: UInt64
-    /// Greater than every sequence number that the session has seen. A command with this number or
-    /// a greater one is new, so its result needn't be looked up.
+    /// One more than the highest sequence number seen. A command at or above it is new, which saves
+    /// looking up a result.
     package var firstUnused: UInt64
-    /// In log time, with the precision of `CatalogLimits.sessionTouchInterval`.
+    /// The log time of the last use, accurate to `CatalogLimits.sessionTouchInterval`.
     package var lastUsed: Timestamp
 
     package init(
@@ -198,11 +196,11 @@ package struct Session: Equatable, Sendable {
     }
 }
 
-/// The cluster, as group 0 knows it.
+/// The cluster's row in group 0.
 package struct Cluster: Equatable, Sendable {
     package let id: ClusterID
     package let created: Timestamp
-    /// Nil once the data group of this key has stored it.
+    /// The initial access key, until its data group has stored it.
     package let firstAccessKey: AccessKey?
 
     package init(id: ClusterID, created: Timestamp, firstAccessKey: AccessKey?) {

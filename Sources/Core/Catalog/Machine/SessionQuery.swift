@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for a client's session.
+/// Returns a client session.
 package struct SessionQuery: Query {
     package static let rules = QueryRules(
         tag: 8, answerTag: 11, mayAnswerFromMemory: true)

@@ -2,8 +2,8 @@ internal import Primitives
 internal import Wire
 
 extension WireMessage {
-    /// The message as the value of a row: `encoded`, but compiled for the type, and with a buffer
-    /// that is large enough for most rows.
+    /// The message encoded as a row value. Unlike `encoded`, this is specialized for the type and
+    /// preallocates enough for most rows.
     var row: [UInt8] {
         var writer = ByteWriter(capacity: 192)
         self.encode(into: &writer)
@@ -18,7 +18,7 @@ extension ByteWriter {
         body(&self)
     }
 
-    /// Writes a tag, a version and the time when the version was made.
+    /// Writes a tag, a version and the version's creation time.
     mutating func write(tag: UInt8, _ version: VersionID, _ time: Timestamp) {
         self.write(tag)
         self.write(version.rawValue)
@@ -69,7 +69,7 @@ extension ByteReader {
         return text
     }
 
-    /// Reads a version from 1 to the latest one.
+    /// Reads a format version between 1 and `latest`.
     mutating func readVersion(upTo latest: UInt8) throws(FormatError) -> UInt8 {
         let version = try self.read(UInt8.self)
         guard (1...latest).contains(version) else { throw .unknownVersion(Int(version)) }

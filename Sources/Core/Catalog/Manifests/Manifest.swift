@@ -1,16 +1,16 @@
 package import Primitives
 internal import Wire
 
-/// Says where the bytes of a version are. A manifest never changes. Copies of an object share it,
-/// and its references are counted.
+/// The location of a version's data. A manifest is immutable and reference-counted, so copies of an
+/// object can share it.
 package enum Manifest: Equatable, Sendable {
-    /// The sealed bytes of a small object. No store has a chunk of this name. The name gives the
-    /// bytes a key of their own, as it does for a chunk.
+    /// The encrypted data of a small object. No store has a chunk with this name, which serves only
+    /// to derive a unique key, as it does for chunks.
     case inline(name: ChunkName, sealed: [UInt8])
-    /// Chunks, in the order of the bytes, at most `CatalogLimits.chunksPerRow`.
+    /// At most `CatalogLimits.chunksPerRow` chunks, in order.
     case chunks([ChunkReference])
-    /// Parts, each in a row of its own (`ManifestPart`). Readers ask for these rows page by page.
-    /// Rows that the table doesn't name are not part of the manifest.
+    /// Parts stored in separate rows (`ManifestPart`), which readers fetch page by page. Rows that
+    /// the table doesn't list aren't part of the manifest.
     case parts(PartTable)
 }
 
@@ -22,7 +22,7 @@ extension Manifest {
         }
     }
 
-    /// Nil unless the manifest itself names chunks.
+    /// The chunks that the manifest lists directly, or `nil` if it is inline or multipart.
     var chunks: [ChunkReference]? {
         switch self {
         case .chunks(let chunks): chunks
@@ -31,15 +31,15 @@ extension Manifest {
     }
 }
 
-/// A chunk as a manifest names it.
+/// A manifest's reference to a chunk.
 package struct ChunkReference: Equatable, Sendable {
     package let name: ChunkName
-    /// Bytes of the object that the chunk holds.
+    /// The plaintext size in bytes.
     package let plainLength: UInt32
-    /// Bytes that a store holds.
+    /// The stored size in bytes, after compression and encryption.
     package let sealedLength: UInt32
-    /// Nodes that held a copy when the chunk was written. The chunk's own row names the current
-    /// holders. A reader asks for that row only if neither these nodes nor the homes have a copy.
+    /// The nodes that held a copy when the chunk was written. The chunk's row lists the current
+    /// holders; readers fetch it only if neither these nodes nor the homes have a copy.
     package let holders: [NodeID]
 
     package init(
@@ -111,7 +111,7 @@ extension ChunkReference: WireMessage {
 }
 
 extension ByteReader {
-    /// The sealed bytes of a small object.
+    /// Reads the encrypted data of an inline object.
     mutating func readInlineBytes() throws(FormatError) -> [UInt8] {
         Array(
             try self.readBytes(

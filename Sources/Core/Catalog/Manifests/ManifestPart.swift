@@ -1,11 +1,11 @@
 package import Primitives
 internal import Wire
 
-/// A part of a manifest. It has a row of its own, which is written when the part arrives.
+/// One part of a multipart manifest. Its row is written when the part is uploaded.
 package struct ManifestPart: Equatable, Sendable {
     package let number: PartNumber
     package let size: UInt64
-    /// The MD5 in hexadecimal, as in S3.
+    /// The part's MD5 in hexadecimal, as in S3.
     package let etag: ObjectETag
     package let sha256: [UInt8]?
     package let checksums: [ObjectChecksum]
@@ -26,21 +26,21 @@ package struct ManifestPart: Equatable, Sendable {
     }
 }
 
-/// Says where the bytes of a part are.
+/// The location of a part's data.
 package enum PartContent: Equatable, Sendable {
-    /// In the order of the bytes, at most `CatalogLimits.chunksPerRow`.
+    /// At most `CatalogLimits.chunksPerRow` chunks, in order.
     case chunks([ChunkReference])
-    /// Another manifest of the bucket, for a part with more chunks than one row may name. The part
-    /// holds one reference to it. The parts of that manifest are never of this kind.
+    /// A reference to another manifest in the bucket, for a part with too many chunks for one row.
+    /// That manifest's parts never nest further.
     case manifest(ManifestID)
 }
 
-/// Any row of the family `manifests`. It can be decoded without its key, by a walk over all rows.
+/// Any row of the `manifests` family. It can be decoded without its key, as scans require.
 package enum ManifestRow: Equatable, Sendable {
     case root(Manifest)
     case part(ManifestPart)
 
-    /// The chunks that this row names. It has one reference to each of them.
+    /// The chunks that this row references, once per occurrence.
     package var chunks: [ChunkReference] {
         switch self {
         case .root(.chunks(let chunks)): chunks
@@ -75,8 +75,8 @@ extension ManifestRow: WireMessage {
 
 extension ManifestPart: WireMessage {
     private static let formatVersion: UInt8 = 1
-    /// A root has the tag of its kind in the same place. No kind has this tag, so neither row is
-    /// ever taken for the other.
+    /// Roots store their kind at the same offset. No kind has this value, so parts and roots can't
+    /// be confused.
     static let tag: UInt8 = 16
 
     package func encode(into writer: inout ByteWriter) {

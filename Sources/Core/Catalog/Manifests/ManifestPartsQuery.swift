@@ -2,9 +2,9 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for the rows of a manifest's parts, from a part number on. The answer has at least one row
-/// if there is any, and fewer than `limit` if they are long. If the row of an existing part is
-/// missing, the manifest is doomed.
+/// Returns a manifest's part rows, starting at a part number. The answer has at least one row if
+/// any exists, but fewer than `limit` if they are large. If a listed part's row is missing, the
+/// manifest is being swept.
 package struct ManifestPartsQuery: Query {
     package static let rules = QueryRules(tag: 16, answerTag: 16, mayAnswerFromMemory: false)
 

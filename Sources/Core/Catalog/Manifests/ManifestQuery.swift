@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for a manifest.
+/// Returns a manifest.
 package struct ManifestQuery: Query {
     package static let rules = QueryRules(
         tag: 2, answerTag: 5, mayAnswerFromMemory: true)

@@ -2,14 +2,14 @@ internal import OrderedStorage
 internal import Primitives
 internal import Wire
 
-/// The roots of manifests, and their parts.
+/// Manifest roots and parts.
 enum ManifestRows: SlotRowKind {
     static let section: UInt8 = 12
     static let firstByte: CatalogKeys.Kind? = nil
     static let family = CatalogFamilies.manifests
 }
 
-/// How many versions and parts refer to a manifest, if there is more than one.
+/// The reference counts of manifests that have more than one reference.
 enum ManifestReferenceRows: SlotRowKind {
     static let section: UInt8 = 4
     static let firstByte: CatalogKeys.Kind? = .manifestReferences
@@ -18,13 +18,13 @@ enum ManifestReferenceRows: SlotRowKind {
 enum UnreferencedManifestRows: SlotRowKind {
     static let section: UInt8 = 9
     static let firstByte: CatalogKeys.Kind? = .unreferencedManifest
-    static let leavesTraces = true
+    static let isIndexed = true
 
-    static func traces(
+    static func indexEntries(
         of key: [UInt8], _ value: [UInt8]
-    ) throws(FormatError) -> SlotRowTraces {
+    ) throws(FormatError) -> IndexEntries {
         _ = try UnreferencedParts(decoding: value)
         let name = try CatalogKeys.unreferencedManifest(ofKey: key)
-        return SlotRowTraces(index: [CatalogKeys.unreferencedManifestAge(name)])
+        return IndexEntries(keys: [CatalogKeys.unreferencedManifestAge(name)])
     }
 }

@@ -2,8 +2,8 @@ internal import OrderedStorage
 internal import Primitives
 internal import Wire
 
-/// The manifests of a group. They never change. Each has one reference, unless a row of
-/// `ManifestReferenceRows` counts more.
+/// Adds and releases manifests. Each has one reference unless a row in `ManifestReferenceRows` says
+/// otherwise.
 struct Manifests {
     let entry: OpenEntry
 
@@ -33,7 +33,7 @@ struct Manifests {
         }
     }
 
-    /// Removes one reference. Returns whether it was the last.
+    /// Removes one reference and returns whether it was the last.
     private func isLastReference(
         to id: ManifestID, in bucket: BucketName
     ) throws(StoreError) -> Bool {
@@ -47,12 +47,12 @@ struct Manifests {
         return false
     }
 
-    /// Deletes a manifest without references. Its chunks are released at once, and its parts later,
-    /// piece by piece.
+    /// Deletes an unreferenced manifest. Chunks are released immediately, and parts later by the
+    /// sweep.
     ///
-    /// Does nothing if the manifest is missing after a wrong count: this must not stop all voters
-    /// of a group at the same entry. The reference audit finds the chunks that then count too many
-    /// references.
+    /// Does nothing if a wrong count has left the manifest missing: that must not crash every
+    /// replica at the same entry. The reference audit finds the chunks whose counts are then too
+    /// high.
     private func delete(_ id: ManifestID, in bucket: BucketName) throws(StoreError) {
         try self.deleteThumbnail(of: id, in: bucket)
         guard let manifest = try self.entry.view.manifest(id, in: bucket) else { return }
@@ -61,22 +61,23 @@ struct Manifests {
         case .inline: break
         case .chunks(let chunks):
             for chunk in chunks { try self.entry.chunks.release(chunk, in: bucket.slot) }
-        case .parts: self.doom(.all, of: id, in: bucket)
+        case .parts: self.queueForSweep(.all, of: id, in: bucket)
         }
     }
 
     // Parts.
 
     /// Queues parts of a manifest to be released by `SweepManifest`.
-    func doom(_ parts: PartSet, of id: ManifestID, in bucket: BucketName) {
+    func queueForSweep(_ parts: PartSet, of id: ManifestID, in bucket: BucketName) {
         guard !parts.isEmpty else { return }
         let name = UnreferencedManifest(unreferenced: self.entry.now, bucket: bucket, manifest: id)
         self.entry.put(
-            CatalogFamilies.rows, CatalogKeys.unreferencedManifest(name), UnreferencedParts(parts).row)
+            CatalogFamilies.rows, CatalogKeys.unreferencedManifest(name),
+            UnreferencedParts(parts).row)
         self.entry.put(CatalogFamilies.rows, CatalogKeys.unreferencedManifestAge(name), [])
     }
 
-    /// Deletes the row of a part, and releases what it refers to.
+    /// Deletes a part's row and releases its content.
     func delete(
         _ part: ManifestPart, of id: ManifestID, in bucket: BucketName
     ) throws(StoreError) {
@@ -85,7 +86,7 @@ struct Manifests {
         try self.release(part.content, in: bucket)
     }
 
-    /// Releases what a part referred to.
+    /// Releases the chunks or manifest that a part referenced.
     func release(_ content: PartContent, in bucket: BucketName) throws(StoreError) {
         switch content {
         case .chunks(let chunks):
@@ -96,7 +97,7 @@ struct Manifests {
     }
 }
 
-/// The row of a doomed manifest: its parts that are still to be released.
+/// The row of an unreferenced manifest, listing the parts that remain to be released.
 struct UnreferencedParts: WireMessage {
     private static let formatVersion: UInt8 = 1
 

@@ -1,14 +1,14 @@
 package import Primitives
 internal import Wire
 
-/// The number of a part of an upload: 1 to 10,000 (Amazon S3, "Multipart upload limits").
+/// A part number from 1 to 10,000 (Amazon S3, "Multipart upload limits").
 package struct PartNumber: Hashable, Comparable, Sendable, CustomStringConvertible {
-    package static let least = PartNumber(stored: 1)
-    package static let greatest = PartNumber(stored: CatalogLimits.partsPerUpload)
+    package static let min = PartNumber(stored: 1)
+    package static let max = PartNumber(stored: CatalogLimits.partsPerUpload)
 
     package let rawValue: UInt16
 
-    /// Nil if no part can have this number.
+    /// Returns `nil` if the number is out of range.
     package init?(_ number: Int) {
         guard (1...Int(CatalogLimits.partsPerUpload)).contains(number) else { return nil }
         self.rawValue = UInt16(number)
@@ -16,23 +16,23 @@ package struct PartNumber: Hashable, Comparable, Sendable, CustomStringConvertib
 
     fileprivate init(stored number: UInt16) { self.rawValue = number }
 
-    /// Nil for the greatest number.
+    /// The following number, or `nil` after `max`.
     package var next: PartNumber? { PartNumber(Int(self.rawValue) + 1) }
 
     package static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
     package var description: String { String(self.rawValue) }
 }
 
-/// The parts of a manifest in their order, and the size of each. With it a reader finds the part at
-/// a position without reading the parts' rows.
+/// The numbers and sizes of a manifest's parts, in order. It lets a reader find the part at an
+/// offset without reading part rows.
 ///
-/// Parts with consecutive numbers and the same size share a run: an upload of equal parts and a
-/// shorter last one has two runs, however many parts it has.
+/// Consecutive parts of equal size are run-length encoded, so an upload of equal parts with a
+/// shorter last one has two runs however many parts it has.
 package struct PartTable: Equatable, Sendable {
     package struct Run: Equatable, Sendable {
         package let first: PartNumber
         package private(set) var count: UInt16
-        /// The size of each of its parts.
+        /// The size of each part in the run.
         package let partBytes: UInt64
 
         package var sizeBytes: UInt64 { UInt64(self.count) * self.partBytes }
@@ -44,18 +44,18 @@ package struct PartTable: Equatable, Sendable {
             self.partBytes = partBytes
         }
 
-        /// Adds the part to the run if it belongs there. Returns whether it does.
-        mutating func takes(_ number: PartNumber, of sizeBytes: UInt64) -> Bool {
+        /// Appends the part if it continues the run, and returns whether it did.
+        mutating func extend(_ number: PartNumber, of sizeBytes: UInt64) -> Bool {
             guard self.last.next == number, self.partBytes == sizeBytes else { return false }
             self.count += 1
             return true
         }
     }
 
-    /// The place of a part in the object.
-    package struct Place: Equatable, Sendable {
+    /// A part's byte range within the object.
+    package struct Extent: Equatable, Sendable {
         package let number: PartNumber
-        /// The position of its first byte.
+        /// The offset of the part's first byte.
         package let start: UInt64
         package let sizeBytes: UInt64
 
@@ -66,14 +66,14 @@ package struct PartTable: Equatable, Sendable {
 
     package init() {}
 
-    /// Adds a part after the others. Returns false and changes nothing if its number is not greater
-    /// than theirs, or if the object would exceed `CatalogLimits.objectBytes`.
+    /// Appends a part. Returns false and changes nothing if its number isn't the highest so far, or
+    /// if the object would exceed `CatalogLimits.objectBytes`.
     package mutating func append(_ number: PartNumber, sizeBytes: UInt64) -> Bool {
         guard self.runs.last.map({ $0.last < number }) ?? true,
             sizeBytes <= CatalogLimits.objectBytes,
             self.sizeBytes + sizeBytes <= CatalogLimits.objectBytes
         else { return false }
-        if !self.runs.isEmpty, self.runs[self.runs.count - 1].takes(number, of: sizeBytes) {
+        if !self.runs.isEmpty, self.runs[self.runs.count - 1].extend(number, of: sizeBytes) {
             return true
         }
         self.runs.append(Run(first: number, partBytes: sizeBytes))
@@ -83,13 +83,13 @@ package struct PartTable: Equatable, Sendable {
     package var sizeBytes: UInt64 { self.runs.reduce(0) { $0 + $1.sizeBytes } }
     package var partCount: Int { self.runs.reduce(0) { $0 + Int($1.count) } }
 
-    /// The part that contains the byte at `position`. Nil if the object is shorter.
-    package func part(at position: UInt64) -> Place? {
+    /// Returns the part that contains the byte at `position`, or `nil` if that is past the end.
+    package func part(at position: UInt64) -> Extent? {
         var start: UInt64 = 0
         for run in self.runs {
             if position < start + run.sizeBytes {
                 let ordinal = (position - start) / run.partBytes
-                return Place(
+                return Extent(
                     number: PartNumber(stored: run.first.rawValue + UInt16(ordinal)),
                     start: start + ordinal * run.partBytes, sizeBytes: run.partBytes)
             }
@@ -98,13 +98,13 @@ package struct PartTable: Equatable, Sendable {
         return nil
     }
 
-    /// The place of a part. Nil if the manifest has no part with this number.
-    package func part(_ number: PartNumber) -> Place? {
+    /// Returns the extent of a part, or `nil` if the manifest has no such part.
+    package func part(_ number: PartNumber) -> Extent? {
         var start: UInt64 = 0
         for run in self.runs {
             if run.first <= number, number <= run.last {
                 let ordinal = UInt64(number.rawValue - run.first.rawValue)
-                return Place(
+                return Extent(
                     number: number, start: start + ordinal * run.partBytes,
                     sizeBytes: run.partBytes)
             }
@@ -114,11 +114,11 @@ package struct PartTable: Equatable, Sendable {
     }
 }
 
-/// A set of part numbers, in ascending ranges.
+/// A set of part numbers, stored as ascending ranges.
 package struct PartSet: Equatable, Sendable {
     package private(set) var ranges: [ClosedRange<PartNumber>]
 
-    package static let all = PartSet(ranges: [.least ... .greatest])
+    package static let all = PartSet(ranges: [.min ... .max])
 
     private init(ranges: [ClosedRange<PartNumber>]) { self.ranges = ranges }
 
@@ -126,8 +126,7 @@ package struct PartSet: Equatable, Sendable {
 
     package var isEmpty: Bool { self.ranges.isEmpty }
 
-    /// Adds a part after the others. Returns false and changes nothing if its number is not greater
-    /// than theirs.
+    /// Appends a part. Returns false and changes nothing if its number isn't the highest so far.
     package mutating func append(_ number: PartNumber) -> Bool {
         guard let last = self.ranges.last else {
             self.ranges = [number...number]
@@ -150,7 +149,7 @@ package struct PartSet: Equatable, Sendable {
         self.ranges.contains { $0.contains(number) }
     }
 
-    /// Adds a part wherever it belongs. Returns false if it is there already.
+    /// Inserts a part. Returns false if it was already present.
     package mutating func insert(_ number: PartNumber) -> Bool {
         let place = self.ranges.firstIndex { number <= $0.upperBound } ?? self.ranges.count
         if place < self.ranges.count, self.ranges[place].contains(number) { return false }
@@ -163,7 +162,7 @@ package struct PartSet: Equatable, Sendable {
         return true
     }
 
-    /// Whether the table has none of these parts.
+    /// Returns whether the table contains none of these parts.
     func isDisjoint(with table: PartTable) -> Bool {
         var ranges = self.ranges[...]
         for run in table.runs {
@@ -226,7 +225,7 @@ extension PartTable: WireMessage {
         var lastSize: UInt64 = 0
         for run in runs {
             let number = run.first.rawValue
-            // Two runs that could be one are refused, so that each table has only one form.
+            // Reject runs that could be merged, so that each table has exactly one encoding.
             let isSeparate =
                 number > last && (number > last + 1 || last == 0 || run.partBytes != lastSize)
             guard isSeparate, run.count > 0,
@@ -259,7 +258,7 @@ extension PartSet: WireMessage {
         }
         var ranges: [ClosedRange<PartNumber>] = []
         for (first, last) in bounds {
-            // Ranges that touch are refused, because they could be one.
+            // Reject adjacent ranges, so that each set has exactly one encoding.
             guard first <= last,
                 ranges.last.map({ $0.upperBound.rawValue + 1 < first.rawValue }) ?? true
             else { throw .invalid(field: "part ranges", offset: at) }

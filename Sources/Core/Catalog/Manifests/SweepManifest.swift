@@ -2,16 +2,16 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Releases the next parts of a doomed manifest, at most `CatalogLimits.partsPerSweep`.
+/// Releases up to `CatalogLimits.partsPerSweep` parts of an unreferenced manifest.
 package struct SweepManifest: Command {
     package static let rules = CommandRules(
-        tag: 21, scope: .dataGroups, proposer: .anyNode, mayRepeat: true)
+        tag: 21, scope: .dataGroups, proposer: .anyNode, isIdempotent: true)
 
     package let unreferenced: UnreferencedManifest
     package init(_ unreferenced: UnreferencedManifest) { self.unreferenced = unreferenced }
 
     package enum Outcome: CommandOutcome {
-        /// - `isDone`: nothing of the manifest is left.
+        /// `isDone` is true once no parts remain.
         case manifestSwept(isDone: Bool)
 
         package func encode(into writer: inout ByteWriter) {
@@ -34,7 +34,7 @@ package struct SweepManifest: Command {
         guard var parts = try entry.view.row(rows, key, as: UnreferencedParts.self)?.parts else {
             return .manifestSwept(isDone: true)
         }
-        // A lookup costs the same if it finds no row, so lookups are counted.
+        // Bound the lookups, not the parts found: a miss costs as much as a hit.
         for _ in 0..<CatalogLimits.partsPerSweep {
             guard let range = parts.ranges.first, entry.hasSpareRows else { break }
             let part = try entry.view.firstPart(

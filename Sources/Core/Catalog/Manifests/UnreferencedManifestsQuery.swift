@@ -2,8 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for the manifests that were doomed by a time, the oldest first. The sweep releases their
-/// parts piece by piece.
+/// Returns the manifests that became unreferenced by `time` and await the sweep, oldest first.
 package struct UnreferencedManifestsQuery: Query {
     package static let rules = QueryRules(
         tag: 22, answerTag: 23, mayAnswerFromMemory: false)

@@ -1,14 +1,14 @@
 package import Primitives
 internal import Wire
 
-/// The name of a bucket: 3 to 63 of `a-z 0-9 . -`, beginning and ending with a letter or digit,
-/// without two dots in a row (Amazon S3, "Bucket naming rules").
+/// The name of a bucket: 3 to 63 characters from `a-z 0-9 . -`, beginning and ending with a letter
+/// or digit, without consecutive dots (Amazon S3, "Bucket naming rules").
 package struct BucketName: Hashable, Comparable, Sendable, CustomStringConvertible {
     package let text: String
-    /// The group that owns this slot has the bucket and everything in it.
+    /// The slot that holds the bucket and all its contents.
     package let slot: Slot
 
-    /// Nil if the name breaks these rules.
+    /// Returns `nil` if the name is invalid.
     package init?(_ text: String) {
         guard Self.isValid(text.utf8) else { return nil }
         self.text = text
@@ -18,8 +18,8 @@ package struct BucketName: Hashable, Comparable, Sendable, CustomStringConvertib
     package static func < (a: Self, b: Self) -> Bool { a.text < b.text }
     package var description: String { self.text }
 
-    /// Whether the name is formatted as an IPv4 address. Clients would take such a name for a host,
-    /// so no new bucket may have one (Amazon S3, "Bucket naming rules").
+    /// Whether the name is formatted as an IPv4 address. Clients would mistake it for a host, so
+    /// new buckets may not have such a name (Amazon S3, "Bucket naming rules").
     package var isAddress: Bool {
         let numbers = self.text.splitBytes(separator: ".", omittingEmptySubsequences: false)
         return numbers.count == 4 && numbers.allSatisfy { UInt8($0) != nil }
@@ -33,8 +33,8 @@ package struct BucketName: Hashable, Comparable, Sendable, CustomStringConvertib
         for byte in name {
             switch byte {
             case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "0")...UInt8(ascii: "9"): break
-            // A dot must not follow another dot. At the start `previous` is a dot, so a name can't
-            // begin with one. A dash there is refused below.
+            // `previous` starts as a dot, so this also rejects a leading dot. A leading dash is
+            // rejected below.
             case dot: if previous == dot { return false }
             case dash: break
             default: return false

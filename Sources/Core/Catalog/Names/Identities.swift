@@ -5,7 +5,7 @@ internal import Wire
 package struct OwnerID: Hashable, Comparable, Sendable, CustomStringConvertible {
     package let text: String
 
-    /// Nil if the text is empty, too long, or contains anything but visible ASCII.
+    /// Returns `nil` if the text is empty, too long, or not visible ASCII.
     package init?(_ text: String) {
         guard CatalogLimits.ownerBytes.contains(text.utf8.count), text.utf8.isVisible else {
             return nil
@@ -21,7 +21,7 @@ package struct OwnerID: Hashable, Comparable, Sendable, CustomStringConvertible 
 package struct AccessKeyID: Hashable, Comparable, Sendable, CustomStringConvertible {
     package let text: String
 
-    /// Nil if the text is too short, too long, or contains anything but visible ASCII.
+    /// Returns `nil` if the text is too short, too long, or not visible ASCII.
     package init?(_ text: String) {
         guard CatalogLimits.accessKeyIDBytes.contains(text.utf8.count), text.utf8.isVisible else {
             return nil
@@ -29,29 +29,28 @@ package struct AccessKeyID: Hashable, Comparable, Sendable, CustomStringConverti
         self.text = text
     }
 
-    /// The slot depends on the access key and not on its owner, so access keys are spread over the
-    /// groups.
+    /// The key's slot. It is independent of the owner, which spreads access keys over the groups.
     package var slot: Slot { Slot(hashing: self.text.utf8) }
     package static func < (a: Self, b: Self) -> Bool { a.text < b.text }
     package var description: String { self.text }
 
     private static let backupPrefix = "HFBACKUP-"
 
-    /// The identity of a key that an operator makes for the time of a backup.
+    /// Returns the ID of a temporary key that an operator creates for a backup.
     ///
-    /// - Parameter random: distinguishes it from others.
+    /// - Parameter random: Bytes that make the ID unique.
     package static func forBackup(random: [UInt8]) -> Self {
         guard let id = Self(Self.backupPrefix + Hex.encode(random)) else {
-            brokenInvariant("a prefix and digits name an access key")
+            brokenInvariant("a prefix and hex digits are a valid access key ID")
         }
         return id
     }
 
-    /// Whether the key is for a backup. Only operators can make such a key, and it opens the drive of a user who
-    /// is disabled, too.
+    /// Whether this is a backup key. Only operators can create one, and it also has access to the
+    /// drives of disabled users.
     package var isForBackup: Bool { self.text.hasPrefix(Self.backupPrefix) }
 
-    /// Begins the keys that operators create. Users' keys have hexadecimal digits after `HF`.
+    /// The prefix of keys that operators create. Users' keys have hexadecimal digits after `HF`.
     package static let operatorPrefix = "HFOP"
 
     /// Whether an operator created the key. Such a key may create buckets.
@@ -60,13 +59,13 @@ package struct AccessKeyID: Hashable, Comparable, Sendable, CustomStringConverti
     }
 }
 
-/// An entity tag without its quotes (RFC 9110 §8.8.3). For S3 this is the MD5 in hexadecimal. For a
-/// multipart object, a dash and the number of parts follow.
+/// An ETag without its quotes (RFC 9110 §8.8.3). For S3 it is the MD5 in hexadecimal, followed for
+/// a multipart object by a dash and the number of parts.
 package struct ObjectETag: Hashable, Sendable, CustomStringConvertible {
     package let text: String
 
-    /// Nil if the text is empty, longer than 64 bytes, or contains a quote or anything but visible
-    /// ASCII.
+    /// Returns `nil` if the text is empty, longer than 64 bytes, not visible ASCII, or contains a
+    /// quote.
     package init?(_ text: String) {
         guard CatalogLimits.etagBytes.contains(text.utf8.count), text.utf8.isVisible,
             !text.utf8.contains(UInt8(ascii: "\""))
@@ -77,8 +76,8 @@ package struct ObjectETag: Hashable, Sendable, CustomStringConvertible {
     package var description: String { self.text }
 }
 
-/// The incarnation of a process, which group 0 gives to no other process. It is part of the names
-/// of the process's chunks, and identifies the process's session in each group.
+/// A process's incarnation: a unique number from group 0. It is part of the names of the process's
+/// chunks, and identifies its session in each group.
 package struct SessionID: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible
 {
     package let rawValue: UInt64
@@ -88,8 +87,8 @@ package struct SessionID: RawRepresentable, Hashable, Comparable, Sendable, Cust
     package var description: String { String(self.rawValue, radix: 16) }
 }
 
-/// A version of an object: the index of the log entry that made it, and the place of the command in
-/// that entry. Of two versions in a bucket, the later one is greater.
+/// The version of an object: the index of the log entry that created it, and the command's ordinal
+/// in that entry. Versions increase monotonically within a bucket.
 package struct VersionID: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible
 {
     package static let ordinalBits: UInt64 = 16
@@ -97,37 +96,40 @@ package struct VersionID: RawRepresentable, Hashable, Comparable, Sendable, Cust
     package let rawValue: UInt64
     package init(rawValue: UInt64) { self.rawValue = rawValue }
 
-    /// - Parameter base: what is added to the index, so that versions still increase after the slot
+    /// Creates the version of a command.
+    ///
+    /// - Parameter base: An offset for the index, so that versions keep increasing after a slot has
     ///   moved to this group.
     package init(index: LogIndex, ordinal: Int, base: UInt64 = 0) {
         self.rawValue = (index.rawValue + base) << Self.ordinalBits | UInt64(ordinal)
     }
 
-    /// Greater than every ordinal.
+    /// A flag above all ordinals: see `isNumbered`.
     private static let numberedBit: UInt64 = 1 << (Self.ordinalBits - 1)
 
-    /// How many versions one entry can make.
+    /// The maximum number of versions that one log entry can create.
     static let maxPerEntry = Int(Self.numberedBit)
 
-    /// Whether the version was made while its bucket kept versions. Clients name such a version by
-    /// its number. A key has at most one other version, which S3 calls `null`.
+    /// Whether the version was created with versioning enabled, so that clients refer to it by
+    /// number. A key has at most one unnumbered version, which S3 calls `null`.
     package var isNumbered: Bool { self.rawValue & Self.numberedBit != 0 }
 
     package var numbered: VersionID { VersionID(rawValue: self.rawValue | Self.numberedBit) }
 
-    /// Orders the versions of a key. No two versions have the same place.
+    /// The version's unique position in the order of versions, which ignores `isNumbered`.
     var place: UInt64 { self.rawValue & ~Self.numberedBit }
 
-    /// Identifies the log entry that made the version. Later entries have greater numbers.
+    /// The log entry that created the version. Later entries have greater numbers.
     var entry: UInt64 { self.rawValue >> Self.ordinalBits }
 
-    /// Smaller than every version of this entry and of as many before it.
+    /// Returns a version lower than all versions of this entry and of the `count` entries before
+    /// it.
     func before(entries count: UInt64) -> VersionID {
         let first = (self.entry - min(self.entry, count)) << Self.ordinalBits
         return VersionID(rawValue: first - min(first, 1))
     }
 
-    /// Greater than every version that the entry made.
+    /// Returns an upper bound on the versions that an entry created.
     static func last(ofEntry entry: UInt64) -> VersionID {
         VersionID(rawValue: entry << Self.ordinalBits | (Self.numberedBit - 1))
     }
@@ -147,7 +149,7 @@ package struct ManifestID: RawRepresentable, Hashable, Comparable, Sendable,
 }
 
 extension String.UTF8View {
-    /// Whether the text is visible ASCII, without control characters and blanks.
+    /// Whether the text is printable ASCII without spaces.
     fileprivate var isVisible: Bool { self.allSatisfy { $0 > 0x20 && $0 < 0x7f } }
 }
 
@@ -179,8 +181,8 @@ extension ObjectETag: WireMessage {
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
-        let text = try reader.readString(field: "entity tag", bounds: CatalogLimits.etagBytes)
-        guard let tag = Self(text) else { throw .invalid(field: "entity tag", offset: at) }
+        let text = try reader.readString(field: "ETag", bounds: CatalogLimits.etagBytes)
+        guard let tag = Self(text) else { throw .invalid(field: "ETag", offset: at) }
         self = tag
     }
 }

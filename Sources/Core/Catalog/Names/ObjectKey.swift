@@ -3,12 +3,12 @@ internal import Wire
 
 /// The key of an object: 1 to 1,024 bytes of UTF-8.
 ///
-/// A key is stored as bytes, not as a `String`. Keys are ordered and compared by their bytes, but
-/// two strings are equal if they have the same characters in different Unicode forms.
+/// Keys are compared and ordered bytewise, so they can't be a `String`, whose equality treats
+/// different Unicode normalization forms as the same.
 package struct ObjectKey: Hashable, Comparable, Sendable, CustomStringConvertible {
     package let utf8: [UInt8]
 
-    /// Nil if the key is empty, too long or not UTF-8.
+    /// Returns `nil` if the key is empty, too long or not valid UTF-8.
     package init?(utf8: [UInt8]) {
         guard CatalogLimits.objectKeyBytes.contains(utf8.count),
             Self.isWellFormed(utf8)
@@ -18,14 +18,14 @@ package struct ObjectKey: Hashable, Comparable, Sendable, CustomStringConvertibl
 
     package init?(_ text: String) { self.init(utf8: Array(text.utf8)) }
 
-    /// A key that was read from the key of a row. It was checked when the row was written.
+    /// Wraps a key read from a row, which was validated when the row was written.
     init(stored utf8: [UInt8]) { self.utf8 = utf8 }
 
     package static func < (a: Self, b: Self) -> Bool { a.utf8.lexicographicallyPrecedes(b.utf8) }
     package var description: String { String(decoding: self.utf8, as: UTF8.self) }
 
     static func isWellFormed(_ bytes: [UInt8]) -> Bool {
-        // Most keys are ASCII. Only the others need a String.
+        // Most keys are ASCII, and can skip the cost of creating a `String`.
         bytes.allSatisfy { $0 < 0x80 } || String(validating: bytes, as: UTF8.self) != nil
     }
 }

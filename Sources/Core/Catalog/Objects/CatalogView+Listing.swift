@@ -1,33 +1,33 @@
 package import OrderedStorage
 internal import Primitives
 
-/// Pages of objects, buckets and access keys, in key order.
+/// Paginated listings of objects, buckets and access keys.
 extension CatalogView {
-    /// One page of a bucket's objects (Amazon S3, ListObjectsV2).
+    /// Returns one page of a bucket's objects (Amazon S3, ListObjectsV2).
     ///
-    /// The scan seeks past each common prefix and never reads the objects in it. So the cost of a
-    /// page depends only on the number of its entries and common prefixes.
+    /// The scan seeks past each common prefix without reading its objects, so a page's cost depends
+    /// only on its number of entries and common prefixes.
     package func objects(_ list: ListObjects) throws(StoreError) -> ObjectPage {
         var page = ObjectPage()
         let limit = min(list.limit, CatalogLimits.listPage)
         guard limit > 0 else { return page }
-        let members = CatalogKeys.members(of: list.bucket)
-        let cursor = self.scan(CatalogFamilies.heads, KeyRange(prefix: members + list.prefix))
+        let bucketPrefix = CatalogKeys.bucketPrefix(of: list.bucket)
+        let cursor = self.scan(CatalogFamilies.heads, KeyRange(prefix: bucketPrefix + list.prefix))
         switch list.start {
         case .beginning: break
-        // The smallest key after `key` in byte order is `key` and a zero byte.
-        case .after(let key): cursor.seek(members + key + [0])
+        // The successor of `key` in byte order is `key` followed by a zero byte.
+        case .after(let key): cursor.seek(bucketPrefix + key + [0])
         case .afterPrefix(let prefix):
-            guard Self.seek(cursor, past: members + prefix) else { return page }
+            guard Self.seek(cursor, past: bucketPrefix + prefix) else { return page }
         }
         var end = list.start
         while page.entries.count + page.commonPrefixes.count < limit {
             guard let pair = try cursor.next() else { return page }
-            let key = pair.key.dropFirst(members.count)
-            if let prefix = Self.commonPrefix(of: key, behind: list.prefix.count, list.delimiter) {
+            let key = pair.key.dropFirst(bucketPrefix.count)
+            if let prefix = Self.commonPrefix(of: key, after: list.prefix.count, list.delimiter) {
                 page.commonPrefixes.append(prefix)
                 end = .afterPrefix(prefix)
-                guard Self.seek(cursor, past: members + prefix) else { return page }
+                guard Self.seek(cursor, past: bucketPrefix + prefix) else { return page }
             } else {
                 let head: ObjectHead = try Self.decode(
                     pair.value, of: CatalogFamilies.heads, pair.key)
@@ -39,8 +39,8 @@ extension CatalogView {
         return page
     }
 
-    /// One page of an owner's buckets, ordered by name, or of all buckets of the group, ordered by
-    /// slot and name. Leaves out buckets whose slot the group doesn't own.
+    /// Returns one page of an owner's buckets by name, or of all buckets by slot and name. Skips
+    /// slots that the group doesn't own.
     package func buckets(_ list: ListBuckets) throws(StoreError) -> [Bucket] {
         let limit = min(list.limit, CatalogLimits.bucketPage)
         guard let owner = list.owner else { return try self.allBuckets(list.after, limit) }
@@ -53,7 +53,7 @@ extension CatalogView {
         while buckets.count < limit, let pair = try cursor.next() {
             let text = String(decoding: pair.key.dropFirst(prefix.count), as: UTF8.self)
             guard let name = BucketName(text), let bucket = try self.bucket(name) else {
-                throw .corrupt("bucket \(text) of \(owner) is indexed and not there")
+                throw .corrupt("bucket \(text) of \(owner) has an index entry but no row")
             }
             if case .owned = try self.ownership(of: name.slot) { buckets.append(bucket) }
         }
@@ -74,8 +74,8 @@ extension CatalogView {
         return buckets
     }
 
-    /// One page of access keys. Leaves out keys whose slot the group doesn't own: their rows may
-    /// still be moving to this group.
+    /// Returns one page of access keys. Skips slots that the group doesn't own, whose rows may
+    /// still be being imported.
     package func accessKeys(_ list: ListAccessKeys) throws(StoreError) -> [AccessKey] {
         let limit = min(list.limit, CatalogLimits.accessKeyPage)
         let cursor = self.scan(
@@ -97,10 +97,10 @@ extension CatalogView {
         return true
     }
 
-    /// The key up to and including the first delimiter after `prefixBytes` bytes. Nil if there is
-    /// none.
+    /// Returns the key up to and including the first delimiter after `prefixBytes`, or `nil` if
+    /// there is none.
     static func commonPrefix(
-        of key: ArraySlice<UInt8>, behind prefixBytes: Int, _ delimiter: [UInt8]
+        of key: ArraySlice<UInt8>, after prefixBytes: Int, _ delimiter: [UInt8]
     ) -> [UInt8]? {
         guard let first = delimiter.first else { return nil }
         var rest = key.dropFirst(prefixBytes)

@@ -1,9 +1,9 @@
 package import OrderedStorage
 package import Primitives
 
-/// Versions of objects, current or not: see `ObjectVersion`.
+/// Current and noncurrent object versions; see `ObjectVersion`.
 extension CatalogView {
-    /// The version of a key with this name. Nil if there is none.
+    /// Returns the object's version with this name, or `nil` if there is none.
     package func version(
         _ name: VersionName, of key: ObjectKey, in bucket: BucketName
     ) throws(StoreError) -> ObjectVersion? {
@@ -13,19 +13,19 @@ extension CatalogView {
         return try self.olderVersion(name, of: key, in: bucket)
     }
 
-    /// The object's version with exactly this number. Comparing names isn't enough, because another
-    /// version may have replaced the one that was called `null`.
+    /// Returns the version with exactly this ID. Comparing names isn't enough, because another
+    /// version may have replaced the one named `null`.
     func object(
         _ key: ObjectKey, in bucket: BucketName, version: VersionID
     ) throws(StoreError) -> ObjectHead? {
-        guard
-            case .object(let head) = try self.version(VersionName(of: version), of: key, in: bucket),
+        let name = VersionName(of: version)
+        guard case .object(let head) = try self.version(name, of: key, in: bucket),
             head.version == version
         else { return nil }
         return head
     }
 
-    /// A version that is not current.
+    /// Returns a noncurrent version.
     func olderVersion(
         _ name: VersionName, of key: ObjectKey, in bucket: BucketName
     ) throws(StoreError) -> ObjectVersion? {
@@ -34,8 +34,8 @@ extension CatalogView {
                 CatalogFamilies.rows, CatalogKeys.version(id, of: key.utf8, in: bucket),
                 as: ObjectVersion.self)
         else { return nil }
-        // Row keys don't say whether a version is numbered. So a number that a client made up can
-        // lead to the row of the `null` version.
+        // Row keys don't record whether a version is numbered, so a number invented by a client
+        // could match the `null` version's row.
         return VersionName(of: version.id) == name ? version : nil
     }
 
@@ -52,16 +52,15 @@ extension CatalogView {
         }
     }
 
-    /// The latest version of a key that is not current.
+    /// Returns the object's newest noncurrent version.
     ///
-    /// - Parameter gone: a deleted version that was later than all that are left. The search starts
-    ///   at its place. So it skips the later deleted rows, of which the store keeps tombstones for
-    ///   a while.
+    /// - Parameter deleted: A deleted version newer than all remaining ones. Starting there skips
+    ///   the tombstones that the store keeps for recently deleted rows.
     func latestOlderVersion(
-        of key: ObjectKey, in bucket: BucketName, behind gone: VersionID? = nil
+        of key: ObjectKey, in bucket: BucketName, olderThan deleted: VersionID? = nil
     ) throws(StoreError) -> ObjectVersion? {
         let cursor = self.olderVersions(of: key, in: bucket)
-        if let gone { cursor.seek(CatalogKeys.version(gone, of: key.utf8, in: bucket)) }
+        if let deleted { cursor.seek(CatalogKeys.version(deleted, of: key.utf8, in: bucket)) }
         return try Self.next(cursor)
     }
 
@@ -77,9 +76,9 @@ extension CatalogView {
         return try Self.decode(pair.value, of: CatalogFamilies.rows, pair.key)
     }
 
-    /// The versions of a key that were replaced by newer ones by the time `end`, latest first, at
-    /// most `limit`. If the latest version is a delete marker that is as old, it comes last, after
-    /// all versions that it hides.
+    /// Returns up to `limit` versions that were superseded by `end`, newest first. If the latest
+    /// version is an equally old delete marker, it comes last, after all the versions that it
+    /// hides.
     package func expiredVersions(
         of key: ObjectKey, in bucket: BucketName, by end: Timestamp, limit: Int
     ) throws(StoreError) -> [ObjectVersion] {
@@ -89,10 +88,12 @@ extension CatalogView {
         let isAllDue = head.map { $0.modified <= end } ?? false
         if !isAllDue {
             let latest = head == nil ? try self.latestOlderVersion(of: key, in: bucket) : nil
-            // All versions before `follower` were replaced or hidden by then.
-            guard let follower = try self.latestVersion(of: key, in: bucket, madeBy: end, cursor)
+            // Every version older than `successor` was superseded by then.
+            guard
+                let successor = try self.latestVersion(
+                    of: key, in: bucket, createdNoLaterThan: end, cursor)
             else { return [] }
-            if follower.id == latest?.id { marker = latest }
+            if successor.id == latest?.id { marker = latest }
         }
         var expired: [ObjectVersion] = []
         while expired.count < limit {
@@ -105,17 +106,18 @@ extension CatalogView {
         return expired
     }
 
-    /// The latest older version that was made by `end`. Leaves the cursor after it.
+    /// Returns the newest noncurrent version created by `end`, and leaves the cursor after it.
     ///
-    /// A key that is often overwritten may have millions of later versions. So after a few steps
-    /// this does a binary search over the versions' log entries, whose numbers grow with time.
+    /// A frequently overwritten object may have millions of newer versions. After a few linear
+    /// steps, this therefore switches to a binary search on log index, which grows with time.
     private func latestVersion(
-        of key: ObjectKey, in bucket: BucketName, madeBy end: Timestamp, _ cursor: any OrderedCursor
+        of key: ObjectKey, in bucket: BucketName, createdNoLaterThan end: Timestamp,
+        _ cursor: any OrderedCursor
     ) throws(StoreError) -> ObjectVersion? {
         var later: UInt64 = 0
         for _ in 0..<Self.stepsBeforeSearch {
             guard let version = try Self.next(cursor) else { return nil }
-            if version.made <= end { return version }
+            if version.created <= end { return version }
             later = version.id.entry
         }
         func seek(entry: UInt64) {
@@ -126,7 +128,7 @@ extension CatalogView {
         while later - earlier > 1 {
             let middle = earlier + (later - earlier) / 2
             seek(entry: middle)
-            if let version = try Self.next(cursor), version.made > end {
+            if let version = try Self.next(cursor), version.created > end {
                 later = version.id.entry
             } else {
                 earlier = middle
@@ -138,11 +140,11 @@ extension CatalogView {
 
     private static let stepsBeforeSearch = 32
 
-    /// Finds keys of a bucket with versions that have expired. Goes through the keys that have
-    /// older versions, from the first one after `last`, and looks at no more than `limit` keys.
+    /// Finds a bucket's objects with expired versions. Examines up to `limit` objects that have
+    /// noncurrent versions, starting after `last`.
     ///
-    /// - Returns: the keys, each with the number of versions that one command will delete, and the
-    ///   key after which to continue. That key is nil at the end.
+    /// - Returns: The keys, each with the number of versions that one command will delete, and the
+    ///   key to continue after, which is `nil` at the end.
     package func keysToExpire(
         in bucket: Bucket, after last: ObjectKey?, at time: Timestamp, limit: Int
     ) throws(StoreError) -> (due: [(key: ObjectKey, versions: Int)], next: ObjectKey?) {
@@ -169,33 +171,31 @@ extension CatalogView {
 
     fileprivate static func object(ofVersion row: [UInt8]) throws(StoreError) -> ObjectKey {
         ObjectKey(
-            stored: try Self.read(row, "version") { (row) throws(FormatError) in
-                try CatalogKeys.object(ofVersion: row)
-            })
+            stored: try Self.parse(row, with: CatalogKeys.object(ofVersion:)))
     }
 
-    /// One page of all versions of a bucket's objects (Amazon S3, ListObjectVersions). Its cost
-    /// depends only on the number of its entries and common prefixes.
+    /// Returns one page of a bucket's versions (Amazon S3, ListObjectVersions). Its cost depends
+    /// only on its number of entries and common prefixes.
     package func versions(_ list: ListVersions) throws(StoreError) -> VersionPage {
         var page = VersionPage()
         let limit = min(list.limit, CatalogLimits.listPage)
         guard limit > 0 else { return page }
-        var walk = try VersionWalk(list, over: self)
+        var iterator = try VersionIterator(list, over: self)
         var end = list.start
         while page.entries.count + page.commonPrefixes.count < limit {
-            guard let key = walk.nextKey else { return page }
+            guard let key = iterator.nextKey else { return page }
             if let prefix = Self.commonPrefix(
-                of: key[...], behind: list.prefix.count, list.delimiter)
+                of: key[...], after: list.prefix.count, list.delimiter)
             {
                 page.commonPrefixes.append(prefix)
                 end = .afterPrefix(prefix)
-                try walk.pass(prefix)
-            } else if let version = try walk.next() {
+                try iterator.skip(prefix)
+            } else if let version = try iterator.next() {
                 page.entries.append(version)
                 end = .after(key, VersionName(of: version.id))
             }
         }
-        if walk.nextKey != nil { page.next = end }
+        if iterator.nextKey != nil { page.next = end }
         return page
     }
 
@@ -208,50 +208,48 @@ extension CatalogView {
     }
 }
 
-/// Merges the current and the older versions of a bucket: ordered by key, then latest first.
-private struct VersionWalk {
+/// Merges a bucket's current and noncurrent versions, ordered by key and then newest first.
+private struct VersionIterator {
     private let bucket: BucketName
-    private let members: [UInt8]
+    private let bucketPrefix: [UInt8]
     private let heads: any OrderedCursor
     private let others: any OrderedCursor
     private var head: (key: [UInt8], head: ObjectHead)?
     private var other: (key: [UInt8], version: ObjectVersion)?
-    /// The key of the previous version. Further versions of this key are not the latest.
+    /// The key of the previous version. Further versions with this key aren't the latest.
     private var lastKey: [UInt8]?
 
     init(_ list: ListVersions, over view: CatalogView) throws(StoreError) {
         let bucket = list.bucket
         self.bucket = bucket
-        self.members = CatalogKeys.members(of: bucket)
+        self.bucketPrefix = CatalogKeys.bucketPrefix(of: bucket)
         self.heads = view.scan(
-            CatalogFamilies.heads, KeyRange(prefix: self.members + list.prefix))
+            CatalogFamilies.heads, KeyRange(prefix: self.bucketPrefix + list.prefix))
         self.others = view.scan(
             CatalogFamilies.rows,
             KeyRange(prefix: CatalogKeys.versions(of: bucket, prefix: list.prefix)))
         switch list.start {
         case .beginning: break
         case .afterKey(let key):
-            self.heads.seek(self.members + key + [0])
+            self.heads.seek(self.bucketPrefix + key + [0])
             _ = CatalogView.seek(self.others, past: CatalogKeys.versions(of: key, in: bucket))
         case .after(let key, let name):
             if let id = try view.idOfVersion(name, of: key, in: bucket) {
-                self.heads.seek(self.members + key)
+                self.heads.seek(self.bucketPrefix + key)
                 self.others.seek(CatalogKeys.version(id, of: key, in: bucket) + [0])
                 self.lastKey = key
                 try self.advanceHead()
-                // Usually the last page has shown the current version. But if the client has
-                // deleted the versions of that page, an older version is current now and wasn't
-                // shown yet.
+                // The previous page normally included the current version. But if the client
+                // deleted that page's versions, an older one is now current and hasn't been listed.
                 if let head = self.head, head.key == key, !(head.head.version < id) {
                     try self.advanceHead()
                 }
                 try self.advanceOther()
                 return
             } else {
-                // The `null` version was deleted, so its place is unknown. The page starts again
-                // with the key's latest version: it is better to list some versions twice than to
-                // miss some.
-                self.heads.seek(self.members + key)
+                // The `null` version was deleted, so its position is unknown. Restart at the key's
+                // latest version: listing some twice is better than missing some.
+                self.heads.seek(self.bucketPrefix + key)
                 self.others.seek(CatalogKeys.versions(of: key, in: bucket))
             }
         case .afterPrefix(let prefix): self.seek(past: prefix)
@@ -260,7 +258,7 @@ private struct VersionWalk {
         try self.advanceOther()
     }
 
-    /// Nil at the end.
+    /// The key of the next version, or `nil` at the end.
     var nextKey: [UInt8]? {
         guard let head = self.head?.key else { return self.other?.key }
         guard let other = self.other?.key else { return head }
@@ -286,16 +284,16 @@ private struct VersionWalk {
         }
     }
 
-    /// Steps over all keys that begin with `prefix`.
-    mutating func pass(_ prefix: [UInt8]) throws(StoreError) {
+    /// Skips all keys that begin with `prefix`.
+    mutating func skip(_ prefix: [UInt8]) throws(StoreError) {
         self.seek(past: prefix)
         try self.advanceHead()
         try self.advanceOther()
     }
 
     private func seek(past prefix: [UInt8]) {
-        // A key can always follow, because names of buckets have no byte 0xFF.
-        _ = CatalogView.seek(self.heads, past: self.members + prefix)
+        // A successor always exists, because bucket names never contain 0xFF.
+        _ = CatalogView.seek(self.heads, past: self.bucketPrefix + prefix)
         _ = CatalogView.seek(
             self.others, past: CatalogKeys.versions(of: self.bucket, prefix: prefix))
     }
@@ -304,7 +302,7 @@ private struct VersionWalk {
         self.head = nil
         guard let pair = try self.heads.next() else { return }
         self.head = (
-            Array(pair.key.dropFirst(self.members.count)),
+            Array(pair.key.dropFirst(self.bucketPrefix.count)),
             try CatalogView.decode(pair.value, of: CatalogFamilies.heads, pair.key)
         )
     }

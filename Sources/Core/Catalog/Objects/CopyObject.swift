@@ -2,18 +2,18 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Gives an object the bytes of another object of the same bucket. No bytes are moved.
+/// Copies an object within its bucket by sharing its manifest. No data is moved.
 package struct CopyObject: Command {
     package static let rules = CommandRules(
         tag: 16, scope: .dataGroups, proposer: .anyNode, grows: true)
 
     package let bucket: BucketName
     package let source: ObjectKey
-    /// The version of the source that the edge read and checked against the client's conditions. If
-    /// the source no longer has it, the command is refused with `.sourceChanged`.
+    /// The source version against which the edge checked the client's conditions. If it no longer
+    /// exists, the command is refused with `.sourceChanged`.
     package let version: VersionID
     package let key: ObjectKey
-    /// Nil: those of the source.
+    /// The new object's attributes, or `nil` to copy the source's.
     package let attributes: ObjectAttributes?
     package let precondition: ObjectPrecondition
 
@@ -33,7 +33,7 @@ package struct CopyObject: Command {
         case stored(VersionID, at: Timestamp)
         case noSuchBucket
         case quotaExceeded
-        /// The source no longer has the version that was to be copied.
+        /// The source version no longer exists.
         case sourceChanged
         case preconditionFailed
         case noSuchKey
@@ -54,8 +54,8 @@ package struct CopyObject: Command {
         }
 
         try entry.manifests.retain(source.manifest, in: self.bucket)
-        // Must come after `retain`. If an object is copied onto itself, its manifest would
-        // otherwise lose its last reference.
+        // This must follow `retain`, or copying an object onto itself would drop its manifest's
+        // last reference.
         try entry.objects.supersede(current, of: self.key, in: bucket)
 
         let head = ObjectHead(

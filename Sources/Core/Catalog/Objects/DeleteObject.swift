@@ -2,8 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Deletes the current version of an object, or hides it with a delete marker if the bucket keeps
-/// versions.
+/// Deletes an object's current version or, in a versioned bucket, hides it with a delete marker.
 package struct DeleteObject: Command {
     package static let rules = CommandRules(tag: 7, scope: .dataGroups, proposer: .anyNode)
 
@@ -18,9 +17,9 @@ package struct DeleteObject: Command {
     }
 
     package enum Outcome: CommandOutcome, ConditionalOutcome {
-        /// - `existed`: there was something to delete.
+        /// `existed` is false if there was nothing to delete.
         case objectDeleted(existed: Bool)
-        /// This delete marker hides the versions that the bucket keeps.
+        /// A delete marker with this version was created.
         case objectHidden(by: VersionID)
         case noSuchBucket
         case preconditionFailed

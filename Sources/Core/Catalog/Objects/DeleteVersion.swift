@@ -2,8 +2,8 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Permanently deletes one version of a key, or a delete marker. If that was the current one, the
-/// latest remaining version becomes current.
+/// Permanently deletes an object version or delete marker. If it was the latest, the newest
+/// remaining version becomes current.
 package struct DeleteVersion: Command {
     package static let rules = CommandRules(tag: 114, scope: .dataGroups, proposer: .anyNode)
 
@@ -18,8 +18,7 @@ package struct DeleteVersion: Command {
     }
 
     package enum Outcome: CommandOutcome {
-        /// The version no longer exists, or never did.
-        /// - `wasMarker`: it was a delete marker.
+        /// The version was deleted or didn't exist. `wasMarker` is true for a delete marker.
         case versionDeleted(wasMarker: Bool)
         case noSuchBucket
     }
@@ -33,7 +32,7 @@ package struct DeleteVersion: Command {
         if let current, VersionName(of: current.version) == self.version {
             entry.delete(CatalogFamilies.heads, CatalogKeys.head(key, in: name))
             try objects.release(current, in: name)
-            try objects.restoreLatest(of: key, in: name, behind: current.version)
+            try objects.restoreLatest(of: key, in: name, olderThan: current.version)
             entry.invalidate(.object(name, key))
             return .versionDeleted(wasMarker: false)
         }

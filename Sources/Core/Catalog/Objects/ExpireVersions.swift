@@ -2,11 +2,11 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Deletes the versions of a key that are older than the bucket's retention, a bounded number per
-/// command.
+/// Deletes a bounded number of an object's versions that have outlived the bucket's version
+/// lifetime.
 package struct ExpireVersions: Command {
     package static let rules = CommandRules(
-        tag: 137, scope: .dataGroups, proposer: .leader, mayRepeat: true)
+        tag: 137, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
     package let bucket: BucketName
     package let key: ObjectKey
@@ -17,7 +17,7 @@ package struct ExpireVersions: Command {
     }
 
     package enum Outcome: CommandOutcome {
-        /// - `isDone`: none is left that should be deleted.
+        /// `isDone` is true once no expired versions remain.
         case versionsExpired(isDone: Bool)
 
         package func encode(into writer: inout ByteWriter) {

@@ -1,21 +1,21 @@
 package import Primitives
 package import Wire
 
-/// Where a page of a listing begins.
-package protocol ListPlace: WireMessage, Equatable, Sendable {
+/// The position at which a listing page begins.
+package protocol ListCursor: WireMessage, Equatable, Sendable {
     static var beginning: Self { get }
 }
 
-/// Asks for one page of a bucket's objects, versions or uploads, ordered by key.
-package struct ListRequest<Start: ListPlace>: Equatable, Sendable {
+/// A request for one page of a bucket's objects, versions or uploads, ordered by key.
+package struct ListRequest<Start: ListCursor>: Equatable, Sendable {
     package let bucket: BucketName
-    /// Only keys that begin with these bytes.
+    /// Restricts the listing to keys that begin with these bytes.
     package let prefix: [UInt8]
-    /// Keys that are equal through the first delimiter after the prefix are listed as one common
-    /// prefix. Empty: no common prefixes.
+    /// Groups keys that are equal up to the first delimiter after the prefix into one common
+    /// prefix. An empty delimiter disables grouping.
     package let delimiter: [UInt8]
     package let start: Start
-    /// Entries and common prefixes together, at most `CatalogLimits.listPage`.
+    /// The maximum number of entries and common prefixes combined, up to `CatalogLimits.listPage`.
     package let limit: Int
 
     package init(
@@ -30,12 +30,13 @@ package struct ListRequest<Start: ListPlace>: Equatable, Sendable {
     }
 }
 
-package struct ListPage<Entry: WireMessage & Equatable & Sendable, Start: ListPlace>: Equatable,
+/// One page of a bucket's objects, versions or uploads.
+package struct ListPage<Entry: WireMessage & Equatable & Sendable, Start: ListCursor>: Equatable,
     Sendable
 {
     package var entries: [Entry] = []
     package var commonPrefixes: [[UInt8]] = []
-    /// Where the next page begins; nil when this one is the last.
+    /// The cursor for the next page, or `nil` if this is the last.
     package var next: Start?
 
     package init(entries: [Entry] = [], commonPrefixes: [[UInt8]] = [], next: Start? = nil) {
@@ -47,16 +48,15 @@ package struct ListPage<Entry: WireMessage & Equatable & Sendable, Start: ListPl
     package var isTruncated: Bool { self.next != nil }
 }
 
-/// Where a page begins if a key can have several entries: uploads or versions.
-package enum MemberListStart<Member: WireMessage & Equatable & Sendable>: ListPlace {
+/// The cursor of a listing in which a key can have several entries: uploads or versions.
+package enum MemberListStart<Member: WireMessage & Equatable & Sendable>: ListCursor {
     case beginning
-    /// After all entries of this key: `key-marker` alone.
+    /// After all entries of this key, as requested by `key-marker` alone.
     case afterKey([UInt8])
-    /// After this entry of the key: `key-marker` with `version-id-marker` or `upload-id-marker`, or
-    /// the end of a page that ended with an entry.
+    /// After this entry, as requested by `key-marker` with `version-id-marker` or
+    /// `upload-id-marker`, or following a page that ended with it.
     case after([UInt8], Member)
-    /// After every key that begins with these bytes: the end of a page that ended with a common
-    /// prefix.
+    /// After every key with this prefix, following a page that ended with a common prefix.
     case afterPrefix([UInt8])
 }
 
@@ -127,14 +127,16 @@ extension ListPage: WireMessage {
 }
 
 extension ByteReader {
-    /// A key, or a part of one.
+    /// Reads an object key or a prefix of one.
     mutating func readKeyBytes(field: String) throws(FormatError) -> [UInt8] {
         Array(try self.readBytes(field: field, limit: CatalogLimits.objectKeyBytes.upperBound))
     }
 
-    mutating func readPageLimit(_ most: Int) throws(FormatError) -> Int {
+    mutating func readPageLimit(_ maxCount: Int) throws(FormatError) -> Int {
         let limit = Int(try self.read(UInt32.self))
-        guard limit <= most else { throw .tooLarge(field: "page", size: limit, limit: most) }
+        guard limit <= maxCount else {
+            throw .tooLarge(field: "page", size: limit, limit: maxCount)
+        }
         return limit
     }
 }

@@ -1,12 +1,12 @@
 package import Primitives
 internal import Wire
 
-/// What a client stores with an object and gets back with it unchanged.
+/// The metadata that a client stores with an object and gets back unchanged.
 package struct ObjectAttributes: Equatable, Sendable {
     package var contentType: String?
-    /// Headers that responses repeat, such as `Cache-Control` and `Content-Disposition`.
+    /// Headers returned with the object, such as `Cache-Control` and `Content-Disposition`.
     package var headers: [ObjectHeader]
-    /// `x-amz-meta-…`, without that prefix, names in lower case.
+    /// The `x-amz-meta-…` headers, with lowercase names and without that prefix.
     package var metadata: [ObjectHeader]
 
     package init(
@@ -27,11 +27,11 @@ package struct ObjectHeader: Equatable, Sendable {
     }
 }
 
-/// A checksum that the client sent or asked for. It was verified before it was stored.
+/// A checksum that the client supplied or requested, verified before it was stored.
 package struct ObjectChecksum: Equatable, Sendable {
     package let algorithm: ChecksumAlgorithm
     package let value: [UInt8]
-    /// The number of parts for a checksum of the parts' checksums; 0 for one over the whole object.
+    /// The number of parts in a composite checksum, or 0 for a full-object checksum.
     package let partCount: UInt16
 
     package init(algorithm: ChecksumAlgorithm, value: [UInt8], partCount: UInt16 = 0) {
@@ -83,7 +83,7 @@ extension ObjectAttributes: WireMessage {
 }
 
 extension ObjectHeader: WireMessage {
-    /// Names and values together, which is what the limits count.
+    /// Returns the total size of names and values, to which the limits apply.
     package static func sizeBytes(of headers: [ObjectHeader]) -> Int {
         headers.reduce(0) { $0 + $1.name.utf8.count + $1.value.utf8.count }
     }
@@ -96,8 +96,8 @@ extension ObjectHeader: WireMessage {
     package init(from reader: inout ByteReader) throws(FormatError) {
         let limit = CatalogLimits.storedHeadersBytes
         self.init(
-            name: try reader.readString(field: "field name", limit: limit),
-            value: try reader.readString(field: "field value", limit: limit))
+            name: try reader.readString(field: "header name", limit: limit),
+            value: try reader.readString(field: "header value", limit: limit))
     }
 }
 

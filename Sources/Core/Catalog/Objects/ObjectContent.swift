@@ -2,24 +2,24 @@ package import Placement
 package import Primitives
 internal import Wire
 
-/// The bytes that a command stores as an object or a part.
+/// The data that a command stores as an object or part.
 package struct ObjectContent: Equatable, Sendable {
-    /// Inline bytes or chunks. Only an upload can make a manifest in parts.
+    /// An inline or chunked manifest. Only an upload can create a multipart one.
     package let manifest: Manifest
-    /// The oldest layout by which one of the chunks was placed. `.none` if a home has no copy of a
-    /// chunk yet, so that the leader has the copy made.
+    /// The oldest layout used to place any of the chunks. It is `.none` if a home is missing a
+    /// copy, which makes the leader repair it.
     package let placedBy: LayoutVersion
-    /// The version of the bucket whose key sealed the bytes. If the bucket has another version now,
-    /// the command is refused. An edge can remember a key for a while after the bucket was deleted
-    /// and created again. Bytes that it seals with the old key could never be decrypted.
+    /// The version of the bucket whose key encrypted the data. The command is refused if it isn't
+    /// the current one: an edge may still cache the key of a bucket that was deleted and recreated,
+    /// and data encrypted with that key would be unreadable.
     package let sealedFor: VersionID
-    /// When the edge sealed the first chunk that it stored for the command, or an earlier time, by
-    /// its wall clock. Nil if it stored none.
+    /// A lower bound, on the edge's wall clock, for when it sealed the command's first new chunk,
+    /// or `nil` if there is none.
     ///
-    /// A chunk without a row is new, or was deleted so long ago that its row is gone too. The
-    /// second can happen if an edge was stopped between storing a chunk and submitting the command.
-    /// So a command that names a chunk without a row is refused with `.chunkCondemned`, unless this
-    /// time is less than `CatalogLimits.newChunkLifetime` ago.
+    /// A chunk without a row is either new, or was deleted so long ago that its tombstone is gone.
+    /// The latter can happen if an edge is suspended between storing a chunk and committing it. A
+    /// command that references such a chunk is therefore refused with `.chunkMarkedForDeletion`
+    /// unless this time is within `CatalogLimits.newChunkLifetime`.
     package let oldestSealed: Timestamp?
     package let deduplication: Deduplication
 
@@ -63,7 +63,7 @@ extension ObjectContent: WireMessage {
             deduplication: deduplication)
     }
 
-    /// Whether the content can be that of an object, or a part, of `size` bytes.
+    /// Returns whether the content is consistent with an object or part of `size` bytes.
     func allows(size: UInt64) -> Bool {
         switch self.manifest {
         case .inline: size <= UInt64(CatalogLimits.inlineBytes)
@@ -74,7 +74,7 @@ extension ObjectContent: WireMessage {
 }
 
 extension ByteReader {
-    /// An optional SHA-256, as `PutObject` and `ObjectHead` carry it.
+    /// Reads an optional SHA-256 digest.
     mutating func readSHA256() throws(FormatError) -> [UInt8]? {
         try self.readOptional { (reader) throws(FormatError) in
             let at = reader.offset

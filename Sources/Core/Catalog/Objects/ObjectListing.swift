@@ -1,21 +1,21 @@
 package import Primitives
 internal import Wire
 
-/// A page of a bucket's objects, in the byte order of their keys.
+/// A request for one page of a bucket's objects, in byte order of their keys.
 package typealias ListObjects = ListRequest<ListStart>
 package typealias ObjectPage = ListPage<ListedObject, ListStart>
 
-/// Where a page of objects begins.
-package enum ListStart: ListPlace {
+/// The cursor of an object listing.
+package enum ListStart: ListCursor {
     case beginning
-    /// After this key: `start-after`, `marker`, or the end of a page that ended with an object.
+    /// After this key, as requested by `start-after` or `marker`, or following a page that ended
+    /// with it.
     case after([UInt8])
-    /// After every key that begins with these bytes: the end of a page that ended with a common
-    /// prefix.
+    /// After every key with this prefix, following a page that ended with a common prefix.
     case afterPrefix([UInt8])
 }
 
-/// An object as a listing shows it.
+/// An object's entry in a listing.
 package struct ListedObject: Equatable, Sendable {
     package let key: ObjectKey
     package let version: VersionID
@@ -37,9 +37,9 @@ package struct ListedObject: Equatable, Sendable {
     }
 }
 
-/// Asks for one page of the buckets that the group holds.
+/// A request for one page of the group's buckets.
 package struct ListBuckets: Equatable, Sendable {
-    /// Only the buckets of this owner, ordered by name. Nil: all buckets, ordered by slot and name.
+    /// The owner whose buckets are listed by name, or `nil` to list all buckets by slot and name.
     package let owner: OwnerID?
     /// The page begins after this bucket.
     package let after: BucketName?

@@ -10,7 +10,7 @@ package enum ObjectPrecondition: Equatable, Sendable {
     case present
     /// `If-Match: "…"`
     case matches(ObjectETag)
-    /// `If-None-Match: "…"`: there is no current version, or one with another tag.
+    /// `If-None-Match: "…"`: the object doesn't exist, or has a different ETag.
     case differs(ObjectETag)
 }
 
@@ -25,8 +25,8 @@ extension ObjectPrecondition {
         }
     }
 
-    /// The refusal, if the current version is not what the client asked for (RFC 9110 §13.1; for
-    /// `If-Match` without a current version S3 answers 404).
+    /// Returns the refusal if the condition doesn't hold (RFC 9110 §13.1). As in S3, `If-Match` on
+    /// a missing object yields 404.
     func refusal<Outcome: ConditionalOutcome>(for current: ObjectHead?) -> Outcome? {
         switch self {
         case .none: nil
@@ -42,7 +42,7 @@ extension ObjectPrecondition {
 /// The outcomes of a command with a precondition.
 protocol ConditionalOutcome {
     static var preconditionFailed: Self { get }
-    /// The precondition asked for a current version, and there is none.
+    /// The precondition requires a current version, and there is none.
     static var noSuchKey: Self { get }
 }
 

@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for the current version of a key, and for its manifest if `withManifest`.
+/// Returns an object's current version, optionally with its manifest.
 package struct ObjectQuery: Query {
     package static let rules = QueryRules(
         tag: 1, answerTag: 4, mayAnswerFromMemory: true)
@@ -44,7 +44,7 @@ extension ObjectQuery: WireMessage {
     }
 }
 
-/// A version of an object, with its manifest if that was asked for.
+/// An object version, with its manifest if requested.
 package struct FoundObject: Equatable, Sendable {
     package let head: ObjectHead
     package let manifest: Manifest?
@@ -62,7 +62,7 @@ package struct FoundObject: Equatable, Sendable {
             return
         }
         guard let manifest = try view.manifest(head.manifest, in: bucket) else {
-            throw .corrupt("manifest \(head.manifest) of bucket \(bucket) is not there")
+            throw .corrupt("manifest \(head.manifest) of bucket \(bucket) is missing")
         }
         self.init(head, manifest)
     }

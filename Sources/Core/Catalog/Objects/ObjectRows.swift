@@ -9,13 +9,13 @@ enum HeadRows: SlotRowKind {
     static let family = CatalogFamilies.heads
 }
 
-/// The versions that are not current, and delete markers.
+/// Noncurrent versions and delete markers.
 enum VersionRows: SlotRowKind {
     static let section: UInt8 = 14
     static let firstByte: CatalogKeys.Kind? = .version
 }
 
-/// Which older version of a key is called `null`.
+/// Pointers to each object's noncurrent `null` version.
 enum NullVersionRows: SlotRowKind {
     static let section: UInt8 = 15
     static let firstByte: CatalogKeys.Kind? = .nullVersion

@@ -2,13 +2,13 @@ internal import OrderedStorage
 internal import Primitives
 internal import Wire
 
-/// The versions of objects: see `ObjectVersion`.
+/// Updates object versions; see `ObjectVersion`.
 struct Objects {
     let entry: OpenEntry
 
-    /// Whether the quota allows a new version in place of `current`.
+    /// Returns whether the quota allows replacing `current` with a new version.
     ///
-    /// - Parameter heldBytes: What the version's upload counts against the quota already.
+    /// - Parameter heldBytes: The bytes that the version's upload already counts against the quota.
     func hasQuota(
         for sizeBytes: UInt64, replacing current: ObjectHead?, in bucket: Bucket,
         heldBytes: UInt64 = 0
@@ -24,13 +24,13 @@ struct Objects {
         bucket.versioning == .enabled || replaced.version.isNumbered
     }
 
-    /// Releases the bytes and the quota of a version that is deleted.
+    /// Releases a deleted version's data and quota.
     func release(_ head: ObjectHead, in bucket: BucketName) throws(StoreError) {
         try self.entry.manifests.releaseManifest(of: head, in: bucket)
         try self.entry.quotas.addUsage(-Int64(clamping: head.size), to: bucket)
     }
 
-    /// Makes a new version the current one of its key.
+    /// Stores a new version as the object's current one.
     func makeCurrent(_ head: ObjectHead, of key: ObjectKey, in bucket: BucketName)
         throws(StoreError)
     {
@@ -39,10 +39,10 @@ struct Objects {
         self.entry.invalidate(.object(bucket, key))
     }
 
-    /// Must be called before a key gets another current version or a delete marker. Keeps the
-    /// current version as an older one if versioning is enabled, or if the version has a number.
-    /// Otherwise releases its manifest. While versioning is suspended, also deletes the older
-    /// `null` version, because the next version takes that name.
+    /// Retires the current version before a new version or delete marker replaces it. It is kept as
+    /// noncurrent if it is numbered or versioning is enabled, and released otherwise. While
+    /// versioning is suspended, this also deletes the noncurrent `null` version, whose name the new
+    /// version takes.
     func supersede(
         _ current: ObjectHead?, of key: ObjectKey, in bucket: Bucket
     ) throws(StoreError) {
@@ -59,7 +59,7 @@ struct Objects {
         try self.delete(null, of: key, in: bucket.name)
     }
 
-    /// Writes the rows of a version that is not current.
+    /// Stores a noncurrent version.
     func keep(_ version: ObjectVersion, of key: ObjectKey, in bucket: BucketName) {
         self.entry.put(
             CatalogFamilies.rows, CatalogKeys.version(version.id, of: key.utf8, in: bucket),
@@ -70,7 +70,7 @@ struct Objects {
             Counter(version.id.rawValue).row)
     }
 
-    /// Deletes the rows of a version that is not current. Doesn't release its manifest.
+    /// Deletes a noncurrent version's rows without releasing its manifest.
     private func deleteRows(of version: VersionID, of key: ObjectKey, in bucket: BucketName) {
         self.entry.delete(
             CatalogFamilies.rows, CatalogKeys.version(version, of: key.utf8, in: bucket))
@@ -79,7 +79,7 @@ struct Objects {
             CatalogFamilies.rows, CatalogKeys.nullVersion(of: key.utf8, in: bucket))
     }
 
-    /// Deletes a version that is not current, and releases its bytes.
+    /// Deletes a noncurrent version and releases its data.
     func delete(
         _ version: ObjectVersion, of key: ObjectKey, in bucket: BucketName
     ) throws(StoreError) {
@@ -89,12 +89,12 @@ struct Objects {
         }
     }
 
-    /// Must be called after the latest version of a key was deleted. Makes the latest remaining
-    /// version current, unless it is a delete marker.
+    /// Makes the newest remaining version current, unless it is a delete marker. Call it after
+    /// deleting an object's latest version.
     func restoreLatest(
-        of key: ObjectKey, in bucket: BucketName, behind gone: VersionID? = nil
+        of key: ObjectKey, in bucket: BucketName, olderThan deleted: VersionID? = nil
     ) throws(StoreError) {
-        let latest = try self.entry.view.latestOlderVersion(of: key, in: bucket, behind: gone)
+        let latest = try self.entry.view.latestOlderVersion(of: key, in: bucket, olderThan: deleted)
         guard case .object(let head) = latest else { return }
         self.deleteRows(of: head.version, of: key, in: bucket)
         self.entry.put(CatalogFamilies.heads, CatalogKeys.head(key, in: bucket), head.row)

@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for one page of the objects of a bucket.
+/// Returns one page of a bucket's objects.
 package struct ObjectsQuery: Query {
     package static let rules = QueryRules(
         tag: 5, answerTag: 8, mayAnswerFromMemory: false)

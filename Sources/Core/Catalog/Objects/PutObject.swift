@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Stores a new version of an object and makes it current. A plain PUT is exactly this command.
+/// Stores a new current version of an object. A plain PUT consists of this one command.
 package struct PutObject: Command {
     package static let rules = CommandRules(
         tag: 6, scope: .dataGroups, proposer: .anyNode, grows: true)
@@ -11,7 +11,7 @@ package struct PutObject: Command {
     package let key: ObjectKey
     package let size: UInt64
     package let etag: ObjectETag
-    /// The hash of the whole object, 32 bytes. Nil if it is unknown.
+    /// The 32-byte digest of the whole object, or `nil` if it is unknown.
     package let sha256: [UInt8]?
     package let checksums: [ObjectChecksum]
     package let attributes: ObjectAttributes
@@ -39,30 +39,28 @@ package struct PutObject: Command {
         case stored(VersionID, at: Timestamp)
         case noSuchBucket
         case quotaExceeded
-        /// The bucket for which the bytes were sealed was deleted. Another bucket has its name, and
-        /// has another key.
+        /// The bucket was deleted and recreated with a different key after the data was encrypted.
         case bucketReplaced
         case preconditionFailed
         case noSuchKey
-        /// A command can no longer refer to this chunk, because it will be deleted or already was.
-        /// The edge must store its bytes again under another name.
-        case chunkCondemned(ChunkName)
+        /// This chunk is being deleted, or already was. The edge must store its data again under a
+        /// new name.
+        case chunkMarkedForDeletion(ChunkName)
     }
 
     package var slot: Slot? { self.bucket.slot }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.bucket(self.bucket) else { return .noSuchBucket }
-        // Must come before the precondition, which is about objects of the bucket that the client
-        // meant.
+        // Check this before the precondition, which refers to the bucket that the client meant.
         guard self.content.sealedFor == bucket.version else { return .bucketReplaced }
         let current = try entry.view.head(self.key, in: self.bucket)
         if let refusal: Outcome = self.precondition.refusal(for: current) { return refusal }
         guard try entry.objects.hasQuota(for: self.size, replacing: current, in: bucket) else {
             return .quotaExceeded
         }
-        if let chunk = try entry.chunks.condemnedChunk(in: self.content, of: self.bucket.slot) {
-            return .chunkCondemned(chunk)
+        if let chunk = try entry.chunks.markedChunk(in: self.content, of: self.bucket.slot) {
+            return .chunkMarkedForDeletion(chunk)
         }
 
         let version = entry.version(in: bucket)
@@ -121,7 +119,7 @@ extension PutObject.Outcome {
         case .bucketReplaced: writer.write(UInt8(30))
         case .preconditionFailed: writer.write(UInt8(23))
         case .noSuchKey: writer.write(UInt8(24))
-        case .chunkCondemned(let name): writer.write(tag: 128) { $0.write(name) }
+        case .chunkMarkedForDeletion(let name): writer.write(tag: 128) { $0.write(name) }
         }
     }
 
@@ -134,7 +132,7 @@ extension PutObject.Outcome {
         case 30: self = .bucketReplaced
         case 23: self = .preconditionFailed
         case 24: self = .noSuchKey
-        case 128: self = .chunkCondemned(try ChunkName(from: &reader))
+        case 128: self = .chunkMarkedForDeletion(try ChunkName(from: &reader))
         default: throw reader.unknownOutcome
         }
     }

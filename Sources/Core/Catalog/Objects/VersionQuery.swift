@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for one version of a key, current or not.
+/// Returns a specific version of an object.
 package struct VersionQuery: Query {
     package static let rules = QueryRules(
         tag: 113, answerTag: nil, mayAnswerFromMemory: false)
@@ -54,7 +54,7 @@ extension VersionQuery: WireMessage {
     }
 }
 
-/// A version of a key: an object, or a delete marker.
+/// An object version or delete marker.
 package enum FoundVersion: Equatable, Sendable {
     case object(FoundObject)
     case deleteMarker(VersionID, at: Timestamp)

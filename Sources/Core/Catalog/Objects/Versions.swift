@@ -1,34 +1,32 @@
 package import Primitives
 internal import Wire
 
-/// What happens to the current version of an object that is overwritten or deleted (Amazon S3,
-/// "Using versioning in S3 buckets"). Raw values never change.
+/// A bucket's versioning state, which determines what happens to an overwritten or deleted version
+/// (Amazon S3, "Using versioning in S3 buckets"). Raw values never change.
 package enum Versioning: UInt8, Sendable {
-    /// It is deleted. Every bucket begins like this, and can't return to it after a change.
+    /// The version is deleted. This is the initial state, to which a bucket can't return.
     case never = 0
-    /// It is kept as an older version.
+    /// The version is kept as noncurrent.
     case enabled = 1
-    /// It is deleted, unless it has a number. Versions that were made while versioning was enabled
-    /// have a number, and are kept.
+    /// The version is kept only if it is numbered, that is, created while versioning was enabled.
     case suspended = 2
 }
 
-/// The name by which clients refer to a version of a key.
+/// The version ID that clients see.
 package enum VersionName: Hashable, Sendable {
-    /// The version that was made while the bucket kept no versions. A key has at most one.
+    /// The version created while versioning wasn't enabled. An object has at most one.
     case null
     case number(VersionID)
 
     package init(of version: VersionID) { self = version.isNumbered ? .number(version) : .null }
 
-    /// Nil if the text is not the name of a version.
+    /// Parses a version ID, or returns `nil` if it is malformed.
     package init?(_ text: String) {
         if text == "null" {
             self = .null
             return
         }
-        // Accepts only the form that `text` returns. `UInt64` would also take a sign and capital
-        // letters.
+        // Accept only the canonical form. `UInt64` would also take a sign and uppercase digits.
         guard let version = UInt64(text, radix: 16).map(VersionID.init), version.isNumbered,
             version.description == text
         else { return nil }
@@ -43,14 +41,13 @@ package enum VersionName: Hashable, Sendable {
     }
 }
 
-/// A version of a key, as it is stored.
+/// A stored object version.
 ///
-/// The current version is stored as the object's head. If the latest version is a delete marker,
-/// the key has no head, and requests for the object find it deleted. All versions except the
-/// current one have their own rows, latest first.
+/// The current version is stored as the object's head, and all others in separate rows, newest
+/// first. If the latest version is a delete marker, the object has no head and appears deleted.
 package enum ObjectVersion: Equatable, Sendable {
     case object(ObjectHead)
-    /// What a delete writes in a bucket that keeps versions.
+    /// The marker that a delete leaves in a versioned bucket.
     case deleteMarker(VersionID, at: Timestamp)
 
     package var id: VersionID {
@@ -60,7 +57,7 @@ package enum ObjectVersion: Equatable, Sendable {
         }
     }
 
-    package var made: Timestamp {
+    package var created: Timestamp {
         switch self {
         case .object(let head): head.modified
         case .deleteMarker(_, let time): time
@@ -68,12 +65,12 @@ package enum ObjectVersion: Equatable, Sendable {
     }
 }
 
-/// A page of all versions in a bucket (Amazon S3, ListObjectVersions), in the byte order of their
-/// keys. The versions of one key are ordered latest first.
+/// A request for one page of a bucket's versions (Amazon S3, ListObjectVersions), in byte order of
+/// their keys and then newest first.
 package typealias ListVersions = ListRequest<MemberListStart<VersionName>>
 package typealias VersionPage = ListPage<ListedVersion, MemberListStart<VersionName>>
 
-/// A version as a listing shows it.
+/// A version's entry in a listing.
 package struct ListedVersion: Equatable, Sendable {
     package let isLatest: Bool
     package let content: Content
@@ -134,7 +131,7 @@ extension VersionName: WireMessage {
 }
 
 extension ByteWriter {
-    /// In whole seconds.
+    /// Writes the lifetime in whole seconds.
     mutating func write(versionLifetime: Duration?) {
         self.writeOptional(versionLifetime) { $0.write(UInt32(clamping: $1.components.seconds)) }
     }

@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for one page of all versions that a bucket holds.
+/// Returns one page of a bucket's object versions.
 package struct VersionsQuery: Query {
     package static let rules = QueryRules(
         tag: 114, answerTag: 114, mayAnswerFromMemory: false)

@@ -3,15 +3,15 @@ internal import Primitives
 internal import Wire
 
 extension CatalogKeys {
-    // MARK: Roles
+    // MARK: Grants
 
     static func grants(in drive: BucketName) -> [UInt8] {
-        Self.key(.grant) { $0.write(membersOf: drive) }
+        Self.key(.grant) { $0.write(bucketPrefix: drive) }
     }
 
     static func grants(on item: ItemNumber, in drive: BucketName) -> [UInt8] {
         Self.key(.grant) {
-            $0.write(membersOf: drive)
+            $0.write(bucketPrefix: drive)
             $0.write(item.rawValue)
         }
     }
@@ -20,17 +20,17 @@ extension CatalogKeys {
         on item: ItemNumber, to user: UserName, in drive: BucketName
     ) -> [UInt8] {
         Self.key(.grant) {
-            $0.write(membersOf: drive)
+            $0.write(bucketPrefix: drive)
             $0.write(item.rawValue)
             $0.writeRaw(user.text.utf8)
         }
     }
 
-    /// The item and the user in a key that `grant` made.
+    /// Decodes the item and the recipient from a grant's key.
     static func grant(ofKey key: [UInt8]) throws(FormatError) -> (ItemNumber, UserName) {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
-        _ = try reader.readMembers()
+        _ = try reader.readBucketPrefix()
         let item = ItemNumber(rawValue: try reader.read())
         guard let user = UserName(String(decoding: reader.readRest(), as: UTF8.self)) else {
             throw .invalid(field: "user", offset: 0)
@@ -42,19 +42,19 @@ extension CatalogKeys {
 
     static func shareNotice(_ notice: ShareNotice) -> [UInt8] {
         Self.key(.shareNotice) {
-            $0.write(membersOf: notice.item.drive)
+            $0.write(bucketPrefix: notice.item.drive)
             $0.write(notice.item.number.rawValue)
             $0.writeRaw(notice.recipient.text.utf8)
         }
     }
 
     static func shares(with user: UserName) -> [UInt8] {
-        Self.key(.share) { $0.write(membersOf: user.drive) }
+        Self.key(.share) { $0.write(bucketPrefix: user.drive) }
     }
 
     static func share(of item: DriveItem, with user: UserName) -> [UInt8] {
         Self.key(.share) {
-            $0.write(membersOf: user.drive)
+            $0.write(bucketPrefix: user.drive)
             $0.writeEscaped(item.drive.text.utf8)
             $0.write(item.number.rawValue)
         }
@@ -69,7 +69,7 @@ extension CatalogKeys {
 
     // MARK: Links
 
-    static func driveLink(_ token: SessionToken, in slot: Slot) -> [UInt8] {
+    static func driveLink(_ token: TokenHash, in slot: Slot) -> [UInt8] {
         Self.key(.driveLink) {
             $0.write(slot.rawValue)
             $0.writeRaw(token.sha256)
@@ -77,17 +77,17 @@ extension CatalogKeys {
     }
 
     static func links(in drive: BucketName) -> [UInt8] {
-        Self.key(.linkOfItem) { $0.write(membersOf: drive) }
+        Self.key(.linkOfItem) { $0.write(bucketPrefix: drive) }
     }
 
     static func links(to item: DriveItem) -> [UInt8] {
         Self.key(.linkOfItem) {
-            $0.write(membersOf: item.drive)
+            $0.write(bucketPrefix: item.drive)
             $0.write(item.number.rawValue)
         }
     }
 
-    static func link(_ token: SessionToken, to item: DriveItem) -> [UInt8] {
+    static func link(_ token: TokenHash, to item: DriveItem) -> [UInt8] {
         Self.links(to: item) + token.sha256
     }
 }

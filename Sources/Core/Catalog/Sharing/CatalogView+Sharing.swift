@@ -3,7 +3,7 @@ package import Primitives
 internal import Wire
 
 extension CatalogView {
-    /// Notices that are still to be told, of slots that the group owns.
+    /// Returns up to `limit` undelivered notices from the slots that the group owns.
     package func shareNotices(limit: Int) throws(StoreError) -> [ShareNotice] {
         let cursor = self.scan(
             CatalogFamilies.rows, KeyRange(prefix: [CatalogKeys.Kind.shareNotice.rawValue]))
@@ -21,7 +21,7 @@ extension CatalogView {
         try self.links(CatalogKeys.links(to: item), in: item.drive, limit: .max)
     }
 
-    /// The links to any item of a drive.
+    /// Returns up to `limit` links to any item of a drive.
     func links(in drive: BucketName, limit: Int) throws(StoreError) -> [DriveLink] {
         try self.links(CatalogKeys.links(in: drive), in: drive, limit: limit)
     }
@@ -37,18 +37,19 @@ extension CatalogView {
         return links
     }
 
-    /// The link that a key of the index by item names.
+    /// Returns the link that a key in the link index refers to.
     func link(indexedAs key: [UInt8], in drive: BucketName) throws(StoreError) -> DriveLink {
-        guard let token = SessionToken(sha256: Array(key.suffix(SessionToken.bytes))),
+        guard let token = TokenHash(sha256: Array(key.suffix(TokenHash.bytes))),
             let link = try self.row(
                 CatalogFamilies.rows, CatalogKeys.driveLink(token, in: drive.slot),
                 as: DriveLink.self)
-        else { throw .corrupt("a link in \(drive) is indexed and not there") }
+        else { throw .corrupt("the link index of \(drive) refers to a missing link") }
         return link
     }
 
-    /// Users with a job of which nothing was written down since a time: its edge has died.
-    package func usersWithSilentJobs(
+    /// Returns up to `limit` users with a running job that has recorded no progress since `time`,
+    /// which means that its edge has failed.
+    package func usersWithStalledJobs(
         since time: Timestamp, limit: Int
     ) throws(StoreError) -> [UserName] {
         let cursor = self.scan(
@@ -81,7 +82,7 @@ extension CatalogView {
             ?? MountTable(revision: VersionID(rawValue: 0), mounts: [])
     }
 
-    /// Whether the root of the user's drive has an item of this name.
+    /// Returns whether the root of the user's own drive contains an item with this name.
     func hasOwnItem(_ name: ItemName, of user: UserName) throws(StoreError) -> Bool {
         try self.drive(user.drive).item(at: .child(of: .root, key: name.key)) != nil
     }

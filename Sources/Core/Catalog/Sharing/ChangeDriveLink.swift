@@ -2,18 +2,18 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Changes what a link into a drive asks for and allows. Its address stays the same.
+/// Changes the settings of a shared link. Its URL stays the same.
 package struct ChangeDriveLink: DriveCommand {
     package static let rules = CommandRules(tag: 84, scope: .dataGroups, proposer: .anyNode)
 
-    package let token: SessionToken
+    package let token: TokenHash
     package let drive: BucketName
-    /// Must be a manager.
+    /// The acting user, who must be a manager of the item.
     package let subject: Subject
     package let changes: LinkChanges
 
     package init(
-        _ token: SessionToken, in drive: BucketName, by subject: some SubjectConvertible,
+        _ token: TokenHash, in drive: BucketName, by subject: some SubjectConvertible,
         _ changes: LinkChanges
     ) {
         self.token = token
@@ -43,18 +43,18 @@ package struct ChangeDriveLink: DriveCommand {
         let before = link
         link.change(self.changes, now: entry.now)
         guard link != before else {
-            return try tree.changed(item, in: found.folders, for: self.subject, as: nil)
+            return try tree.report(item, in: found.folders, for: self.subject, as: nil)
         }
         try entry.slotRows.set(DriveLinkRows.self, key, to: link.encoded)
-        return try tree.changed(item, in: found.folders, for: self.subject, as: .linkChanged)
+        return try tree.report(item, in: found.folders, for: self.subject, as: .linkChanged)
     }
 }
 
-/// New values for a link; nil leaves the old one.
+/// New settings for a link. A `nil` property leaves its setting unchanged.
 package struct LinkChanges: Equatable, Sendable {
     package var label: String?
     package var role: DriveRole?
-    /// From now on.
+    /// The new lifetime, counted from when the command is applied.
     package var lifetimeSeconds: NewSetting<UInt32>?
     package var password: NewSetting<PasswordRecord>?
     package var maxDownloads: NewSetting<UInt32>?
@@ -62,7 +62,7 @@ package struct LinkChanges: Equatable, Sendable {
     package init() {}
 }
 
-/// What somebody wants a setting to be that may also have no value.
+/// The new value of an optional setting. `none` clears the setting.
 package enum NewSetting<Value: Equatable & Sendable>: Equatable, Sendable {
     case none
     case value(Value)
@@ -82,11 +82,11 @@ extension DriveLink {
         if let label = changes.label { self.label = label }
         if let role = changes.role { self.terms.role = role }
         if let lifetime = changes.lifetimeSeconds {
-            self.ends = lifetime.value.map { now + .seconds(Int64($0)) }
+            self.expires = lifetime.value.map { now + .seconds(Int64($0)) }
         }
         if let password = changes.password { self.password = password.value }
-        if let most = changes.maxDownloads { self.terms.maxDownloads = most.value }
-        // They are counted only for a limit.
+        if let limit = changes.maxDownloads { self.terms.maxDownloads = limit.value }
+        // Downloads are only tracked while there is a limit.
         if self.terms.maxDownloads == nil { self.downloads = [] }
     }
 }
@@ -100,7 +100,7 @@ extension ChangeDriveLink: WireMessage {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        let token = try SessionToken(from: &reader)
+        let token = try TokenHash(from: &reader)
         let drive = try BucketName(from: &reader)
         let subject = try Subject(from: &reader)
         self.init(token, in: drive, by: subject, try LinkChanges(from: &reader))
@@ -115,8 +115,8 @@ extension LinkChanges: WireMessage {
             writer.writeOptional(lifetime.value) { $0.write($1) }
         }
         writer.writeOptional(self.password) { $0.writeOptionalMessage($1.value) }
-        writer.writeOptional(self.maxDownloads) { writer, most in
-            writer.writeOptional(most.value) { $0.write($1) }
+        writer.writeOptional(self.maxDownloads) { writer, limit in
+            writer.writeOptional(limit.value) { $0.write($1) }
         }
     }
 

@@ -2,24 +2,26 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Counts a download by a link that has a download limit.
+/// Counts a download through a link that has a download limit.
 ///
-/// An interrupted download may resume for a day without being counted again. All its responses
-/// together may carry twice the size of the file, since bytes in flight are lost at each cut.
+/// An interrupted download may resume for a day without being counted again. Its responses may
+/// total twice the size of the file, since bytes in flight are lost at each interruption.
 package struct CountDownload: Command {
     package static let rules = CommandRules(
         tag: 82, scope: .dataGroups, proposer: .anyNode)
 
     package enum Step: Equatable, Sendable {
-        /// A response of this length starts at the beginning. It is always counted.
+        /// A response of this length starts at offset 0. It always counts as a download.
         case start(lengthBytes: UInt64)
-        /// A response of this length starts later. It is counted unless its ticket covers it.
+        /// A response of this length starts at a later offset. It counts unless its ticket covers
+        /// it.
         case resume(lengthBytes: UInt64)
-        /// A response was cut before these bytes were sent. They return to its ticket.
+        /// A response was interrupted before these bytes were sent. They are credited to its
+        /// ticket.
         case refund(unsentBytes: UInt64)
     }
 
-    package let token: SessionToken
+    package let token: TokenHash
     package let tokenSlot: Slot
     package let ticket: DownloadTicket
     /// The size of the whole file or archive.
@@ -27,7 +29,7 @@ package struct CountDownload: Command {
     package let step: Step
 
     package init(
-        _ step: Step, of ticket: DownloadTicket, sizeBytes: UInt64, by token: SessionToken,
+        _ step: Step, of ticket: DownloadTicket, sizeBytes: UInt64, by token: TokenHash,
         in slot: Slot
     ) {
         self.token = token
@@ -39,8 +41,8 @@ package struct CountDownload: Command {
 
     package enum Outcome: UInt8, CommandOutcome {
         case downloadCounted = 86
-        /// The link has been used as often as it may.
-        case downloadsUsedUp = 87
+        /// The link has no downloads left.
+        case downloadLimitReached = 87
         case noSuchLink = 61
     }
 
@@ -51,7 +53,7 @@ package struct CountDownload: Command {
         guard var link = try entry.view.row(CatalogFamilies.rows, key, as: DriveLink.self) else {
             return .noSuchLink
         }
-        guard let most = link.terms.maxDownloads else { return .downloadCounted }
+        guard let limit = link.terms.maxDownloads else { return .downloadCounted }
         let known = link.downloads.lastIndex {
             $0.ticket == self.ticket && $0.counted + CatalogLimits.downloadLifetime > entry.now
         }
@@ -64,7 +66,7 @@ package struct CountDownload: Command {
         case (.resume(let bytes), let index?) where bytes <= link.downloads[index].remainingBytes:
             link.downloads[index].remainingBytes -= bytes
         case (.start(let bytes), _), (.resume(let bytes), _):
-            guard link.downloads.count < most else { return .downloadsUsedUp }
+            guard link.downloads.count < limit else { return .downloadLimitReached }
             link.downloads.append(
                 CountedDownload(
                     ticket: self.ticket, counted: entry.now,
@@ -77,7 +79,7 @@ package struct CountDownload: Command {
 
 /// Identifies the requests that belong to one download of one version of a file.
 package struct DownloadTicket: Equatable, Sendable {
-    /// Random. The client sends it with every request of the download.
+    /// A random number that the client sends with every request of the download.
     package let number: UInt64
     /// A hash of the ETag.
     package let content: UInt64
@@ -91,7 +93,7 @@ package struct DownloadTicket: Equatable, Sendable {
 package struct CountedDownload: Equatable, Sendable {
     package let ticket: DownloadTicket
     package let counted: Timestamp
-    /// What further responses may carry without being counted.
+    /// The bytes that further responses may carry without counting as a new download.
     package internal(set) var remainingBytes: UInt64
 }
 
@@ -113,7 +115,7 @@ extension CountDownload: WireMessage {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        self.token = try SessionToken(from: &reader)
+        self.token = try TokenHash(from: &reader)
         self.tokenSlot = Slot(rawValue: try reader.read())
         self.ticket = DownloadTicket(try reader.read(), content: try reader.read())
         self.sizeBytes = try reader.read()
@@ -142,7 +144,7 @@ extension CountedDownload: WireMessage {
     }
 }
 
-/// A download in version 2 of a link's row. It still counts, but can't resume.
+/// A download as stored in version 2 of a link's row. It still counts, but can't be resumed.
 struct CountedDownloadVersion2: WireMessage {
     let download: CountedDownload
 

@@ -2,27 +2,27 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// A link that opens an item of a drive to everybody who has it.
+/// A shared link, which gives anyone who has it access to an item.
 ///
-/// A request by a link counts as a request of the user who made it, for this item alone and with the link's role. So
-/// the link ends with that user's right.
+/// Requests through a link act as its creator, restricted to this item and the link's role. The
+/// link therefore stops working when the creator loses access.
 package struct DriveLink: Equatable, Sendable {
     /// The hash of the link's secret.
-    package let token: SessionToken
+    package let token: TokenHash
     package let item: DriveItem
     package let creator: UserName
-    /// What the maker knows it by.
+    /// A name that the creator chose for the link.
     package internal(set) var label: String
     package let created: Timestamp
-    /// Nil: never.
-    package internal(set) var ends: Timestamp?
-    /// Nil: none is needed.
+    /// When the link expires, or `nil` if it never does.
+    package internal(set) var expires: Timestamp?
+    /// The link's password, or `nil` if it has none.
     package internal(set) var password: PasswordRecord?
-    package var terms = LinkTerms()
-    /// Downloads that were counted, the latest last. Only if their number has a limit.
+    package var terms = DriveLinkTerms()
+    /// The counted downloads, oldest first. Empty unless there is a download limit.
     package internal(set) var downloads: [CountedDownload] = []
 
-    /// By whom a request by the link is judged.
+    /// The subject under which requests through the link are authorized.
     package var subject: Subject {
         var subject = Subject(self.creator)
         subject.scope = AccessScope(self.terms.role, on: self.item)
@@ -30,52 +30,52 @@ package struct DriveLink: Equatable, Sendable {
     }
 }
 
-/// What a link allows. What older releases made allows reading.
-package struct LinkTerms: Equatable, Sendable {
+/// The permissions of a shared link. The defaults also apply to links from older releases.
+package struct DriveLinkTerms: Equatable, Sendable {
     package var role = DriveRole.viewer
-    /// Nil: no limit. Otherwise at most `CatalogLimits.downloadsPerLink`.
+    /// The download limit, at most `CatalogLimits.downloadsPerLink`, or `nil` for unlimited.
     package var maxDownloads: UInt32?
 
     package init() {}
 }
 
-/// The links into drives, by the hashes of their secrets.
+/// The shared links, by the hash of their secret.
 enum DriveLinkRows: SlotRowKind {
     static let section: UInt8 = 27
     static let firstByte: CatalogKeys.Kind? = .driveLink
-    static let leavesTraces = true
+    static let isIndexed = true
 
-    static func traces(
+    static func indexEntries(
         of key: [UInt8], _ value: [UInt8]
-    ) throws(FormatError) -> SlotRowTraces {
+    ) throws(FormatError) -> IndexEntries {
         let link = try DriveLink(decoding: value)
         try self.check(key, is: CatalogKeys.driveLink(link.token, in: link.item.drive.slot))
-        return SlotRowTraces(index: [CatalogKeys.link(link.token, to: link.item)])
+        return IndexEntries(keys: [CatalogKeys.link(link.token, to: link.item)])
     }
 
-    static func end(of value: [UInt8]) throws(FormatError) -> Timestamp? {
-        try DriveLink(decoding: value).ends
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
+        try DriveLink(decoding: value).expires
     }
 }
 
-/// Makes a link to an item of a drive.
+/// Creates a shared link to an item.
 package struct CreateDriveLink: DriveCommand {
     package static let rules = CommandRules(
         tag: 75, scope: .dataGroups, proposer: .anyNode, grows: true)
 
     package let drive: BucketName
-    /// Must be a manager.
+    /// The link's creator, who must be a manager of the item.
     package let subject: Subject
     package let path: ItemPath
-    package let token: SessionToken
+    package let token: TokenHash
     package let label: String
-    /// Nil: the link has no end.
+    /// The link's lifetime, or `nil` if it never expires.
     package let lifetimeSeconds: UInt32?
     package let password: PasswordRecord?
-    package var terms = LinkTerms()
+    package var terms = DriveLinkTerms()
 
     package init(
-        _ token: SessionToken, to path: ItemPath, in drive: BucketName,
+        _ token: TokenHash, to path: ItemPath, in drive: BucketName,
         by subject: some SubjectConvertible,
         label: String = "", lifetimeSeconds: UInt32? = nil, password: PasswordRecord? = nil
     ) {
@@ -106,31 +106,32 @@ package struct CreateDriveLink: DriveCommand {
         guard try entry.view.links(to: place).count < CatalogLimits.linksPerItem else {
             return .driveRefused(.limitReached)
         }
-        // A link opens nothing that its maker couldn't open.
+        // A link never grants more access than its creator has.
         var link = DriveLink(
             token: self.token, item: place, creator: self.subject.user, label: self.label,
-            created: entry.now, ends: self.lifetimeSeconds.map { entry.now + .seconds(Int64($0)) },
+            created: entry.now,
+            expires: self.lifetimeSeconds.map { entry.now + .seconds(Int64($0)) },
             password: self.password)
         link.terms = self.terms
         try entry.slotRows.set(
             DriveLinkRows.self, CatalogKeys.driveLink(self.token, in: self.drive.slot),
             to: link.encoded)
-        return try tree.changed(
+        return try tree.report(
             item, in: found.folders, for: self.subject, as: .linkCreated)
     }
 }
 
-/// Ends a link to an item of a drive.
+/// Revokes a shared link.
 package struct DeleteDriveLink: Command {
     package static let rules = CommandRules(
-        tag: 76, scope: .dataGroups, proposer: .anyNode, mayRepeat: true)
+        tag: 76, scope: .dataGroups, proposer: .anyNode, isIdempotent: true)
 
-    package let token: SessionToken
+    package let token: TokenHash
     package let drive: BucketName
-    /// Who made the link, or a manager.
+    /// The acting user, who must be the link's creator or a manager of the item.
     package let subject: Subject
 
-    package init(_ token: SessionToken, in drive: BucketName, by subject: some SubjectConvertible) {
+    package init(_ token: TokenHash, in drive: BucketName, by subject: some SubjectConvertible) {
         self.token = token
         self.drive = drive
         self.subject = subject.subject
@@ -179,7 +180,7 @@ extension CreateDriveLink: WireMessage {
         writer.writeString(self.label)
         writer.writeOptional(self.lifetimeSeconds) { $0.write($1) }
         writer.writeOptionalMessage(self.password)
-        if self.terms != LinkTerms() { writer.write(self.terms) }
+        if self.terms != DriveLinkTerms() { writer.write(self.terms) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -187,17 +188,17 @@ extension CreateDriveLink: WireMessage {
         let subject = try Subject(from: &reader)
         let path = try ItemPath(from: &reader)
         self.init(
-            try SessionToken(from: &reader), to: path, in: drive, by: subject,
+            try TokenHash(from: &reader), to: path, in: drive, by: subject,
             label: try reader.readString(field: "label", limit: CatalogLimits.userLabelBytes),
             lifetimeSeconds: try reader.readOptional { (reader) throws(FormatError) in
                 try reader.read()
             },
             password: try reader.readOptionalMessage())
-        if reader.remaining > 0 { self.terms = try LinkTerms(from: &reader) }
+        if reader.remaining > 0 { self.terms = try DriveLinkTerms(from: &reader) }
     }
 }
 
-extension LinkTerms: WireMessage {
+extension DriveLinkTerms: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.role.rawValue)
         writer.writeOptional(self.maxDownloads) { $0.write($1) }
@@ -219,27 +220,28 @@ extension DeleteDriveLink: WireMessage {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        let token = try SessionToken(from: &reader)
+        let token = try TokenHash(from: &reader)
         let drive = try BucketName(from: &reader)
         self.init(token, in: drive, by: try Subject(from: &reader))
     }
 }
 
 extension DriveLink: WireMessage {
-    /// Version 2 adds the terms and the downloads at the end. A link for reading without a limit is written in version 1.
+    /// Version 2 appends the terms and the downloads. A link with default terms is written as
+    /// version 1.
     private static let versionWithTerms: UInt8 = 2
-    /// Version 3 adds to each download its content and the bytes that it has left.
+    /// Version 3 adds the content hash and the remaining bytes to each download.
     private static let versionWithByteCounts: UInt8 = 3
 
     package func encode(into writer: inout ByteWriter) {
-        let hasTerms = self.terms != LinkTerms()
+        let hasTerms = self.terms != DriveLinkTerms()
         writer.write(hasTerms ? Self.versionWithByteCounts : 1)
         writer.write(self.token)
         writer.write(self.item)
         writer.write(self.creator)
         writer.writeString(self.label)
         writer.write(self.created)
-        writer.writeOptional(self.ends) { $0.write($1) }
+        writer.writeOptional(self.expires) { $0.write($1) }
         writer.writeOptionalMessage(self.password)
         guard hasTerms else { return }
         writer.write(self.terms)
@@ -249,16 +251,16 @@ extension DriveLink: WireMessage {
     package init(from reader: inout ByteReader) throws(FormatError) {
         let version = try reader.readVersion(upTo: Self.versionWithByteCounts)
         self.init(
-            token: try SessionToken(from: &reader), item: try DriveItem(from: &reader),
+            token: try TokenHash(from: &reader), item: try DriveItem(from: &reader),
             creator: try UserName(from: &reader),
             label: try reader.readString(field: "label", limit: CatalogLimits.userLabelBytes),
             created: try reader.readTimestamp(),
-            ends: try reader.readOptional { (reader) throws(FormatError) in
+            expires: try reader.readOptional { (reader) throws(FormatError) in
                 try reader.readTimestamp()
             },
             password: try reader.readOptionalMessage())
         guard version >= Self.versionWithTerms else { return }
-        self.terms = try LinkTerms(from: &reader)
+        self.terms = try DriveLinkTerms(from: &reader)
         let limit = CatalogLimits.downloadsPerLink
         if version >= Self.versionWithByteCounts {
             self.downloads = try reader.readMessages(field: "downloads", limit: limit)

@@ -2,15 +2,15 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks what a link opens; absent where it has ended.
+/// Looks up a shared link by token. The result is absent if the link has expired or was revoked.
 package struct DriveLinkQuery: Query {
     package static let rules = QueryRules(tag: 73, answerTag: 73, mayAnswerFromMemory: true)
 
-    package let token: SessionToken
-    /// The secret begins with it.
+    package let token: TokenHash
+    /// The slot that is encoded in the link's secret.
     package let tokenSlot: Slot
 
-    package init(_ token: SessionToken, in slot: Slot) {
+    package init(_ token: TokenHash, in slot: Slot) {
         self.token = token
         self.tokenSlot = slot
     }
@@ -21,19 +21,19 @@ package struct DriveLinkQuery: Query {
         let key = CatalogKeys.driveLink(self.token, in: self.tokenSlot)
         let now = try view.applied()?.time ?? AppliedPosition.start.time
         guard let link = try view.row(CatalogFamilies.rows, key, as: DriveLink.self),
-            link.ends.map({ $0 > now }) ?? true
+            link.expires.map({ $0 > now }) ?? true
         else { return .absent }
         return .found(link)
     }
 }
 
-/// Asks for the links to an item of a drive.
+/// Returns the shared links to an item.
 package struct DriveLinksQuery: Query {
     package static let rules = QueryRules(tag: 74, answerTag: 74, mayAnswerFromMemory: false)
 
     package let path: ItemPath
     package let drive: BucketName
-    /// Must be a manager.
+    /// The requesting user, who must be a manager of the item.
     package let subject: Subject
 
     package init(to path: ItemPath, in drive: BucketName, for subject: some SubjectConvertible) {
@@ -66,12 +66,12 @@ package struct DriveLinksQuery: Query {
     }
 }
 
-/// Asks for the links to all items of a drive.
+/// Returns up to `CatalogLimits.listPage` shared links to any item of a drive.
 package struct AllDriveLinksQuery: Query {
     package static let rules = QueryRules(tag: 89, answerTag: 89, mayAnswerFromMemory: false)
 
     package let drive: BucketName
-    /// Must be a manager of the whole drive.
+    /// The requesting user, who must be a manager of the root.
     package let subject: Subject
 
     package init(in drive: BucketName, for subject: some SubjectConvertible) {
@@ -122,7 +122,7 @@ extension DriveLinkQuery: WireMessage {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        let token = try SessionToken(from: &reader)
+        let token = try TokenHash(from: &reader)
         self.init(token, in: Slot(rawValue: try reader.read()))
     }
 }

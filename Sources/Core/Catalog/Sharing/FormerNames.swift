@@ -1,22 +1,23 @@
 package import Primitives
 internal import Wire
 
-/// The names that a user's mounts have had. A device may still have a folder of such a name, with files that must not
-/// get into the next share.
+/// The names that a user's mounts previously had. A device may still have a folder with such a
+/// name, and its files must not end up in a different share.
 package struct FormerNames: Equatable, Sendable {
-    /// Hashes of the names' keys, oldest first. At most `CatalogLimits.formerMountNames`.
+    /// Hashes of each `ItemName.key`, oldest first. At most `CatalogLimits.formerMountNames`.
     private var hashes: [UInt64] = []
 
     package init() {}
 
     var isEmpty: Bool { self.hashes.isEmpty }
 
-    /// Whether a mount has had this name, in any letters. Very rarely true of another name, too.
+    /// Returns whether a mount had this name, ignoring case. Hash collisions cause very rare false
+    /// positives.
     package func contains(_ name: ItemName) -> Bool {
         self.hashes.contains(StableHash.of(name.key))
     }
 
-    /// Beyond the limit, the oldest names are forgotten.
+    /// Returns the list with `names` added. Beyond the limit, the oldest names are dropped.
     func adding(_ names: [ItemName]) -> Self {
         let added = names.map { StableHash.of($0.key) }
         var next = self
@@ -27,7 +28,7 @@ package struct FormerNames: Equatable, Sendable {
     }
 }
 
-/// Only written if there are any.
+/// An empty list is never encoded.
 extension FormerNames: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.writeArray(self.hashes) { $0.write($1) }

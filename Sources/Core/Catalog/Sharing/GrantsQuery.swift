@@ -2,12 +2,13 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks who has a role on an item, and through which folder. Without a path it asks for all grants of the drive.
+/// Returns the grants on an item and its visible ancestors or, without a path, all grants in the
+/// drive. The result has at most `CatalogLimits.listPage` grants.
 package struct GrantsQuery: Query {
     package static let rules = QueryRules(tag: 72, answerTag: 72, mayAnswerFromMemory: false)
 
     package let drive: BucketName
-    /// Must be a manager.
+    /// The requesting user, who must be a manager.
     package let subject: Subject
     package let path: ItemPath?
 
@@ -49,7 +50,7 @@ package struct GrantsQuery: Query {
             let recipient: UserName
             do throws(FormatError) {
                 (number, recipient) = try CatalogKeys.grant(ofKey: row.key)
-            } catch { throw .corrupt("\(Hex.encode(row.key)) is no grant: \(error)") }
+            } catch { throw .corrupt("invalid grant key \(Hex.encode(row.key)): \(error)") }
             guard let item = try drive.item(number), let folders = try drive.folders(above: item)
             else { continue }
             grants.append(

@@ -2,7 +2,8 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// An item of another drive that sync clients find in the root of a user's own drive, and its name there.
+/// An item from another drive that sync clients see, under `name`, in the root of the user's own
+/// drive.
 package struct Mount: Equatable, Sendable {
     package let item: DriveItem
     package let name: ItemName
@@ -13,12 +14,12 @@ package struct Mount: Equatable, Sendable {
     }
 }
 
-/// The mounts of a user. Names stay the same when other items come and go.
+/// A user's mounts. They are stored so that their names stay stable as other items come and go.
 package struct MountTable: Equatable, Sendable {
-    /// Of the last change; 0: there was none.
+    /// The version of the last change, or 0 if there was none.
     package let revision: VersionID
     package let mounts: [Mount]
-    /// Those whose name an item of the own drive has, too.
+    /// The mounts that are shadowed by an item of the same name in the user's own drive.
     package let hidden: [DriveItem]
     package let formerNames: FormerNames
 
@@ -38,7 +39,7 @@ enum MountRows: SlotRowKind {
     static let firstByte: CatalogKeys.Kind? = .mounts
 }
 
-/// Asks for the mounts of a user.
+/// Returns a user's mounts.
 package struct MountsQuery: Query {
     package static let rules = QueryRules(tag: 88, answerTag: 88, mayAnswerFromMemory: false)
 
@@ -59,7 +60,7 @@ package struct MountsQuery: Query {
     }
 }
 
-/// Replaces the mounts of a user.
+/// Replaces a user's mounts, unless they have changed since the edge read them.
 package struct SetMounts: Command {
     package static let rules = CommandRules(
         tag: 89, scope: .dataGroups, proposer: .anyNode)
@@ -67,11 +68,11 @@ package struct SetMounts: Command {
     package let user: UserName
     /// At most `CatalogLimits.mountsPerUser`.
     package let mounts: [Mount]
-    /// Of the table that the edge has read.
+    /// The revision of the table that the edge read.
     package let known: VersionID
     package let formerNames: FormerNames
 
-    /// The names that only `table` has become former names.
+    /// Creates the command. Names that are in `table` but not in `mounts` become former names.
     package init(_ mounts: [Mount], of user: UserName, replacing table: MountTable) {
         let kept = Set(mounts.map(\.name.key))
         self.mounts = mounts
@@ -83,7 +84,7 @@ package struct SetMounts: Command {
 
     package enum Outcome: UInt8, CommandOutcome {
         case mountsSet = 100
-        /// Another edge was faster, or an item of the own drive has one of the names.
+        /// Another edge changed the table first, or a name is taken in the user's own drive.
         case mountsChanged = 101
     }
 
@@ -116,7 +117,7 @@ extension Mount: WireMessage {
 }
 
 extension MountTable: WireMessage {
-    /// Version 2 adds the former names at the end. A table without any is written in version 1.
+    /// Version 2 appends the former names. A table without any is written as version 1.
     private static let versionWithFormerNames: UInt8 = 2
 
     package func encode(into writer: inout ByteWriter) {

@@ -2,8 +2,8 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for one page of the links to an item and to everything below it. A move to another drive
-/// revokes them. Editors, who can make such a move, learn only their number.
+/// Returns one page of the links to an item and its descendants, which a move to another drive
+/// would revoke. Editors may perform such a move, but only see the number of links.
 package struct NestedLinksQuery: Query {
     package static let rules = QueryRules(tag: 221, answerTag: 221, mayAnswerFromMemory: false)
 
@@ -36,21 +36,22 @@ package struct NestedLinksQuery: Query {
     }
 }
 
-/// One page of the links to an item and to everything below it.
+/// One page of the links to an item and its descendants.
 package struct NestedLinks: Equatable, Sendable {
     package let count: UInt32
-    /// Empty unless a manager asks.
+    /// The links, or empty unless the subject is a manager.
     package let links: [DriveLink]
-    /// Where the next page starts. Empty after the last page.
+    /// The start of the next page, or empty if this is the last one.
     package let next: [UInt8]
 }
 
 extension DriveView {
-    /// Rows that one page of `links(below:from:)` reads, give or take the depth of one item.
+    /// The row budget for one page of `links(below:from:)`. It may be exceeded by the ancestors of
+    /// one item.
     private static let maxRowsPerLinkPage = 512
 
-    /// Returns a page of the links to `top` and to items below it, and the start of the next page.
-    /// For a folder, all pages together examine every link of the drive.
+    /// Returns one page of the links to `top` and its descendants, and the start of the next page.
+    /// For a folder, the pages together examine every link in the drive.
     func links(
         below top: Item, from start: [UInt8]
     ) throws(StoreError) -> (links: [DriveLink], next: [UInt8]) {
@@ -79,9 +80,9 @@ extension DriveView {
 }
 
 extension ByteReader {
-    /// Reads the start of a page of nested links: an item's number and a link's token.
+    /// Reads the start of a page of nested links: an item number followed by a link's token.
     mutating func readLinkPageStart() throws(FormatError) -> [UInt8] {
-        Array(try self.readBytes(field: "start", limit: 8 + SessionToken.bytes))
+        Array(try self.readBytes(field: "start", limit: 8 + TokenHash.bytes))
     }
 }
 

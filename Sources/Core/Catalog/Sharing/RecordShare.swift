@@ -2,10 +2,10 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Records with a user that an item is shared with them, or no longer is. The drive's group has decided it.
+/// Applies a `ShareNotice` from a drive's group to the recipient's list of shares.
 package struct RecordShare: Command {
     package static let rules = CommandRules(
-        tag: 73, scope: .dataGroups, proposer: .anyNode, mayRepeat: true)
+        tag: 73, scope: .dataGroups, proposer: .anyNode, isIdempotent: true)
 
     package let notice: ShareNotice
     package init(_ notice: ShareNotice) { self.notice = notice }
@@ -19,7 +19,7 @@ package struct RecordShare: Command {
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let notice = self.notice
-        guard try entry.view.users.has(notice.recipient) else { return .noSuchUser }
+        guard try entry.view.users.exists(notice.recipient) else { return .noSuchUser }
         let key = CatalogKeys.share(of: notice.item, with: notice.recipient)
         let before = try entry.view.row(CatalogFamilies.rows, key, as: Share.self)
         guard before.map({ $0.notice.change < notice.change }) ?? (notice.role != nil) else {
@@ -27,17 +27,17 @@ package struct RecordShare: Command {
         }
         let share = Share(
             notice: notice, recorded: before?.recorded ?? entry.now,
-            ended: notice.role == nil ? entry.now : nil, isHidden: before?.isHidden ?? false)
+            revoked: notice.role == nil ? entry.now : nil, isHidden: before?.isHidden ?? false)
         try entry.slotRows.set(ShareRows.self, key, to: share.encoded)
         entry.invalidate(.drive(notice.recipient.drive))
         return .shareRecorded
     }
 }
 
-/// Hides an item that is shared with a user from their list, or shows it again. The right stays.
+/// Hides or unhides a shared item in the recipient's list. Their access is unaffected.
 package struct HideShare: Command {
     package static let rules = CommandRules(
-        tag: 74, scope: .dataGroups, proposer: .anyNode, mayRepeat: true)
+        tag: 74, scope: .dataGroups, proposer: .anyNode, isIdempotent: true)
 
     package let item: DriveItem
     package let user: UserName

@@ -2,8 +2,8 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Revokes one page of the links to an item in the trash and to everything below it, so that they
-/// don't work again if it is restored. This is the last step of a move to another drive.
+/// Revokes one page of the links to a deleted item and its descendants, so that restoring it
+/// doesn't revive them. This is the last step of a move to another drive.
 ///
 /// Only the user who deleted the item may do this.
 package struct RevokeNestedLinks: Command {
@@ -21,7 +21,7 @@ package struct RevokeNestedLinks: Command {
     }
 
     package enum Outcome: CommandOutcome {
-        /// - `next`: where the next page starts. Empty after the last page.
+        /// `next` is the start of the next page, or empty if this was the last one.
         case nestedLinksRevoked(next: [UInt8])
         case forbidden
 

@@ -2,18 +2,17 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Gives a user a role on an item of a drive, or takes it away. The user's own group learns of it by a
-/// `ShareNotice`.
+/// Grants or revokes a role on an item. The recipient's group is informed through a `ShareNotice`.
 package struct SetGrant: DriveCommand {
     package static let rules = CommandRules(
         tag: 71, scope: .dataGroups, proposer: .anyNode)
 
     package let drive: BucketName
-    /// Who shares the item.
+    /// The user who shares the item.
     package let subject: Subject
     package let path: ItemPath
     package let recipient: UserName
-    /// Nil takes every role on the item away. The recipient keeps those on folders above it.
+    /// The new role, or `nil` to revoke it. Grants on ancestors are unaffected.
     package let role: DriveRole?
 
     package init(
@@ -34,7 +33,7 @@ package struct SetGrant: DriveCommand {
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let tree = try entry.tree(of: self.drive) else { return .driveRefused(.noSuchDrive) }
         let found = try tree.view.find(self.path)
-        // Everybody may give up what was shared with them.
+        // Any user may give up their own grant.
         let isOwn = self.role == nil && self.recipient == self.subject.user
         let refusal: DriveRefusal? =
             isOwn
@@ -49,7 +48,7 @@ package struct SetGrant: DriveCommand {
         let key = CatalogKeys.grant(on: item.number, to: self.recipient, in: self.drive)
         let before = try entry.view.row(rows, key, as: Grant.self)
         if before?.role == self.role {
-            return try tree.changed(item, in: found.folders, for: self.subject, as: nil)
+            return try tree.report(item, in: found.folders, for: self.subject, as: nil)
         }
         if let role {
             if before == nil, try self.isFull(item.number, entry) {
@@ -63,8 +62,8 @@ package struct SetGrant: DriveCommand {
         } else {
             entry.delete(rows, key)
         }
-        tree.tell(self.recipient, of: self.role, on: item, by: self.subject.user)
-        return try tree.changed(
+        tree.notify(self.recipient, of: self.role, on: item, by: self.subject.user)
+        return try tree.report(
             item, in: found.folders, for: self.subject, as: self.role == nil ? .unshared : .shared)
     }
 

@@ -2,36 +2,36 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// An item that is shared with a user, as the user's group knows it. The drive's group decides what the user
-/// may do.
+/// An entry in a user's list of items shared with them. It is informational: the drive's group
+/// authorizes all access.
 package struct Share: Equatable, Sendable {
-    /// The latest one.
+    /// The most recent notice.
     package let notice: ShareNotice
     package let recorded: Timestamp
-    /// When the user lost the role. Devices that keep a copy of the item learn from this that they must remove
-    /// it, so the row stays for 90 days.
-    package let ended: Timestamp?
-    /// The user doesn't want to see it in their list.
+    /// When the user lost access. The row is kept for 90 days, so that sync clients learn to remove
+    /// their copies.
+    package let revoked: Timestamp?
+    /// Whether the user has hidden the item from their list.
     package internal(set) var isHidden: Bool
 }
 
-/// What is shared with users.
+/// The items shared with each user or team.
 enum ShareRows: SlotRowKind {
     static let section: UInt8 = 26
     static let firstByte: CatalogKeys.Kind? = .share
-    static let leavesTraces = true
+    static let isIndexed = true
 
-    static func end(of value: [UInt8]) throws(FormatError) -> Timestamp? {
-        try Share(decoding: value).ended.map { $0 + CatalogLimits.itemTombstoneLifetime }
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
+        try Share(decoding: value).revoked.map { $0 + CatalogLimits.itemTombstoneLifetime }
     }
 }
 
-/// Asks for one page of what is shared with a user, or was until lately.
+/// Returns one page of the items shared with a user, including recently revoked ones.
 package struct SharesQuery: Query {
     package static let rules = QueryRules(tag: 71, answerTag: 71, mayAnswerFromMemory: false)
 
     package let user: UserName
-    /// The last item of the page before; nil: the first page.
+    /// The previous page's last item, or `nil` for the first page.
     package let after: DriveItem?
     /// At most `CatalogLimits.listPage`.
     package let limit: Int
@@ -73,7 +73,7 @@ extension Share: WireMessage {
         writer.write(Self.formatVersion)
         writer.write(self.notice)
         writer.write(self.recorded)
-        writer.writeOptional(self.ended) { $0.write($1) }
+        writer.writeOptional(self.revoked) { $0.write($1) }
         writer.write(self.isHidden)
     }
 
@@ -81,7 +81,7 @@ extension Share: WireMessage {
         try reader.readVersion(Self.formatVersion)
         self.init(
             notice: try ShareNotice(from: &reader), recorded: try reader.readTimestamp(),
-            ended: try reader.readOptional { (reader) throws(FormatError) in
+            revoked: try reader.readOptional { (reader) throws(FormatError) in
                 try reader.readTimestamp()
             },
             isHidden: try reader.readBool())

@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// An item among all drives.
+/// The cluster-wide ID of an item.
 package struct DriveItem: Hashable, Sendable {
     package let drive: BucketName
     package let number: ItemNumber
@@ -13,24 +13,24 @@ package struct DriveItem: Hashable, Sendable {
     }
 }
 
-/// Tells a user's group that an item is shared with them, or no longer is.
+/// A message to a recipient's group that an item was shared or unshared.
 ///
-/// The drive's group decides who has which right. It keeps a notice until the user's group has recorded it, so
-/// that the list of what is shared with a user is complete even if a node fails in between.
+/// The drive's group is the authority on grants. It keeps each notice until the recipient's group
+/// has recorded it, so that the recipient's list is complete even if a node fails in between.
 package struct ShareNotice: Equatable, Sendable {
     package let item: DriveItem
     package var recipient: UserName
-    /// Nil: the user has lost the role.
+    /// The new role, or `nil` if it was revoked.
     package let role: DriveRole?
-    /// As the item was called then.
+    /// The item's name at the time of the notice.
     package let name: String
     package let isFolder: Bool
     package let sharedBy: UserName
-    /// In the drive. Of two notices the later one is right.
+    /// The change number in the drive. A later notice supersedes an earlier one.
     package let change: VersionID
 }
 
-/// Notices that the groups of their recipients have not confirmed yet.
+/// Notices that the recipient's group hasn't recorded yet.
 enum ShareNoticeRows: SlotRowKind {
     static let section: UInt8 = 25
     static let firstByte: CatalogKeys.Kind? = .shareNotice
@@ -39,7 +39,7 @@ enum ShareNoticeRows: SlotRowKind {
 /// Deletes a notice that the recipient's group has recorded.
 package struct ConfirmNotice: Command {
     package static let rules = CommandRules(
-        tag: 72, scope: .dataGroups, proposer: .anyNode, mayRepeat: true)
+        tag: 72, scope: .dataGroups, proposer: .anyNode, isIdempotent: true)
 
     package let notice: ShareNotice
     package init(_ notice: ShareNotice) { self.notice = notice }
@@ -52,7 +52,7 @@ package struct ConfirmNotice: Command {
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let key = CatalogKeys.shareNotice(self.notice)
-        // A later one may have taken its place.
+        // A newer notice may have replaced this one.
         if try entry.view.row(CatalogFamilies.rows, key, as: ShareNotice.self) == self.notice {
             entry.delete(CatalogFamilies.rows, key)
         }

@@ -2,16 +2,16 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Makes the group the owner of slots. They either had no owner before, or the group has imported
-/// their rows in this epoch.
+/// Makes the group the owner of slots that either had no owner, or whose rows it has imported in
+/// this epoch.
 package struct AdoptSlots: Command {
     package static let rules = CommandRules(
-        tag: 160, scope: .dataGroups, proposer: .metaNode, mayRepeat: true)
+        tag: 160, scope: .dataGroups, proposer: .metaNode, isIdempotent: true)
 
     package let slots: SlotRange
     package let epoch: Epoch
-    /// The greatest index of any version in these slots so far, as `.slotsReleased` reported it. 0
-    /// for slots that had no owner.
+    /// The highest index of any version in these slots, as reported by `.slotsReleased`, or 0 if
+    /// they had no owner.
     package let versionFloor: UInt64
 
     package init(slots: SlotRange, epoch: Epoch, versionFloor: UInt64 = 0) {
@@ -22,19 +22,19 @@ package struct AdoptSlots: Command {
 
     package enum Outcome: CommandOutcome {
         case slotsAdopted(Epoch)
-        /// The group knows another epoch of the slots than this command expects, or is still
-        /// deleting its old rows of them.
+        /// The group knows a different epoch for the slots, or is still erasing its old rows of
+        /// them.
         case staleEpoch(Epoch)
-        /// The slots had an owner before, and the group has not imported their rows.
+        /// The slots had an owner, and the group hasn't imported their rows.
         case slotsNotImported
     }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let known = try entry.view.ownerships(of: self.slots)
-        guard let taken = try entry.view.slotImports().first(where: { $0.slots == self.slots })
+        guard let pending = try entry.view.slotImports().first(where: { $0.slots == self.slots })
         else { return try self.adoptFirst(known, in: entry) }
-        guard taken.epoch == self.epoch, case .taking = taken.stage else {
-            return .staleEpoch(taken.epoch)
+        guard pending.epoch == self.epoch, case .importing = pending.stage else {
+            return .staleEpoch(pending.epoch)
         }
         for (_, ownership) in known {
             guard case .released(let epoch, _) = ownership, epoch < self.epoch else {
@@ -46,7 +46,7 @@ package struct AdoptSlots: Command {
         return .slotsAdopted(self.epoch)
     }
 
-    /// Adopts slots that had no owner before, unless the group has adopted them already.
+    /// Adopts slots that never had an owner. Succeeds if the group has already adopted them.
     private func adoptFirst(
         _ known: [(Slot, SlotOwnership)], in entry: OpenEntry
     ) throws(StoreError) -> Outcome {
@@ -56,7 +56,7 @@ package struct AdoptSlots: Command {
             }
         }
         if known.count == self.slots.count { return .slotsAdopted(self.epoch) }
-        // Slots in a later epoch had an owner before, so their rows must be imported first.
+        // A later epoch means that the slots had an owner, so their rows must be imported first.
         guard known.isEmpty, self.epoch == .firstOfSlots else { return .slotsNotImported }
         try entry.slots.own(self.slots, in: self.epoch, above: self.versionFloor)
         return .slotsAdopted(self.epoch)
@@ -75,8 +75,7 @@ extension AdoptSlots: WireMessage {
         let epoch = Epoch(try reader.read())
         let at = reader.offset
         let versionFloor = try reader.read(UInt64.self)
-        // The index in a version has 48 bits. A floor near the greatest one would make later
-        // versions overflow.
+        // A version's index has 48 bits. A floor near the maximum would overflow later versions.
         guard versionFloor < 1 << 47 else { throw .invalid(field: "version floor", offset: at) }
         self.init(slots: slots, epoch: epoch, versionFloor: versionFloor)
     }

@@ -7,49 +7,40 @@ extension CatalogView {
         try self.value(row.section.family, row.key)
     }
 
-    /// The slots that the group owns.
+    /// Returns a summary of the slots that the group owns.
     package func ownedSlots() throws(StoreError) -> SlotTally {
         try self.row(CatalogFamilies.rows, CatalogKeys.ownedSlots) ?? SlotTally()
     }
 
-    /// The slots that the group is importing, ascending. There are only a few, because each belongs
-    /// to a move that group 0 keeps.
+    /// Returns the imports in progress, in slot order. There are few, because each belongs to a
+    /// move recorded in group 0.
     func slotImports() throws(StoreError) -> [SlotImport] {
-        try self.allRows(CatalogKeys.slotImports)
+        try self.rows(KeyRange(prefix: CatalogKeys.slotImports))
     }
 
-    func slotDrops() throws(StoreError) -> [SlotDrop] { try self.allRows(CatalogKeys.slotDrops) }
-
-    private func allRows<Row: WireMessage>(_ prefix: [UInt8]) throws(StoreError) -> [Row] {
-        let cursor = self.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
-        var rows: [Row] = []
-        while let pair = try cursor.next() {
-            rows.append(try Self.decode(pair.value, of: CatalogFamilies.rows, pair.key))
-        }
-        return rows
+    func slotDrops() throws(StoreError) -> [SlotDrop] {
+        try self.rows(KeyRange(prefix: CatalogKeys.slotDrops))
     }
 
     // MARK: Rows that expire
 
-    /// How many rows of the queue one look reads.
-    private static let endingsRead = 10_000
+    /// The maximum number of queue entries that one call scans.
+    private static let maxExpiryEntriesRead = 10_000
 
-    /// The first rows of some sections whose time is over, at most `CatalogLimits.endingsPerCommand`.
-    func endings(
+    /// Returns up to `CatalogLimits.expiredRowsPerCommand` of the rows in the wanted sections that
+    /// have expired by `time`, oldest first.
+    func expiredRows(
         by time: Timestamp, where isWanted: (SlotSection) -> Bool
     ) throws(StoreError) -> [SlotRowName] {
-        let cursor = self.scan(CatalogFamilies.rows, CatalogKeys.endings(by: time))
+        let cursor = self.scan(CatalogFamilies.rows, CatalogKeys.expiryQueue(by: time))
         var rows: [SlotRowName] = []
         var read = 0
-        while rows.count < CatalogLimits.endingsPerCommand, read < Self.endingsRead,
+        while rows.count < CatalogLimits.expiredRowsPerCommand, read < Self.maxExpiryEntriesRead,
             let pair = try cursor.next()
         {
             read += 1
-            let row: SlotRowName
-            do throws(FormatError) { row = try CatalogKeys.row(ofEnding: pair.key) } catch {
-                throw .corrupt("\(Hex.encode(pair.key)) is no ending: \(error)")
-            }
-            // Rows of slots that this group doesn't own are ended by the owner.
+            let row = try Self.parse(pair.key, with: CatalogKeys.row(ofExpiry:))
+            // Rows in other groups' slots are expired by their owner.
             guard isWanted(row.section), let slot = row.slot,
                 case .owned = try self.ownership(of: slot)
             else { continue }

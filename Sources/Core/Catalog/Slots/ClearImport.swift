@@ -2,13 +2,11 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Begins or continues to import slots. The group deletes its old rows of these slots, a bounded
-/// number in each command, and refuses rows of earlier attempts.
-///
-/// Refused with `.staleEpoch` if the group owns one of the slots, or knows a later attempt.
+/// Prepares to import slots. The group erases its old rows of them, a bounded number per command,
+/// and from then on refuses rows from earlier attempts.
 package struct ClearImport: Command {
     package static let rules = CommandRules(
-        tag: 163, scope: .dataGroups, proposer: .metaNode, mayRepeat: true)
+        tag: 163, scope: .dataGroups, proposer: .metaNode, isIdempotent: true)
 
     package let slots: SlotRange
     /// The epoch in which the group will adopt the slots.
@@ -20,9 +18,9 @@ package struct ClearImport: Command {
     }
 
     package enum Outcome: CommandOutcome {
-        /// - `isDone`: no rows of the slots are left.
+        /// `isDone` is true once no rows of the slots remain.
         case rowsErased(isDone: Bool)
-        /// The group owns one of the slots, or knows a later attempt.
+        /// The group owns one of the slots, or knows of a later attempt.
         case staleEpoch(Epoch)
     }
 
@@ -39,7 +37,7 @@ package struct ClearImport: Command {
             }
             erasure = place
         } else {
-            // Moves never overlap, so an import that an earlier attempt left has the same slots.
+            // Moves never overlap, so an import left by an earlier attempt has the same slots.
             guard imports.allSatisfy({ $0.slots == self.slots }) else {
                 return .staleEpoch(self.epoch)
             }
@@ -48,7 +46,7 @@ package struct ClearImport: Command {
                     return .staleEpoch(ownership.epoch)
                 }
             }
-            // This command also erases the rows that a `DropRows` had begun to erase.
+            // This command takes over from any unfinished `DropRows`.
             for drop in try entry.view.slotDrops() where drop.slots.overlaps(self.slots) {
                 entry.delete(CatalogFamilies.rows, CatalogKeys.slotDrop(drop.slots))
             }
@@ -57,7 +55,7 @@ package struct ClearImport: Command {
         entry.slotRows.setImport(
             SlotImport(
                 slots: self.slots, epoch: self.epoch,
-                stage: next.map { .clearing($0) } ?? .taking(pieces: 0)))
+                stage: next.map { .clearing($0) } ?? .importing(batches: 0)))
         return .rowsErased(isDone: next == nil)
     }
 }

@@ -2,15 +2,14 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Deletes the rows of slots that this group released and another group has adopted, a bounded
-/// number in each command.
+/// Erases the rows of slots that another group has adopted, a bounded number per command.
 ///
-/// Refused with `.staleEpoch` if this group has released the slots again in a later epoch. Then the
-/// slots had come back and are moving once more. Until another group adopts them, the rows here are
-/// the only ones.
+/// It is refused with `.staleEpoch` if this group has released the slots in a later epoch. They
+/// have then returned and are moving again, and until they are adopted, the rows here are the only
+/// copy.
 package struct DropRows: Command {
     package static let rules = CommandRules(
-        tag: 165, scope: .dataGroups, proposer: .leader, mayRepeat: true)
+        tag: 165, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
     package let slots: SlotRange
     /// The latest epoch in which the other group may have adopted the slots.
@@ -22,11 +21,11 @@ package struct DropRows: Command {
     }
 
     package enum Outcome: CommandOutcome {
-        /// - `isDone`: no rows of the slots are left.
+        /// `isDone` is true once no rows of the slots remain.
         case rowsErased(isDone: Bool)
         /// The group owns one of the slots, released it in a later epoch, or is importing it again.
         case staleEpoch(Epoch)
-        /// The group never owned some of them.
+        /// The group never owned some of the slots.
         case slotNotOwned(Epoch)
     }
 
@@ -42,7 +41,7 @@ package struct DropRows: Command {
                     return .staleEpoch(ownership.epoch)
                 }
             }
-            // The slots are moving back to this group, so the rows here are the imported ones.
+            // The slots are moving back to this group, so these rows are newly imported.
             if let coming = try entry.view.slotImports()
                 .first(where: { $0.slots.overlaps(self.slots) })
             {

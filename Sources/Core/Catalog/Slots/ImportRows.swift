@@ -2,88 +2,86 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Imports rows of slots that the group is about to adopt. No request sees the rows before that.
+/// Imports a batch of rows for slots that the group is about to adopt. The rows are invisible to
+/// requests until then.
 ///
-/// Pieces are applied in their order. A piece that was applied before gets the same outcome again,
-/// and one that comes too early is refused. So a piece that the network delayed can't undo a later
-/// one.
+/// Batches are applied in order. A duplicate is acknowledged without effect, and one that arrives
+/// early is refused, so a delayed batch can't undo a later one.
 package struct ImportRows: Command {
     package static let rules = CommandRules(
-        tag: 164, scope: .dataGroups, proposer: .metaNode, mayRepeat: true, grows: true)
+        tag: 164, scope: .dataGroups, proposer: .metaNode, isIdempotent: true, grows: true)
 
     package let slots: SlotRange
     package let epoch: Epoch
-    /// The number of pieces before this one in the attempt.
-    package let piece: UInt64
+    /// The batch's zero-based position within the attempt.
+    package let batch: UInt64
     /// Whether the old group has released the slots. They have no owner until these rows are
-    /// imported, so the group accepts the rows even if its disk is full.
-    /// `SlotMoveSettings.gapBytes` limits their size.
-    package let isBehindRelease: Bool
-    /// At most `CatalogLimits.rowsPerPiece`. A command without rows asks whether there is room for
-    /// more.
+    /// imported, so the group accepts them even on a full disk. `SlotMoveSettings.gapBytes` bounds
+    /// their size.
+    package let isAfterRelease: Bool
+    /// At most `CatalogLimits.rowsPerImport` rows. An empty batch checks that the group has free
+    /// space.
     package let rows: [ImportedRow]
 
     package init(
-        slots: SlotRange, epoch: Epoch, piece: UInt64, isBehindRelease: Bool = false,
+        slots: SlotRange, epoch: Epoch, batch: UInt64, isAfterRelease: Bool = false,
         rows: [ImportedRow]
     ) {
         self.slots = slots
         self.epoch = epoch
-        self.piece = piece
-        self.isBehindRelease = isBehindRelease
+        self.batch = batch
+        self.isAfterRelease = isAfterRelease
         self.rows = rows
     }
 
     package enum Outcome: CommandOutcome {
-        /// - `pieces`: how many pieces of the attempt the group has imported.
-        case rowsImported(pieces: UInt64)
-        /// The group imports the slots in another epoch.
+        /// The group has imported this many batches of the attempt.
+        case rowsImported(batches: UInt64)
+        /// The group is importing the slots in a different epoch.
         case staleEpoch(Epoch)
-        /// A `ClearImport` or an earlier piece is missing.
+        /// A `ClearImport` or an earlier batch is missing.
         case slotsNotImported
-        /// A row can't be read, or belongs to another slot.
+        /// A row can't be decoded, or belongs to another slot.
         case malformed
         /// The group would have secrets under more than `CatalogLimits.masterKeys` keys.
         case limitReached
     }
 
-    /// After the release the rows must be accepted even on a full disk. Otherwise the slots would
-    /// have no owner.
-    package var grows: Bool { !self.isBehindRelease }
+    package var grows: Bool { !self.isAfterRelease }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        guard var taken = try entry.view.slotImports().first(where: { $0.slots == self.slots })
+        guard var pending = try entry.view.slotImports().first(where: { $0.slots == self.slots })
         else { return .slotsNotImported }
-        guard taken.epoch == self.epoch else { return .staleEpoch(taken.epoch) }
-        guard case .taking(let pieces) = taken.stage else { return .slotsNotImported }
-        if self.piece < pieces { return .rowsImported(pieces: pieces) }
-        guard self.piece == pieces else { return .slotsNotImported }
-        // All rows are read before any is written, so that the piece is imported completely or not
-        // at all.
-        var traces: [SlotRowTraces?] = []
+        guard pending.epoch == self.epoch else { return .staleEpoch(pending.epoch) }
+        guard case .importing(let batches) = pending.stage else { return .slotsNotImported }
+        if self.batch < batches { return .rowsImported(batches: batches) }
+        guard self.batch == batches else { return .slotsNotImported }
+        // Decode all rows before writing any, so that the batch is imported atomically.
+        var indexes: [IndexEntries?] = []
         do throws(FormatError) {
             for row in self.rows {
-                guard row.name.isOf(self.slots) else { return .malformed }
+                guard row.name.belongs(to: self.slots) else { return .malformed }
                 guard let value = row.value else {
-                    traces.append(nil)
+                    indexes.append(nil)
                     continue
                 }
-                traces.append(try row.name.section.traces(of: row.name.key, value))
+                indexes.append(try row.name.section.indexEntries(of: row.name.key, value))
             }
         } catch { return .malformed }
-        guard try entry.slotRows.canCount(traces.compactMap { $0?.secret }) else {
+        guard try entry.slotRows.canCount(indexes.compactMap { $0?.secret }) else {
             return .limitReached
         }
-        for (row, traces) in zip(self.rows, traces) { try entry.slotRows.replace(row, traces) }
-        taken.stage = .taking(pieces: pieces + 1)
-        entry.slotRows.setImport(taken)
-        return .rowsImported(pieces: pieces + 1)
+        for (row, indexes) in zip(self.rows, indexes) { try entry.slotRows.replace(row, indexes) }
+        pending.stage = .importing(batches: batches + 1)
+        entry.slotRows.setImport(pending)
+        return .rowsImported(batches: batches + 1)
     }
 }
 
+/// A row in transit between groups.
 package struct ImportedRow: Equatable, Sendable {
     package let name: SlotRowName
-    /// Nil if the row was deleted after an earlier piece contained it.
+    /// The row's value, or `nil` if it was deleted after an earlier batch included it.
     package let value: [UInt8]?
 
     package init(name: SlotRowName, value: [UInt8]?) {
@@ -91,10 +89,10 @@ package struct ImportedRow: Equatable, Sendable {
         self.value = value
     }
 
-    /// The most bytes that a row takes in a command in addition to its key and value.
+    /// The maximum encoding overhead of a row, beyond its key and value.
     static let frameBytes = 16
 
-    /// The most bytes that the row takes in a command.
+    /// An upper bound on the row's encoded size.
     package var sizeBytes: Int {
         Self.frameBytes + self.name.key.count + (self.value?.count ?? 0)
     }
@@ -104,16 +102,16 @@ extension ImportRows: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.slots)
         writer.write(self.epoch.rawValue)
-        writer.write(self.piece)
-        writer.write(self.isBehindRelease)
+        writer.write(self.batch)
+        writer.write(self.isAfterRelease)
         writer.writeMessages(self.rows)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             slots: try SlotRange(from: &reader), epoch: Epoch(try reader.read()),
-            piece: try reader.read(), isBehindRelease: try reader.readBool(),
-            rows: try reader.readMessages(field: "rows", limit: CatalogLimits.rowsPerPiece))
+            batch: try reader.read(), isAfterRelease: try reader.readBool(),
+            rows: try reader.readMessages(field: "rows", limit: CatalogLimits.rowsPerImport))
     }
 }
 
@@ -127,12 +125,12 @@ extension ImportedRow: WireMessage {
     package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         guard let section = SlotSection(rawValue: try reader.read()) else {
-            throw .invalid(field: "section of a row", offset: at)
+            throw .invalid(field: "row section", offset: at)
         }
-        let key = try reader.readBytes(field: "key of a row", limit: CatalogLimits.rowKeyBytes)
+        let key = try reader.readBytes(field: "row key", limit: CatalogLimits.rowKeyBytes)
         let value = try reader.readOptional { (reader) throws(FormatError) in
             Array(
-                try reader.readBytes(field: "value of a row", limit: CatalogLimits.rowValueBytes))
+                try reader.readBytes(field: "row value", limit: CatalogLimits.rowValueBytes))
         }
         self.init(name: SlotRowName(section: section, key: Array(key)), value: value)
     }
@@ -141,7 +139,7 @@ extension ImportedRow: WireMessage {
 extension ImportRows.Outcome {
     package func encode(into writer: inout ByteWriter) {
         switch self {
-        case .rowsImported(let pieces): writer.write(tag: 13) { $0.write(pieces) }
+        case .rowsImported(let batches): writer.write(tag: 13) { $0.write(batches) }
         case .staleEpoch(let epoch): writer.write(tag: 9) { $0.write(epoch.rawValue) }
         case .slotsNotImported: writer.write(UInt8(10))
         case .malformed: writer.write(UInt8(1))
@@ -151,7 +149,7 @@ extension ImportRows.Outcome {
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
-        case 13: self = .rowsImported(pieces: try reader.read())
+        case 13: self = .rowsImported(batches: try reader.read())
         case 9: self = .staleEpoch(Epoch(try reader.read()))
         case 10: self = .slotsNotImported
         case 1: self = .malformed

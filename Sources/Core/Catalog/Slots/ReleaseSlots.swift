@@ -2,11 +2,11 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Ends the group's ownership of slots, so that another group can adopt them in `epoch`. The group
-/// must own them in the epoch just below.
+/// Gives up ownership of slots, so that another group can adopt them in `epoch`. The group must own
+/// them in the preceding epoch.
 package struct ReleaseSlots: Command {
     package static let rules = CommandRules(
-        tag: 161, scope: .dataGroups, proposer: .leader, mayRepeat: true)
+        tag: 161, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
     package let slots: SlotRange
     package let epoch: Epoch
@@ -17,11 +17,11 @@ package struct ReleaseSlots: Command {
     }
 
     package enum Outcome: CommandOutcome {
-        /// - `versionFloor`: must be passed to `AdoptSlots`, so that versions still increase.
+        /// Pass `versionFloor` to `AdoptSlots`, so that versions keep increasing.
         case slotsReleased(Epoch, versionFloor: UInt64)
-        /// The group knows another epoch of the slots than this command expects.
+        /// The group knows a different epoch for the slots.
         case staleEpoch(Epoch)
-        /// The group never owned some of them.
+        /// The group never owned some of the slots.
         case slotNotOwned(Epoch)
     }
 
@@ -32,7 +32,7 @@ package struct ReleaseSlots: Command {
         for (_, ownership) in known {
             switch ownership {
             case .owned(let epoch, let base):
-                // Any other epoch means that the release belongs to an earlier attempt.
+                // Any other epoch means that the release is from an earlier attempt.
                 guard epoch.rawValue &+ 1 == self.epoch.rawValue else { return .staleEpoch(epoch) }
                 floor = max(floor, entry.position.index.rawValue + base)
             case .released(let epoch, let versionFloor):

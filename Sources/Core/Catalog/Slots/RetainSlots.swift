@@ -2,13 +2,12 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Makes the group hold slots in a later epoch, so that a command of an earlier attempt can't
-/// release them any more. The group takes back released slots with all their rows. So this command
-/// may be proposed only after the other group has answered a `ClearImport`, and therefore can't
-/// adopt the slots any more.
+/// Raises the epoch in which the group owns slots, so that commands from earlier attempts can't
+/// release them. Slots that were already released are reclaimed with all their rows. Propose it
+/// only after the other group has acknowledged a `ClearImport`, and so can no longer adopt them.
 package struct RetainSlots: Command {
     package static let rules = CommandRules(
-        tag: 162, scope: .dataGroups, proposer: .leader, mayRepeat: true)
+        tag: 162, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
     package let slots: SlotRange
     package let epoch: Epoch
@@ -20,9 +19,9 @@ package struct RetainSlots: Command {
 
     package enum Outcome: CommandOutcome {
         case slotsRetained(Epoch)
-        /// The group knows a later epoch of one of the slots.
+        /// The group knows a later epoch for one of the slots.
         case staleEpoch(Epoch)
-        /// The group never owned some of them, or is deleting their rows.
+        /// The group never owned some of the slots, or is erasing their rows.
         case slotNotOwned(Epoch)
     }
 
@@ -35,7 +34,7 @@ package struct RetainSlots: Command {
             case .released(let epoch, _): if epoch >= self.epoch { return .staleEpoch(epoch) }
             }
         }
-        // The group deletes rows only after another group has adopted their slots.
+        // Rows are erased only after another group has adopted their slots.
         guard try !entry.view.slotDrops().contains(where: { $0.slots.overlaps(self.slots) }) else {
             return .slotNotOwned(self.epoch)
         }

@@ -1,79 +1,77 @@
 package import OrderedStorage
 internal import Primitives
 
-/// Reads the rows of slots in pieces, while the state changes. The receiver writes the pieces in
-/// their order. Once `isFinished` is true, it has the rows as they were when the last piece was
-/// read.
+/// Copies the rows of slots in batches while they are being written. If the receiver applies the
+/// batches in order, then once `isFinished` it has the rows as of the last batch.
 ///
-/// Each piece is read from one frozen view. Before taking the view, the caller collects the rows of
-/// the slots that were written since the last one. If such a row is in the part that was already
-/// read, it is read again. The copy reads the other rows later anyway. The caller must collect a
-/// row only after it was written: otherwise the copy could read the old value, and never read the
-/// row again.
+/// Each batch is read from one snapshot. Before taking the snapshot, the caller collects the rows
+/// written since the previous one. Those that the scan has passed are read again; it will reach the
+/// others anyway. The caller must collect a row only after it is written, or the copy could read
+/// the old value and never revisit it.
 package struct SlotCopy: Sendable {
     package let slots: SlotRange
-    /// The first row that was not read yet. Nil at the end.
-    private var place: SlotRowName?
-    /// Rows that were written after they were read.
-    private var touched: Set<SlotRowName> = []
+    /// The first row not yet scanned, or `nil` at the end.
+    private var position: SlotRowName?
+    /// The rows written after they were scanned.
+    private var dirty: Set<SlotRowName> = []
 
-    /// The most rows that may wait to be read again. They take some 16 MB.
-    package static let maxTouched = 65_536
+    /// The maximum number of rows waiting to be read again. They take about 16 MB.
+    package static let maxDirtyRows = 65_536
 
     package init(of slots: SlotRange) {
         self.slots = slots
-        self.place = SlotRowName(
+        self.position = SlotRowName(
             section: .first, key: SlotSection.first.keys(of: slots).start)
     }
 
-    /// Whether every row was read once.
-    package var hasPassedAll: Bool { self.place == nil }
-    package var isFinished: Bool { self.place == nil && self.touched.isEmpty }
-    /// Whether too many rows wait to be read again. The copy can't keep up with the writes, and
-    /// must begin again.
-    package var isOverrun: Bool { self.touched.count > Self.maxTouched }
+    /// Whether every row has been read at least once.
+    package var hasScannedAll: Bool { self.position == nil }
+    package var isFinished: Bool { self.position == nil && self.dirty.isEmpty }
+    /// Whether the copy can't keep up with the writes and must be restarted.
+    package var isOverrun: Bool { self.dirty.count > Self.maxDirtyRows }
 
-    /// Reads the next piece. Blocking.
+    /// Reads the next batch. This may block on the disk.
     ///
     /// - Parameters:
-    ///   - written: the rows of the slots that were written since the last piece, before `reader`.
-    ///   - limit: the piece ends with the row that reaches this number of bytes.
-    package mutating func piece(
+    ///   - written: The slots' rows written between the previous batch and the snapshot `reader`.
+    ///   - limit: The batch ends with the row that reaches this size.
+    /// - Throws: `StoreError` if the store fails.
+    package mutating func nextBatch(
         over reader: any OrderedReader, written: [SlotRowName], limitBytes limit: Int
     ) throws(StoreError) -> [ImportedRow] {
-        for row in written where self.isBehind(row) { self.touched.insert(row) }
+        for row in written where self.wasScanned(row) { self.dirty.insert(row) }
         var rows: [ImportedRow] = []
         var sizeBytes = 0
         func isFull() -> Bool {
-            sizeBytes >= limit || rows.count >= CatalogLimits.rowsPerPiece
+            sizeBytes >= limit || rows.count >= CatalogLimits.rowsPerImport
         }
         func add(_ name: SlotRowName, _ value: [UInt8]?) {
             let row = ImportedRow(name: name, value: value)
             rows.append(row)
             sizeBytes += row.sizeBytes
         }
-        for row in self.touched.sorted() {
+        for row in self.dirty.sorted() {
             guard !isFull() else { return rows }
             add(row, try reader.get(row.section.family, row.key))
-            self.touched.remove(row)
+            self.dirty.remove(row)
         }
-        while let place = self.place, !isFull() {
+        while let position = self.position, !isFull() {
             let range = KeyRange(
-                start: place.key, end: place.section.keys(of: self.slots).end)
-            let cursor = reader.scan(place.section.family, range)
+                start: position.key, end: position.section.keys(of: self.slots).end)
+            let cursor = reader.scan(position.section.family, range)
             while !isFull(), let pair = try cursor.next() {
-                add(SlotRowName(section: place.section, key: pair.key), pair.value)
-                self.place = SlotRowName(section: place.section, key: pair.key + [0])
+                add(SlotRowName(section: position.section, key: pair.key), pair.value)
+                self.position = SlotRowName(section: position.section, key: pair.key + [0])
             }
             guard !isFull() else { break }
-            self.place = place.section.next.map {
+            self.position = position.section.next.map {
                 SlotRowName(section: $0, key: $0.keys(of: self.slots).start)
             }
         }
         return rows
     }
 
-    private func isBehind(_ row: SlotRowName) -> Bool {
-        self.place.map { row < $0 } ?? true
+    private func wasScanned(_ row: SlotRowName) -> Bool {
+        self.position.map { row < $0 } ?? true
     }
 }

@@ -2,32 +2,32 @@ internal import OrderedStorage
 internal import Primitives
 internal import Wire
 
-/// The row for slots that the group is importing. It exists from the first `ClearImport` of an
-/// attempt until the group adopts the slots.
+/// The progress of an import. The row exists from an attempt's first `ClearImport` until the group
+/// adopts the slots.
 struct SlotImport: Equatable {
     let slots: SlotRange
     let epoch: Epoch
     var stage: Stage
 
     enum Stage: Equatable {
-        /// The group is erasing its old rows of the slots, and continues at this place. Ends when
-        /// none is left.
+        /// The group is erasing its old rows of the slots from this position. Ends when none
+        /// remain.
         case clearing(SlotErasure)
-        /// The group has imported this number of pieces. Ends when the group adopts the slots.
-        case taking(pieces: UInt64)
+        /// The group has imported this many batches. Ends when it adopts the slots.
+        case importing(batches: UInt64)
     }
 }
 
-/// The place where the erasing of slots continues.
+/// The position at which erasing resumes.
 struct SlotErasure: Equatable {
     var section: SlotSection
-    /// Nil for the first row of the section.
+    /// The next key, or `nil` for the start of the section.
     var next: [UInt8]?
 
     static let beginning = SlotErasure(section: .first, next: nil)
 }
 
-/// The row for slots whose rows the group is dropping.
+/// The progress of a `DropRows`.
 struct SlotDrop: Equatable {
     let slots: SlotRange
     var erasure: SlotErasure
@@ -42,7 +42,7 @@ extension SlotImport: WireMessage {
         writer.write(self.epoch.rawValue)
         switch self.stage {
         case .clearing(let erasure): writer.write(tag: 1) { $0.write(erasure) }
-        case .taking(let pieces): writer.write(tag: 2) { $0.write(pieces) }
+        case .importing(let batches): writer.write(tag: 2) { $0.write(batches) }
         }
     }
 
@@ -53,8 +53,8 @@ extension SlotImport: WireMessage {
         let at = reader.offset
         switch try reader.read(UInt8.self) {
         case 1: self.stage = .clearing(try SlotErasure(from: &reader))
-        case 2: self.stage = .taking(pieces: try reader.read())
-        default: throw .invalid(field: "stage of an import", offset: at)
+        case 2: self.stage = .importing(batches: try reader.read())
+        default: throw .invalid(field: "import stage", offset: at)
         }
     }
 }
@@ -68,11 +68,11 @@ extension SlotErasure: WireMessage {
     init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         guard let section = SlotSection(rawValue: try reader.read()) else {
-            throw .invalid(field: "section of rows", offset: at)
+            throw .invalid(field: "row section", offset: at)
         }
         self.section = section
         self.next = try reader.readOptional { (reader) throws(FormatError) in
-            Array(try reader.readBytes(field: "key of a row", limit: CatalogLimits.rowKeyBytes))
+            Array(try reader.readBytes(field: "row key", limit: CatalogLimits.rowKeyBytes))
         }
     }
 }

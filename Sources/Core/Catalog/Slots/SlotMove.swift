@@ -1,54 +1,49 @@
 package import Primitives
 internal import Wire
 
-/// A move of slots from one group to another, as group 0 keeps it beside its table.
+/// A move of slots between groups, as recorded in group 0's table.
 ///
-/// **The order of a move.** The leader of the old group carries out these steps. A crash can
-/// interrupt them at any point:
+/// **Steps.** The old group's leader drives these steps, and may crash at any point:
 ///
-/// 1. Group 0 gives the *attempt* two consecutive epochs (`AdvanceSlotMove.begin`).
-/// 2. The new group deletes the rows that an earlier attempt imported, and from then on accepts
-///    only rows of this attempt (`ClearImport`). The old group holds the slots in the first
-///    epoch (`RetainSlots`), so that no command of an earlier attempt can release them any more.
-/// 3. The leader reads the rows piece by piece while requests continue. It reads rows again that
-///    have changed since it read them (`SlotCopy`). The new group imports the pieces in the same
-///    order (`ImportRows`).
-/// 4. Once few rows are left, the old group releases the slots in the second epoch
-///    (`ReleaseSlots`). The new group imports the last changes and adopts the slots (`AdoptSlots`).
-///    Between release and adoption the slots have no owner. Both groups refuse requests for them,
-///    and edges retry.
-/// 5. Group 0 writes the new owner into its table, and the old group drops its rows (`DropRows`).
+/// 1. Group 0 assigns the *attempt* two consecutive epochs (`AdvanceSlotMove.Step.begin`).
+/// 2. The new group erases rows from earlier attempts, and from then on accepts only this attempt's
+///    (`ClearImport`). The old group retains the slots in the first epoch (`RetainSlots`), so that
+///    commands from earlier attempts can't release them.
+/// 3. The leader copies the rows in batches while requests continue, and copies changed rows again
+///    (`SlotCopy`). The new group imports the batches in order (`ImportRows`).
+/// 4. Once few rows remain, the old group releases the slots in the second epoch (`ReleaseSlots`).
+///    The new group imports the last changes and adopts the slots (`AdoptSlots`). In between, the
+///    slots have no owner: both groups refuse requests, and edges retry.
+/// 5. Group 0 records the new owner, and the old group drops its rows (`DropRows`).
 ///
-/// **Why two groups never own a slot.** The new group adopts only rows that it imported in the
-/// epoch that the old group's release names. If the leader changes after a release, the new leader
-/// can't know which rows changed last. It asks the new group whether it has adopted the slots. If
-/// so, step 5 follows. Otherwise another attempt begins at step 1. In step 2 the order then
-/// matters: first the new group refuses to adopt the slots in the older epoch, and only then the
-/// old group takes them back, with all their rows.
+/// **Why a slot never has two owners.** The new group adopts only rows that it imported in the
+/// epoch of the release. If the old group's leader changes after the release, its successor can't
+/// know which rows changed last, so it asks whether the new group has adopted the slots. If so, it
+/// continues with step 5; otherwise it starts a new attempt. The order within step 2 then matters:
+/// the new group must rule out adoption in the earlier epoch before the old group reclaims the
+/// slots.
 ///
-/// **Why no command is applied twice.** An edge that has sent a command to the old group asks that
-/// group until it knows the outcome. The session returns the result of a command that was applied,
-/// even if the group no longer owns the slot. The old group refuses a command that it has not
-/// applied yet. The session remembers the refusal too, so the group can't apply a delayed copy
-/// later. Only then does the edge send the command to the new owner, as a new one. If the old group
-/// no longer knows the session, the edge reports that the outcome is unknown.
+/// **Why no command is applied twice.** An edge retries a command at the old group until it learns
+/// the outcome. If the command was applied, its session returns the result even after the slot has
+/// moved. Otherwise the old group refuses it, and the session records the refusal, so a delayed
+/// duplicate can't be applied later. Only then does the edge send it to the new owner, as a new
+/// command. If the old group has lost the session, the edge reports an unknown outcome.
 package struct SlotMove: Equatable, Sendable {
-    /// Identifies the move: the epoch in which the operator asked for it.
+    /// The epoch in which the operator requested the move, which identifies it.
     package let id: Epoch
     package let slots: SlotRange
     package let from: GroupID
     package let to: GroupID
-    /// The epoch in which the old group holds the slots during the current attempt. The new group
-    /// adopts them in the next epoch. Equal to `id` before the first attempt.
+    /// The epoch in which the old group owns the slots during the current attempt. The new group
+    /// adopts them in the next. It equals `id` before the first attempt.
     package var attempt: Epoch
     package var stage: Stage
 
-    /// Raw values never change.
+    /// The progress of a move. Raw values never change.
     package enum Stage: UInt8, Sendable {
-        /// The old group is in the table. Ends when the new group has adopted the slots.
+        /// The table lists the old group. Ends when the new group has adopted the slots.
         case moving = 1
-        /// The new group is in the table. Ends, together with the move, when the old group has
-        /// dropped its rows.
+        /// The table lists the new group. The move ends when the old group has dropped its rows.
         case dropping = 2
     }
 

@@ -1,76 +1,75 @@
 internal import OrderedStorage
 internal import Primitives
 
-/// A kind of row that belongs to a slot, and moves with it to another group.
+/// A kind of row that belongs to a slot and moves with it between groups.
 ///
-/// The kind is declared next to the value of its rows, and has one line in `SlotSection.kinds`.
-/// Moving and erasing slots need nothing else.
+/// Declare the kind next to its value type, and add a line to `SlotSection.kinds`. Moving and
+/// erasing slots need nothing more.
 ///
-/// A key has the byte of the kind and then the slot. So for each kind, the rows of consecutive
-/// slots are one range. All other rows about the contents of a slot are derived from these rows:
-/// queues ordered by time, an owner's buckets, the deletions for each store, the number of secrets
-/// under each master key. They are called *traces*. The new group makes them again when it imports
-/// the rows.
+/// Keys consist of the kind's byte followed by the slot, so each kind's rows for consecutive slots
+/// form one range. Everything else about a slot's contents is an *index entry* derived from these
+/// rows: time-ordered queues, buckets by owner, deletions by store, and counts of secrets by master
+/// key. The new group rebuilds the index entries on import.
 protocol SlotRowKind: Sendable {
-    /// The number of the kind in commands and rows, which never changes.
+    /// The kind's number in commands and rows. It never changes.
     static var section: UInt8 { get }
-    /// The kind that the keys begin with. Nil if the family has only rows of this kind.
+    /// The first byte of the keys, or `nil` if the family holds only this kind.
     static var firstByte: CatalogKeys.Kind? { get }
     static var family: Family { get }
-    /// Whether the rows have traces. If not, the rows of a slot can be erased as one range.
-    static var leavesTraces: Bool { get }
+    /// Whether the rows have index entries. If not, a slot's rows can be erased as one range.
+    static var isIndexed: Bool { get }
 
-    /// The traces of a row.
+    /// Returns a row's index entries.
     ///
-    /// - Throws: if the value can't be read, or belongs to another key.
-    static func traces(
+    /// - Throws: `FormatError` if the value can't be decoded or doesn't match the key.
+    static func indexEntries(
         of key: [UInt8], _ value: [UInt8]
-    ) throws(FormatError) -> SlotRowTraces
+    ) throws(FormatError) -> IndexEntries
 
-    /// The log time when the row expires. Nil if it never does. Rows that expire are in the group's
-    /// queue for `EndRows`, so their kind must leave traces.
-    static func end(of value: [UInt8]) throws(FormatError) -> Timestamp?
+    /// Returns the log time at which the row expires, or `nil` if it never does. The expiry queue
+    /// is an index, so a kind whose rows expire must set `isIndexed`.
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp?
 
-    /// Whether the end of a row needs work of the leader, which then queues the row again. `EndRows` leaves such
-    /// rows alone.
-    static var isEndedByDuty: Bool { get }
+    /// Whether a leader duty handles expired rows and requeues them, so that `ExpireRows` skips
+    /// them.
+    static var isExpiredByDuty: Bool { get }
 
-    /// Ends a row that has expired, or does a bounded part of the work. Afterwards the row is
-    /// deleted, or expires later, or stays in the queue until all work is done.
-    static func finish(
+    /// Expires a row, or does a bounded part of that work. Afterwards the row is deleted, has a
+    /// later expiry, or stays queued for the remaining work.
+    static func expire(
         _ key: [UInt8], _ value: [UInt8], in entry: OpenEntry
     ) throws(StoreError)
 }
 
 extension SlotRowKind {
-    static func end(of value: [UInt8]) throws(FormatError) -> Timestamp? { nil }
-    static var isEndedByDuty: Bool { false }
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? { nil }
+    static var isExpiredByDuty: Bool { false }
 
-    static func finish(
+    static func expire(
         _ key: [UInt8], _ value: [UInt8], in entry: OpenEntry
     ) throws(StoreError) { try entry.slotRows.set(Self.self, key, to: nil) }
 
     static var family: Family { CatalogFamilies.rows }
-    static var leavesTraces: Bool { false }
+    static var isIndexed: Bool { false }
 
-    static func traces(
+    static func indexEntries(
         of key: [UInt8], _ value: [UInt8]
-    ) throws(FormatError) -> SlotRowTraces { SlotRowTraces() }
+    ) throws(FormatError) -> IndexEntries { IndexEntries() }
 
     static func check(_ key: [UInt8], is expected: [UInt8]) throws(FormatError) {
-        guard key == expected else { throw .invalid(field: "key of a row", offset: 0) }
+        guard key == expected else { throw .invalid(field: "row key", offset: 0) }
     }
 }
 
-/// What the group's state contains elsewhere because of a row of a slot.
+/// The index entries and aggregates derived from one slot row.
 ///
-/// Commands that import or erase rows also change their traces. So no queue, index or count names a
-/// row that doesn't exist, or misses one that does.
-struct SlotRowTraces: Equatable {
-    /// The keys of rows in the family `rows`. These rows have no value.
-    var index: [[UInt8]] = []
-    /// A wrapped secret, which the group counts for its master key.
+/// Commands that import or erase a row update them too, so no queue, index or count includes a
+/// missing row or omits an existing one.
+struct IndexEntries: Equatable {
+    /// The keys of empty rows in the `rows` family.
+    var keys: [[UInt8]] = []
+    /// A wrapped secret, which is counted under its master key.
     var secret: [UInt8]?
-    /// The repairs that a chunk needs, which the group's ledger counts.
+    /// A chunk's outstanding repairs, which are counted in the ledger.
     var repairs = RepairCount()
 }

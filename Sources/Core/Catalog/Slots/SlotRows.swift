@@ -2,19 +2,18 @@ internal import OrderedStorage
 internal import Primitives
 internal import Wire
 
-/// Writes and erases rows of slots, together with their traces. Requests never read rows of slots
-/// that come from another group or have moved to one, because every command and every query first
-/// checks whether the group owns the slot.
+/// Writes and erases slot rows together with their index entries. Requests never see rows that are
+/// being imported or dropped, because every command and query first checks slot ownership.
 struct SlotRows {
     let entry: OpenEntry
 
     // MARK: Erasing
 
-    /// Erases the next rows of slots. Returns where to continue, or nil if no row is left.
+    /// Erases the next rows of the slots. Returns the position to resume at, or `nil` if none
+    /// remain.
     ///
-    /// Each section without traces is erased as one range. The rows of other sections are erased
-    /// one by one, with their traces. Each command begins where the last one ended, so it doesn't
-    /// scan deleted rows.
+    /// An unindexed section is erased as one range. Other rows are erased one by one, with their
+    /// index entries. Each command resumes where the last ended, so it doesn't scan deleted rows.
     func erase(_ slots: SlotRange, from place: SlotErasure) throws(StoreError) -> SlotErasure? {
         var place = place
         var budget = CatalogLimits.rowsErasedPerCommand
@@ -23,14 +22,14 @@ struct SlotRows {
             let whole = section.keys(of: slots)
             let range = KeyRange(start: place.next ?? whole.start, end: whole.end)
             let cursor = self.entry.view.scan(section.family, range)
-            if section.leavesTraces {
+            if section.isIndexed {
                 while let pair = try cursor.next() {
                     guard budget > 0 else {
                         return SlotErasure(section: section, next: pair.key)
                     }
                     budget -= 1
                     let row = SlotRowName(section: section, key: pair.key)
-                    try self.eraseTraces(of: row, pair.value)
+                    try self.eraseIndexEntries(of: row, pair.value)
                     self.entry.delete(section.family, pair.key)
                 }
             } else if try cursor.next() != nil {
@@ -41,17 +40,17 @@ struct SlotRows {
         }
     }
 
-    private func eraseTraces(of row: SlotRowName) throws(StoreError) {
-        guard row.section.leavesTraces else { return }
+    private func eraseIndexEntries(of row: SlotRowName) throws(StoreError) {
+        guard row.section.isIndexed else { return }
         guard let value = try self.entry.view.value(of: row) else { return }
-        try self.eraseTraces(of: row, value)
+        try self.eraseIndexEntries(of: row, value)
     }
 
-    private func eraseTraces(of row: SlotRowName, _ value: [UInt8]) throws(StoreError) {
-        let traces = try self.traces(of: row, value)
-        for key in traces.index { self.entry.delete(CatalogFamilies.rows, key) }
-        if let secret = traces.secret { try self.entry.secrets.count(secret, isAdded: false) }
-        try self.entry.chunks.countRepairs(traces.repairs, isAdded: false)
+    private func eraseIndexEntries(of row: SlotRowName, _ value: [UInt8]) throws(StoreError) {
+        let indexes = try self.indexEntries(of: row, value)
+        for key in indexes.keys { self.entry.delete(CatalogFamilies.rows, key) }
+        if let secret = indexes.secret { try self.entry.secrets.count(secret, isAdded: false) }
+        try self.entry.chunks.countRepairs(indexes.repairs, isAdded: false)
         self.forgetCached(row)
     }
 
@@ -59,78 +58,80 @@ struct SlotRows {
         if row.section == SlotSection(of: BucketRows.self) { self.entry.forgetCachedBuckets() }
     }
 
-    private func traces(of row: SlotRowName, _ value: [UInt8]) throws(StoreError) -> SlotRowTraces {
-        do throws(FormatError) { return try row.section.traces(of: row.key, value) } catch {
-            throw .corrupt("row \(Hex.encode(row.key)) cannot be read: \(error)")
+    private func indexEntries(of row: SlotRowName, _ value: [UInt8]) throws(StoreError)
+        -> IndexEntries
+    {
+        do throws(FormatError) { return try row.section.indexEntries(of: row.key, value) } catch {
+            throw .undecodable(row.key, error)
         }
     }
 
     // MARK: Changing
 
-    /// Writes a row of a slot that the group owns, together with its traces. Nil deletes the row.
+    /// Writes a row in an owned slot and updates its index entries. A `nil` value deletes the row.
     func set(
         _ kind: any SlotRowKind.Type, _ key: [UInt8], to value: [UInt8]?
     ) throws(StoreError) {
         let row = SlotRowName(section: SlotSection(of: kind), key: key)
-        let traces: SlotRowTraces?
-        if let value { traces = try self.traces(ofNew: row, value) } else { traces = nil }
-        try self.replace(ImportedRow(name: row, value: value), traces)
+        let indexes: IndexEntries?
+        if let value { indexes = try self.indexEntries(ofNew: row, value) } else { indexes = nil }
+        try self.replace(ImportedRow(name: row, value: value), indexes)
     }
 
-    /// Writes a row whose key no row has had before, so that nothing must be read.
+    /// Writes a row with a key that was never used before, which saves reading the old value.
     func add(
         _ kind: any SlotRowKind.Type, _ key: [UInt8], _ value: [UInt8]
     ) throws(StoreError) {
         let row = SlotRowName(section: SlotSection(of: kind), key: key)
-        try self.write(row, value, try self.traces(ofNew: row, value))
+        try self.write(row, value, try self.indexEntries(ofNew: row, value))
     }
 
-    private func traces(
+    private func indexEntries(
         ofNew row: SlotRowName, _ value: [UInt8]
-    ) throws(StoreError) -> SlotRowTraces {
-        do throws(FormatError) { return try row.section.traces(of: row.key, value) } catch {
+    ) throws(StoreError) -> IndexEntries {
+        do throws(FormatError) { return try row.section.indexEntries(of: row.key, value) } catch {
             throw self.entry.abort(with: .refused(.invalidRow))
         }
     }
 
     // MARK: Taking
 
-    /// Replaces a row by the one that another group sent. Nil deletes the row.
+    /// Replaces a row and its index entries. A `nil` value deletes the row.
     func replace(
-        _ row: ImportedRow, _ traces: SlotRowTraces?
+        _ row: ImportedRow, _ indexes: IndexEntries?
     ) throws(StoreError) {
-        try self.eraseTraces(of: row.name)
-        guard let value = row.value, let traces else {
+        try self.eraseIndexEntries(of: row.name)
+        guard let value = row.value, let indexes else {
             self.entry.delete(row.name.section.family, row.name.key)
             return
         }
-        try self.write(row.name, try self.translated(value, of: row.name), traces)
+        try self.write(row.name, try self.translated(value, of: row.name), indexes)
     }
 
     private func write(
-        _ row: SlotRowName, _ value: [UInt8], _ traces: SlotRowTraces
+        _ row: SlotRowName, _ value: [UInt8], _ indexes: IndexEntries
     ) throws(StoreError) {
         self.entry.put(row.section.family, row.key, value)
-        for key in traces.index { self.entry.put(CatalogFamilies.rows, key, []) }
-        if let secret = traces.secret { try self.entry.secrets.count(secret, isAdded: true) }
-        try self.entry.chunks.countRepairs(traces.repairs, isAdded: true)
+        for key in indexes.keys { self.entry.put(CatalogFamilies.rows, key, []) }
+        if let secret = indexes.secret { try self.entry.secrets.count(secret, isAdded: true) }
+        try self.entry.chunks.countRepairs(indexes.repairs, isAdded: true)
         self.forgetCached(row)
     }
 
-    /// The value as this group stores it. Log indices of the old group have no meaning here, so
-    /// they are replaced. Then no earlier audit of this group corrects the chunk, and this group
-    /// asks again for the copies that the old group had asked for.
+    /// Replaces the old group's log indices in a chunk row, since they are meaningless here. As a
+    /// result, this group's earlier audits can't correct the chunk, and pending copies are
+    /// requested again.
     private func translated(
         _ value: [UInt8], of row: SlotRowName
     ) throws(StoreError) -> [UInt8] {
         guard row.section == SlotSection(of: ChunkRows.self) else { return value }
         var chunk: ChunkRow = try CatalogView.decode(value, of: row.section.family, row.key)
         chunk.corrected = self.entry.position.index
-        chunk.repair?.toldAt = self.entry.position.index
+        chunk.repair?.instructedAt = self.entry.position.index
         return chunk.row
     }
 
-    /// Whether the group can count secrets under all these keys.
+    /// Returns whether adding these secrets stays within `CatalogLimits.masterKeys`.
     func canCount(_ secrets: [[UInt8]]) throws(StoreError) -> Bool {
         guard !secrets.isEmpty else { return true }
         var keys = Set(try self.entry.view.masterKeys().secrets.map(\.key))
@@ -140,7 +141,7 @@ struct SlotRows {
         return keys.count <= CatalogLimits.masterKeys
     }
 
-    func setImport(_ taken: SlotImport) {
-        self.entry.put(CatalogFamilies.rows, CatalogKeys.slotImport(taken.slots), taken.row)
+    func setImport(_ pending: SlotImport) {
+        self.entry.put(CatalogFamilies.rows, CatalogKeys.slotImport(pending.slots), pending.row)
     }
 }

@@ -1,9 +1,9 @@
 package import OrderedStorage
 internal import Primitives
 
-/// The number of a kind of slot rows, in commands and rows: see `SlotRowKind`.
+/// Identifies a `SlotRowKind` in commands and rows.
 package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable, Sendable {
-    /// All kinds, in the order of their numbers, which begin with 1 and have no gaps.
+    /// All kinds in order of their section numbers, which start at 1 and have no gaps.
     private static let kinds: [any SlotRowKind.Type] = [
         BucketRows.self,
         AccessKeyRows.self,
@@ -23,8 +23,8 @@ package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable
         BucketSettingRows.self,
         DriveRows.self,
         ItemRows.self,
-        ItemPlaceRows.self,
-        TombstoneRows.self,
+        ItemLocationRows.self,
+        ItemTombstoneRows.self,
         FileVersionRows.self,
         UserRows.self,
         UserSessionRows.self,
@@ -46,7 +46,7 @@ package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable
 
     package let rawValue: UInt8
 
-    /// Nil if this release has no such kind.
+    /// Returns `nil` if this release has no such kind.
     package init?(rawValue: UInt8) {
         guard (1...Self.kinds.count).contains(Int(rawValue)) else { return nil }
         self.rawValue = rawValue
@@ -56,25 +56,25 @@ package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable
 
     package static let first = SlotSection(of: BucketRows.self)
     package static let allCases = kinds.enumerated().map { place, kind in
-        invariant(Int(kind.section) == place + 1, "\(kind) has the number of its place")
+        invariant(Int(kind.section) == place + 1, "section \(kind.section) is listed out of order")
         return SlotSection(of: kind)
     }
 
     private var kind: any SlotRowKind.Type { Self.kinds[Int(self.rawValue) - 1] }
 
     package var family: Family { self.kind.family }
-    var leavesTraces: Bool { self.kind.leavesTraces }
+    var isIndexed: Bool { self.kind.isIndexed }
     package var next: SlotSection? { SlotSection(rawValue: self.rawValue + 1) }
     package static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
 
-    /// The keys of the section's rows for consecutive slots.
+    /// Returns the key range of this section's rows in the given slots.
     package func keys(of slots: SlotRange) -> KeyRange {
         KeyRange(
             start: self.prefix(of: slots.first),
             end: KeyRange.successor(ofPrefix: self.prefix(of: slots.last)))
     }
 
-    /// The number of bytes before the slot in the keys.
+    /// The number of key bytes that precede the slot.
     var prefixBytes: Int { self.kind.firstByte == nil ? 0 : 1 }
 
     private func prefix(of slot: Slot) -> [UInt8] {
@@ -84,27 +84,29 @@ package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable
         return writer.key
     }
 
-    /// The traces of a row, including its place in the queue of rows that expire.
-    func traces(of key: [UInt8], _ value: [UInt8]) throws(FormatError) -> SlotRowTraces {
-        var traces = try self.kind.traces(of: key, value)
-        if let end = try self.kind.end(of: value) {
-            traces.index.append(CatalogKeys.ending(SlotRowName(section: self, key: key), at: end))
+    /// Returns a row's index entries, including its entry in the expiry queue.
+    func indexEntries(of key: [UInt8], _ value: [UInt8]) throws(FormatError) -> IndexEntries {
+        var indexes = try self.kind.indexEntries(of: key, value)
+        if let end = try self.kind.expiry(of: value) {
+            indexes.keys.append(CatalogKeys.expiry(SlotRowName(section: self, key: key), at: end))
         }
-        return traces
+        return indexes
     }
 
-    /// See `SlotRowKind.end`.
-    func end(of value: [UInt8]) throws(FormatError) -> Timestamp? { try self.kind.end(of: value) }
+    /// See `SlotRowKind.expiry`.
+    func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
+        try self.kind.expiry(of: value)
+    }
 
-    var isEndedByDuty: Bool { self.kind.isEndedByDuty }
+    var isExpiredByDuty: Bool { self.kind.isExpiredByDuty }
 
-    /// See `SlotRowKind.finish`.
-    func finish(
+    /// See `SlotRowKind.expire`.
+    func expire(
         _ key: [UInt8], _ value: [UInt8], in entry: OpenEntry
-    ) throws(StoreError) { try self.kind.finish(key, value, in: entry) }
+    ) throws(StoreError) { try self.kind.expire(key, value, in: entry) }
 }
 
-/// A row of a slot, without its value.
+/// Identifies a slot row by section and key.
 package struct SlotRowName: Hashable, Comparable, Sendable {
     package let section: SlotSection
     package let key: [UInt8]
@@ -118,15 +120,14 @@ package struct SlotRowName: Hashable, Comparable, Sendable {
         a.section == b.section ? KeyOrder.precedes(a.key, b.key) : a.section < b.section
     }
 
-    /// Whether it is a row of one of these slots.
-    func isOf(_ slots: SlotRange) -> Bool { self.section.keys(of: slots).contains(self.key) }
+    func belongs(to slots: SlotRange) -> Bool { self.section.keys(of: slots).contains(self.key) }
 }
 
 extension WriteBatch {
-    /// The rows of slots that the batch writes or deletes, in its order.
+    /// Returns the rows in `slots` that the batch writes or deletes, in order.
     ///
-    /// Deleted ranges are left out. Only sessions, and rows of slots that the group doesn't own,
-    /// are deleted as ranges.
+    /// Range deletions are ignored. They are used only for sessions, and for slots that the group
+    /// doesn't own.
     package func slotRows(of slots: SlotRange) -> [SlotRowName] {
         let ranges = SlotSection.allCases.map { ($0, $0.family, $0.keys(of: slots)) }
         return self.changes.compactMap { change in

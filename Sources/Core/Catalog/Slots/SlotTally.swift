@@ -1,10 +1,10 @@
 package import Primitives
 internal import Wire
 
-/// A sum over a set of slots. Two different sets have the same sum with a probability of 2^-64.
+/// An additive checksum of a set of slots. Different sets collide with a probability of 2^-64.
 ///
-/// To list what an owner has, an edge asks every group and adds up the sums of their answers. So it
-/// knows whether the answers cover each slot exactly once, even if slots moved in between.
+/// To list an owner's buckets or keys, an edge queries every group and adds up their tallies. The
+/// sum shows whether the answers cover each slot exactly once, even if slots moved meanwhile.
 package struct SlotTally: Equatable, Sendable {
     package private(set) var count: UInt32 = 0
     private var sum: UInt64 = 0

@@ -2,13 +2,12 @@ internal import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// The slots that the group owns. The group's own rows decide this, and group 0's table is only a
-/// hint.
+/// Updates slot ownership. A group's own rows are authoritative; group 0's table is only a hint.
 struct Slots {
     let entry: OpenEntry
 
-    /// Makes the group the owner of slots. Its new versions in them are greater than `floor`, and
-    /// than the versions that it made there before.
+    /// Makes the group the owner of slots. New versions in them will exceed both `floor` and any
+    /// version that the group created there earlier.
     func own(_ slots: SlotRange, in epoch: Epoch, above floor: UInt64) throws(StoreError) {
         let index = self.entry.position.index.rawValue
         let floorBase = floor >= index ? floor - index + 1 : 0
@@ -24,13 +23,13 @@ struct Slots {
             self.entry.setOwnership(of: slot, .owned(epoch, versionBase: base))
         }
         self.entry.put(CatalogFamilies.rows, CatalogKeys.ownedSlots, tally.row)
-        try self.entry.chunks.requestWalk()
+        try self.entry.chunks.requestScan()
         self.entry.invalidate(.slots(slots))
     }
 }
 
 extension Epoch {
-    /// The epoch in which slots have their first owner.
+    /// The epoch in which slots get their first owner.
     package static let firstOfSlots = Epoch(1)
 }
 

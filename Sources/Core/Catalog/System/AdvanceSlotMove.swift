@@ -2,13 +2,13 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Records the progress of a move of slots.
+/// Records the progress of a slot move.
 package struct AdvanceSlotMove: Command {
     package static let rules = CommandRules(
-        tag: 169, scope: .systemGroup, proposer: .metaNode, mayRepeat: true)
+        tag: 169, scope: .systemGroup, proposer: .metaNode, isIdempotent: true)
 
     package enum Step: Equatable, Sendable {
-        /// Begins another attempt, if `after` is still the latest one.
+        /// Starts a new attempt if `after` is still the latest.
         case begin(after: Epoch)
         /// The new group has adopted the slots.
         case assign
@@ -25,11 +25,11 @@ package struct AdvanceSlotMove: Command {
     }
 
     package enum Outcome: CommandOutcome {
-        /// The move, as it is now.
+        /// The move's current state.
         case slotMoves([SlotMove])
-        /// Another attempt is under way, in this epoch.
-        case slotsInMotion(Epoch)
-        /// The move has ended, or never existed.
+        /// Another attempt is in progress, in this epoch.
+        case moveInProgress(Epoch)
+        /// The move has finished, or never existed.
         case noSuchSlotMove
     }
 
@@ -40,9 +40,9 @@ package struct AdvanceSlotMove: Command {
         var move = table.moves[place]
         switch self.step {
         case .begin(let last):
-            // A leader that learns of another leader's attempt must not take it for its own.
+            // A leader must not mistake another leader's attempt for its own.
             guard move.stage == .moving, move.attempt == last else {
-                return .slotsInMotion(move.attempt)
+                return .moveInProgress(move.attempt)
             }
             move.attempt = Epoch(table.epoch.rawValue &+ 1)
             table.epoch = move.adoption
@@ -61,7 +61,7 @@ package struct AdvanceSlotMove: Command {
     }
 }
 
-/// The move, a tag, and the fields of the step. Tags never change.
+/// The command is encoded as the move's ID, the step's tag and its fields. Tags never change.
 extension AdvanceSlotMove: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.id.rawValue)
@@ -80,7 +80,7 @@ extension AdvanceSlotMove: WireMessage {
             case 1: .begin(after: Epoch(try reader.read()))
             case 2: .assign
             case 3: .end
-            default: throw .invalid(field: "step of a move", offset: at)
+            default: throw .invalid(field: "move step", offset: at)
             }
         self.init(id: id, step: step)
     }
@@ -90,7 +90,7 @@ extension AdvanceSlotMove.Outcome {
     package func encode(into writer: inout ByteWriter) {
         switch self {
         case .slotMoves(let moves): writer.write(tag: 80) { $0.writeMessages(moves) }
-        case .slotsInMotion(let epoch): writer.write(tag: 81) { $0.write(epoch.rawValue) }
+        case .moveInProgress(let epoch): writer.write(tag: 81) { $0.write(epoch.rawValue) }
         case .noSuchSlotMove: writer.write(UInt8(82))
         }
     }
@@ -100,7 +100,7 @@ extension AdvanceSlotMove.Outcome {
         case 80:
             self = .slotMoves(
                 try reader.readMessages(field: "moves", limit: CatalogLimits.slotMoves))
-        case 81: self = .slotsInMotion(Epoch(try reader.read()))
+        case 81: self = .moveInProgress(Epoch(try reader.read()))
         case 82: self = .noSuchSlotMove
         default: throw reader.unknownOutcome
         }

@@ -2,10 +2,10 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Returns an incarnation that was never given out before. A repeated command wastes one.
+/// Allocates a new, unique incarnation. Repeating the command merely skips a number.
 package struct AllocateIncarnation: Command {
     package static let rules = CommandRules(
-        tag: 35, scope: .systemGroup, proposer: .anyNode, mayRepeat: true)
+        tag: 35, scope: .systemGroup, proposer: .anyNode, isIdempotent: true)
 
     package init() {}
 
@@ -25,7 +25,7 @@ package struct AllocateIncarnation: Command {
     }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        let incarnation = try entry.view.greatestIncarnation() + 1
+        let incarnation = try entry.view.maxIncarnation() + 1
         entry.put(CatalogFamilies.rows, CatalogKeys.incarnation, Counter(incarnation).row)
         return .incarnation(incarnation)
     }

@@ -3,10 +3,10 @@ package import Placement
 package import Primitives
 internal import Wire
 
-/// Creates a cluster, with the content that `holdfast init` has prepared. It is the first command.
+/// Creates a cluster from the state prepared by `holdfast init`. It is group 0's first command.
 package struct Bootstrap: Command {
     package static let rules = CommandRules(
-        tag: 32, scope: .systemGroup, proposer: .anyNode, mayRepeat: true)
+        tag: 32, scope: .systemGroup, proposer: .anyNode, isIdempotent: true)
 
     package let cluster: ClusterID
     package let firstAccessKey: AccessKey
@@ -29,13 +29,13 @@ package struct Bootstrap: Command {
 
     package enum Outcome: CommandOutcome {
         case bootstrapped
-        /// The cluster exists already, with this identity. Nothing changed.
-        case bootstrappedBefore(ClusterID)
+        /// The cluster already exists, with this ID. Nothing changed.
+        case alreadyBootstrapped(ClusterID)
     }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let rows = CatalogFamilies.rows
-        if let present = try entry.view.cluster() { return .bootstrappedBefore(present.id) }
+        if let present = try entry.view.cluster() { return .alreadyBootstrapped(present.id) }
         let cluster = Cluster(
             id: self.cluster, created: entry.now, firstAccessKey: self.firstAccessKey)
         entry.put(rows, CatalogKeys.cluster, cluster.row)
@@ -43,9 +43,9 @@ package struct Bootstrap: Command {
         entry.put(rows, CatalogKeys.groupTable, self.groupTable.row)
         entry.put(rows, CatalogKeys.linkKey(self.linkKey.id), self.linkKey.row)
         for node in self.nodes { entry.put(rows, CatalogKeys.node(node.id), node.row) }
-        entry.system.setGreatestNode(self.nodes.map(\.id).max() ?? NodeID(0))
+        entry.system.setMaxNodeID(self.nodes.map(\.id).max() ?? NodeID(0))
         try entry.system.countNodesChange()
-        // The key that wrapped the first secrets is the one in force.
+        // The key that wrapped the initial secrets becomes the wrapping key.
         if let key = WrappedSecret.masterKey(of: self.linkKey.wrappedPrivateKey) {
             entry.secrets.setMasterKeys(MasterKeys(wrapping: key))
         }
@@ -88,14 +88,14 @@ extension Bootstrap.Outcome {
     package func encode(into writer: inout ByteWriter) {
         switch self {
         case .bootstrapped: writer.write(UInt8(64))
-        case .bootstrappedBefore(let cluster): writer.write(tag: 65) { $0.writeRaw(cluster.bytes) }
+        case .alreadyBootstrapped(let cluster): writer.write(tag: 65) { $0.writeRaw(cluster.bytes) }
         }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 64: self = .bootstrapped
-        case 65: self = .bootstrappedBefore(try ClusterID(from: &reader))
+        case 65: self = .alreadyBootstrapped(try ClusterID(from: &reader))
         default: throw reader.unknownOutcome
         }
     }

@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for the cluster's identity. Absent before the cluster is created.
+/// Returns the cluster's row, or `.absent` before bootstrap.
 package struct ClusterQuery: Query {
     package static let rules = QueryRules(
         tag: 32, answerTag: 32, mayAnswerFromMemory: true)

@@ -2,11 +2,11 @@ package import Placement
 package import Primitives
 internal import Wire
 
-/// Which versions of group 0's tables a node has. The answer contains only newer ones.
+/// The versions of group 0's tables that a node already has.
 package struct TableVersions: Equatable, Sendable {
     package var layout: LayoutVersion
     package var groupTable: UInt64
-    /// How often the nodes' records had changed.
+    /// The number of changes to node records.
     package var nodes: UInt64
 
     package init(layout: LayoutVersion = .none, groupTable: UInt64 = 0, nodes: UInt64 = 0) {
@@ -16,12 +16,12 @@ package struct TableVersions: Equatable, Sendable {
     }
 }
 
-/// The tables of group 0 that every node remembers, all read at one moment. A table is nil if the
-/// asking node has its current version. While nothing changes, an answer has five bytes.
+/// A consistent snapshot of the tables that every node caches. A table is `nil` if the requester's
+/// copy is current, so an answer without changes takes five bytes.
 package struct ClusterTables: Equatable, Sendable {
     package struct Nodes: Equatable, Sendable {
         package let version: UInt64
-        /// By ascending identity.
+        /// The nodes in ID order.
         package let records: [NodeRecord]
 
         package init(version: UInt64, records: [NodeRecord]) {

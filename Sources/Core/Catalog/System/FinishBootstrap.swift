@@ -2,11 +2,11 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Removes the first access key from group 0, once its data group has it. Otherwise group 0 could
-/// bring the key back after it was deleted there.
+/// Removes the first access key from group 0 once its data group has stored it. Otherwise group 0
+/// could restore the key after it was deleted.
 package struct FinishBootstrap: Command {
     package static let rules = CommandRules(
-        tag: 33, scope: .systemGroup, proposer: .anyNode, mayRepeat: true)
+        tag: 33, scope: .systemGroup, proposer: .anyNode, isIdempotent: true)
 
     package init() {}
 

@@ -1,17 +1,17 @@
 package import Primitives
 internal import Wire
 
-/// Which group owns which slots, and which nodes vote in each group. Group 0 keeps this table as a
-/// hint. Each group decides by its own rows which slots it owns, and refuses requests for others.
+/// The slots and voters of each group, as kept by group 0. It is only a hint: each group's own rows
+/// determine which slots it owns, and it refuses requests for others.
 package struct GroupTable: Equatable, Sendable {
     package var version: UInt64
-    /// By ascending identity.
+    /// The groups in ID order.
     package let groups: [GroupDescriptor]
-    /// By ascending slot, without overlap.
+    /// The non-overlapping slot ranges, in ascending order.
     package private(set) var slots: [SlotAssignment]
-    /// The greatest epoch that was given to slots.
+    /// The highest slot epoch allocated so far.
     package var epoch: Epoch
-    /// The moves of slots that are under way, in the order in which they were requested.
+    /// The slot moves in progress, in the order they were requested.
     package var moves: [SlotMove]
 
     package init(
@@ -25,8 +25,8 @@ package struct GroupTable: Equatable, Sendable {
         self.slots = slots.sorted { $0.slots.first < $1.slots.first }
     }
 
-    /// Divides all slots among the data groups of `groups`, in ranges of equal size.
-    package init(version: UInt64, dealingSlotsTo groups: [GroupDescriptor]) {
+    /// Creates a table that divides all slots into equal ranges among the data groups.
+    package init(version: UInt64, dividingSlotsAmong groups: [GroupDescriptor]) {
         let owners = groups.filter { $0.id != .system }.sorted { $0.id < $1.id }
         let bounds = (0...owners.count).map { Slot.count * $0 / max(1, owners.count) }
         self.init(
@@ -40,7 +40,7 @@ package struct GroupTable: Equatable, Sendable {
             })
     }
 
-    /// The group that owns `slot`. Nil if no group does.
+    /// Returns the group that owns `slot`, or `nil` if it is unassigned.
     package func group(owning slot: Slot) -> GroupID? {
         var low = 0
         var high = self.slots.count
@@ -52,7 +52,7 @@ package struct GroupTable: Equatable, Sendable {
         return self.slots[low].group
     }
 
-    /// Assigns slots to another group. Joins neighbouring ranges of the same group.
+    /// Assigns slots to a group, merging its adjacent ranges.
     mutating func assign(_ slots: SlotRange, to group: GroupID) {
         var runs: [SlotAssignment] = []
         for run in self.slots {
@@ -84,7 +84,7 @@ package struct GroupTable: Equatable, Sendable {
         }
     }
 
-    /// All slots that have an owner.
+    /// The tally of all assigned slots.
     package var tally: SlotTally {
         self.slots.reduce(SlotTally()) { $0 + SlotTally($1.slots) }
     }
@@ -94,10 +94,11 @@ package struct GroupTable: Equatable, Sendable {
     }
 }
 
+/// A group's membership.
 package struct GroupDescriptor: Equatable, Sendable {
     package let id: GroupID
     package let voters: [NodeID]
-    /// The node that should lead, so that leaders are spread over the nodes.
+    /// The node that should lead the group, to spread leaders across nodes.
     package let preferredLeader: NodeID?
 
     package init(id: GroupID, voters: [NodeID], preferredLeader: NodeID? = nil) {
@@ -107,7 +108,7 @@ package struct GroupDescriptor: Equatable, Sendable {
     }
 }
 
-/// Slots from `first` to `last`, both included.
+/// An inclusive range of slots.
 package struct SlotRange: Equatable, Sendable {
     package let first: Slot
     package let last: Slot

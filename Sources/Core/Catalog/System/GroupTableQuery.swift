@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for the group table. Absent before the cluster is created.
+/// Returns the group table, or `.absent` before bootstrap.
 package struct GroupTableQuery: Query {
     package static let rules = QueryRules(
         tag: 35, answerTag: 36, mayAnswerFromMemory: true)

@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for the greatest incarnation that was given out.
+/// Returns the highest incarnation allocated so far.
 package struct IncarnationQuery: Query {
     package static let rules = QueryRules(
         tag: 37, answerTag: 38, mayAnswerFromMemory: true)
@@ -12,7 +12,7 @@ package struct IncarnationQuery: Query {
     package func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<UInt64> {
-        .found(try view.greatestIncarnation())
+        .found(try view.maxIncarnation())
     }
 
     package static func write(_ answer: UInt64, into writer: inout ByteWriter) {

@@ -2,11 +2,11 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Moves all slots of a range that belong to other groups. A repeated command returns the moves
-/// that it began.
+/// Starts moving a range of slots to a group, with one move per range of another owner. Repeating
+/// the command returns the same moves.
 package struct MoveSlots: Command {
     package static let rules = CommandRules(
-        tag: 168, scope: .systemGroup, proposer: .operator, mayRepeat: true)
+        tag: 168, scope: .systemGroup, proposer: .operator, isIdempotent: true)
 
     package let slots: SlotRange
     package let to: GroupID
@@ -17,10 +17,10 @@ package struct MoveSlots: Command {
     }
 
     package enum Outcome: CommandOutcome {
-        /// The requested moves, as they are now.
+        /// The current state of the requested moves.
         case slotMoves([SlotMove])
-        /// Some of the slots are in another move.
-        case slotsInMotion(Epoch)
+        /// Some of the slots are part of another move.
+        case moveInProgress(Epoch)
         case noSuchGroup
         /// There would be more than `CatalogLimits.slotMoves` moves.
         case limitReached
@@ -30,7 +30,7 @@ package struct MoveSlots: Command {
         guard var table = try entry.view.groupTable(), self.to != .system,
             table.descriptor(of: self.to) != nil
         else { return .noSuchGroup }
-        var asked: [SlotMove] = []
+        var existing: [SlotMove] = []
         var begun: [SlotMove] = []
         for run in table.slots where run.group != self.to && run.slots.overlaps(self.slots) {
             let slots = SlotRange(
@@ -38,26 +38,26 @@ package struct MoveSlots: Command {
                 last: min(run.slots.last, self.slots.last))
             if let present = table.moves.first(where: { $0.slots.overlaps(slots) }) {
                 guard present.slots == slots, present.to == self.to else {
-                    return .slotsInMotion(present.id)
+                    return .moveInProgress(present.id)
                 }
-                asked.append(present)
+                existing.append(present)
                 continue
             }
             let id = Epoch(table.epoch.rawValue &+ UInt64(begun.count + 1))
             begun.append(SlotMove(id: id, slots: slots, from: run.group, to: self.to, attempt: id))
         }
-        // Slots that are leaving the group can't come to it at the same time.
+        // Slots that are leaving the target group can't move to it at the same time.
         for present in table.moves where present.slots.overlaps(self.slots) {
-            guard present.to == self.to else { return .slotsInMotion(present.id) }
+            guard present.to == self.to else { return .moveInProgress(present.id) }
         }
         guard table.moves.count + begun.count <= CatalogLimits.slotMoves else {
             return .limitReached
         }
-        guard !begun.isEmpty else { return .slotMoves(asked) }
+        guard !begun.isEmpty else { return .slotMoves(existing) }
         table.epoch = begun.last?.id ?? table.epoch
         table.moves.append(contentsOf: begun)
         entry.system.setMoves(in: table)
-        return .slotMoves((asked + begun).sorted { $0.slots.first < $1.slots.first })
+        return .slotMoves((existing + begun).sorted { $0.slots.first < $1.slots.first })
     }
 }
 
@@ -77,7 +77,7 @@ extension MoveSlots.Outcome {
     package func encode(into writer: inout ByteWriter) {
         switch self {
         case .slotMoves(let moves): writer.write(tag: 80) { $0.writeMessages(moves) }
-        case .slotsInMotion(let epoch): writer.write(tag: 81) { $0.write(epoch.rawValue) }
+        case .moveInProgress(let epoch): writer.write(tag: 81) { $0.write(epoch.rawValue) }
         case .noSuchGroup: writer.write(UInt8(83))
         case .limitReached: writer.write(UInt8(5))
         }
@@ -88,7 +88,7 @@ extension MoveSlots.Outcome {
         case 80:
             self = .slotMoves(
                 try reader.readMessages(field: "moves", limit: CatalogLimits.slotMoves))
-        case 81: self = .slotsInMotion(Epoch(try reader.read()))
+        case 81: self = .moveInProgress(Epoch(try reader.read()))
         case 83: self = .noSuchGroup
         case 5: self = .limitReached
         default: throw reader.unknownOutcome

@@ -2,10 +2,10 @@ package import Placement
 package import Primitives
 internal import Wire
 
-/// A node as group 0 knows it.
+/// A node's row in group 0.
 package struct NodeRecord: Equatable, Sendable {
     package let descriptor: NodeDescriptor
-    /// The address at which other nodes reach it: `host:port`.
+    /// The node's peer address, as `host:port`.
     package let address: String
     package let roles: NodeRoles
 
@@ -20,14 +20,14 @@ package struct NodeRecord: Equatable, Sendable {
     /// Whether the node was removed permanently.
     package var isRemoved: Bool { self.descriptor.state == .removed }
 
-    /// The same node in another state.
+    /// Returns a copy with a different state.
     package func with(_ state: NodeState) -> NodeRecord {
         NodeRecord(
             descriptor: self.descriptor.with(state), address: self.address, roles: self.roles)
     }
 }
 
-/// What a node does. Raw values never change.
+/// The roles of a node. Raw values never change.
 package struct NodeRoles: OptionSet, Hashable, Sendable {
     package let rawValue: UInt8
     package init(rawValue: UInt8) { self.rawValue = rawValue }

@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for all nodes.
+/// Returns all nodes.
 package struct NodesQuery: Query {
     package static let rules = QueryRules(
         tag: 34, answerTag: 35, mayAnswerFromMemory: false)

@@ -3,18 +3,18 @@ internal import Placement
 package import Primitives
 internal import Wire
 
-/// Adds a node, or changes the state of a known one. The identity of a new node must be greater
-/// than all that were ever used. A removed node stays removed.
+/// Adds a node, or changes an existing node's state. A new node's ID must exceed every ID used
+/// before. Removal is permanent.
 package struct RegisterNode: Command {
     package static let rules = CommandRules(
-        tag: 176, scope: .systemGroup, proposer: .operator, mayRepeat: true)
+        tag: 176, scope: .systemGroup, proposer: .operator, isIdempotent: true)
 
     package let record: NodeRecord
     package init(_ record: NodeRecord) { self.record = record }
 
     package enum Outcome: UInt8, CommandOutcome {
         case nodeRegistered = 67
-        /// The identity belongs to another node, or isn't greater than all that were ever used.
+        /// The ID belongs to another node, or doesn't exceed every ID used before.
         case nodeIdentityUsed = 68
         /// The node was removed permanently.
         case nodeRemoved = 77
@@ -25,11 +25,11 @@ package struct RegisterNode: Command {
         if let known = try entry.view.node(record.id) {
             guard record != known else { return .nodeRegistered }
             guard known.descriptor.state != .removed else { return .nodeRemoved }
-            // Two operators who add a node at the same time may choose the same identity.
+            // Two operators adding nodes concurrently may have picked the same ID.
             guard record == known.with(record.descriptor.state) else { return .nodeIdentityUsed }
         } else {
-            guard record.id > (try entry.view.greatestNode()) else { return .nodeIdentityUsed }
-            entry.system.setGreatestNode(record.id)
+            guard record.id > (try entry.view.maxNodeID()) else { return .nodeIdentityUsed }
+            entry.system.setMaxNodeID(record.id)
         }
         entry.put(CatalogFamilies.rows, CatalogKeys.node(record.id), record.row)
         try entry.system.countNodesChange()

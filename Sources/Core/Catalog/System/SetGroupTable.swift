@@ -2,11 +2,11 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Replaces groups and slots of the group table, if `expected` is still the current version. Moves
-/// of slots continue.
+/// Replaces the table's groups and slot assignments if `expected` is still its version. Slot moves
+/// in progress are unaffected.
 package struct SetGroupTable: Command {
     package static let rules = CommandRules(
-        tag: 178, scope: .systemGroup, proposer: .leader, mayRepeat: true)
+        tag: 178, scope: .systemGroup, proposer: .leader, isIdempotent: true)
 
     package let expected: UInt64
     package let table: GroupTable
@@ -29,8 +29,7 @@ package struct SetGroupTable: Command {
         guard version == self.expected, self.table.version > version else {
             return .groupTableChanged(current: version)
         }
-        // This command keeps the moves, and never lowers the epoch. Only the commands that move
-        // slots change them.
+        // Keep the moves and never lower the epoch: only slot-move commands change them.
         var table = self.table
         table.epoch = max(table.epoch, current?.epoch ?? table.epoch)
         table.moves = current?.moves ?? []

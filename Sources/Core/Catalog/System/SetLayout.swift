@@ -6,7 +6,7 @@ internal import Wire
 /// Replaces the layout, if `expected` is still the current version.
 package struct SetLayout: Command {
     package static let rules = CommandRules(
-        tag: 177, scope: .systemGroup, proposer: .operator, mayRepeat: true)
+        tag: 177, scope: .systemGroup, proposer: .operator, isIdempotent: true)
 
     package let expected: LayoutVersion
     package let layout: Layout
@@ -42,11 +42,11 @@ extension SetLayout: WireMessage {
     }
 }
 
-/// The outcome of a command that names a layout.
+/// The outcome of a command that sets or follows a layout.
 package enum LayoutOutcome: CommandOutcome {
-    /// The layout is in force now.
+    /// The layout is now current.
     case layoutSet(LayoutVersion)
-    /// Another layout is in force, and remains so.
+    /// A different layout is current. Nothing changed.
     case layoutChanged(current: LayoutVersion)
 }
 

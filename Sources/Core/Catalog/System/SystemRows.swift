@@ -2,22 +2,22 @@ internal import OrderedStorage
 internal import Primitives
 internal import Wire
 
-/// The group table, and what group 0 counts.
+/// Updates group 0's group table and counters.
 struct SystemRows {
     let entry: OpenEntry
 
-    /// Counts a change of the nodes' records, so that nodes know when to ask for them.
+    /// Increments the version of the node records, so that nodes know to refetch them.
     func countNodesChange() throws(StoreError) {
         let version = try self.entry.view.nodesVersion() + 1
         self.entry.put(CatalogFamilies.rows, CatalogKeys.nodesVersion, Counter(version).row)
     }
 
-    func setGreatestNode(_ id: NodeID) {
+    func setMaxNodeID(_ id: NodeID) {
         self.entry.put(
-            CatalogFamilies.rows, CatalogKeys.greatestNode, Counter(UInt64(id.rawValue)).row)
+            CatalogFamilies.rows, CatalogKeys.maxNodeID, Counter(UInt64(id.rawValue)).row)
     }
 
-    /// Writes a group table whose moves have changed, under the next version.
+    /// Writes a group table with changed moves, and increments its version.
     func setMoves(in table: GroupTable) {
         var next = table
         next.version &+= 1

@@ -3,8 +3,8 @@ internal import Placement
 package import Primitives
 internal import Wire
 
-/// Asks for the layout, the group table and the nodes, each only if it is newer than the known
-/// version. Absent before the cluster is created.
+/// Returns those of the layout, group table and node list that are newer than the known versions,
+/// or `.absent` before bootstrap.
 package struct TablesQuery: Query {
     package static let rules = QueryRules(
         tag: 33, answerTag: 33, mayAnswerFromMemory: true)
@@ -21,7 +21,7 @@ package struct TablesQuery: Query {
         guard let layout = try view.layout(), let table = try view.groupTable() else {
             return .absent
         }
-        // Reading the nodes takes a scan, so this happens only if their version has changed.
+        // Reading the nodes needs a scan, so do it only if they have changed.
         let version = try view.nodesVersion()
         return .found(
             ClusterTables(

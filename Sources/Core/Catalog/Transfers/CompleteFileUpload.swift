@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Makes a file of an upload whose chunks have all come. Edges send it after the last chunk. Whoever sends it again gets
+/// Turns a `FileUpload` into a file once all its chunks have arrived. Repeating the command returns
 /// the same file.
 package struct CompleteFileUpload: DriveCommand {
     package static let rules = CommandRules(
@@ -11,13 +11,13 @@ package struct CompleteFileUpload: DriveCommand {
     package let drive: BucketName
     package let subject: Subject
     package let id: UploadID
-    /// The parts as the edge has read them.
+    /// The upload's parts, as the edge read them at `revision`.
     package let parts: PartTable
     package let revision: UInt64
     package let etag: ObjectETag
     package let contentHash: [UInt8]?
     package let checksums: [ObjectChecksum]
-    /// Another place than the one that was announced, which may be gone.
+    /// A destination that overrides the original one, which may have been deleted.
     package let path: ItemPath?
 
     package init(
@@ -50,7 +50,7 @@ package struct CompleteFileUpload: DriveCommand {
         if let finish = upload.finished {
             let found = try tree.view.find(ItemPath(from: finish.item))
             guard let item = found.item else { return .driveRefused(.noSuchItem) }
-            return try tree.changed(item, in: found.folders, for: self.subject, as: nil)
+            return try tree.report(item, in: found.folders, for: self.subject, as: nil)
         }
         guard upload.isComplete, self.parts.sizeBytes == upload.plan.sizeBytes,
             try entry.view.progress(of: name)?.revision == self.revision
@@ -90,24 +90,25 @@ package struct CompleteFileUpload: DriveCommand {
 
     private struct Reason: Error { let refusal: DriveRefusal }
 
-    /// Where the file goes now. Its folder may have been renamed or deleted, and its name taken, since the upload began.
+    /// Resolves the file's destination. Since the upload began, its folder may have been renamed or
+    /// deleted, and its name may have been taken.
     private func place(
         for upload: FileUpload, in tree: DriveTree
     ) throws(StoreError) -> Result<FoundPath, Reason> {
         var found = try tree.view.find(self.path ?? ItemPath(from: upload.item))
         if self.path == nil, found.item == nil || !found.isPresent {
-            let path = ItemPath(from: upload.folder, upload.laterFolders + [upload.name])
+            let path = ItemPath(from: upload.folder, upload.deferredFolders + [upload.name])
             found = try tree.view.find(path)
-            if !upload.laterFolders.isEmpty,
-                let free = try tree.freePlace(
-                    for: path, found, makesFolders: true, sentBy: self.subject)
+            if !upload.deferredFolders.isEmpty,
+                let free = try tree.uploaderDestination(
+                    for: path, found, createsParents: true, sentBy: self.subject)
             {
                 tree.skipNumbers(for: path, to: free)
                 return .success(free)
             }
         }
         guard found.folders.allSatisfy(\.isPresent), found.folders.last?.isFolder ?? false,
-            found.missing.count <= 1 + upload.laterFolders.count
+            found.missing.count <= 1 + upload.deferredFolders.count
         else { return .failure(Reason(refusal: .folderGone)) }
         if try tree.isUploader(self.subject, in: found.folders) {
             return .success(
@@ -123,7 +124,8 @@ package struct CompleteFileUpload: DriveCommand {
         if !item.isFolder, isExpected, upload.plan.precondition.holds(for: item) {
             return .success(found)
         }
-        // Another file has got the name since: the new one goes beside it, unless the client wants to know.
+        // If another file has taken the name, keep both, unless the client's precondition forbids
+        // it.
         let isBeside = !isExpected && upload.plan.precondition.holds(for: item)
         guard upload.plan.keepsBoth || isBeside else {
             return .failure(Reason(refusal: item.isFolder ? .wrongKind : .changed))

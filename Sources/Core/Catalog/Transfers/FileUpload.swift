@@ -2,26 +2,28 @@ internal import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// A file that comes in chunks, over days if need be. Underneath is an upload in parts: a chunk is a part.
+/// A resumable upload of a file, which may take days. It is built on a multipart upload, with one
+/// part per chunk.
 ///
-/// The upload keeps the number of the file and the room that it needs. It survives a closed page, a new address of the
-/// client, a new session, and a rename of its folder.
+/// The upload reserves the file's item number and quota. It survives a closed browser tab, a change
+/// of the client's address or session, and a rename of its folder.
 package struct FileUpload: Equatable, Sendable {
     package let id: UploadID
     package let user: UserName
-    /// The file that gets the bytes. A new file gets this number when it is complete.
+    /// The file to overwrite, or the number that a new file gets on completion.
     package let item: ItemNumber
     package let isNewItem: Bool
     package let folder: ItemNumber
-    /// Folders in `folder` that the file goes into. They are found or made when it is complete. Only uploads of
-    /// uploaders have them.
-    var laterFolders: [ItemName] = []
+    /// The folders between `folder` and the file, which are resolved or created on completion. Only
+    /// used for the uploader role.
+    var deferredFolders: [ItemName] = []
     package let name: ItemName
     package internal(set) var plan: Plan
     package let opened: Timestamp
-    /// The chunks that enough stores hold. The first has the number 1.
+    /// The chunks that are durably stored, numbered from 1.
     package internal(set) var received = PartSet()
-    /// The file that it became, and when. Kept for a day, for clients that missed the answer.
+    /// The resulting file and the time of completion. Kept for a day, for clients that missed the
+    /// response.
     package internal(set) var finished: Finish?
 
     package struct Finish: Equatable, Sendable {
@@ -29,32 +31,33 @@ package struct FileUpload: Equatable, Sendable {
         package let time: Timestamp
     }
 
-    /// What the client wants to send.
+    /// The client's description of the upload.
     package struct Plan: Equatable, Sendable {
         package let sizeBytes: UInt64
-        /// The size of each chunk but the last.
+        /// The size of every chunk except the last.
         package let chunkBytes: UInt64
         package var attributes = ObjectAttributes()
         package var details = FileDetails()
-        /// Of the file that it replaces, when the upload is complete.
+        /// A condition on the file to be overwritten, checked on completion.
         package var precondition = ItemPrecondition.none
-        /// Whether the bytes become a new file beside the old one if the precondition doesn't hold.
+        /// Whether to store the file under a new name if the precondition fails.
         package var keepsBoth = false
-        /// A hash of the hashes of all chunks, as the client knows them. By it the client finds the upload again.
+        /// A client-computed hash of all chunk hashes, by which the client can find the upload
+        /// again.
         package var fingerprint: [UInt8]?
 
-        /// - Precondition: `chunkBytes` is positive.
+        /// Creates a plan. `chunkBytes` must be positive.
         package init(sizeBytes: UInt64, chunkBytes: UInt64) {
             self.sizeBytes = sizeBytes
             self.chunkBytes = chunkBytes
         }
 
-        /// An empty file has one chunk.
+        /// The number of chunks. An empty file has one.
         package var chunkCount: Int {
             max(1, Int(clamping: (self.sizeBytes + self.chunkBytes - 1) / self.chunkBytes))
         }
 
-        /// Nil where the upload has no such chunk.
+        /// Returns the size of a chunk in bytes, or `nil` if its number is out of range.
         package func size(of chunk: PartNumber) -> UInt64? {
             let start = UInt64(chunk.rawValue - 1) * self.chunkBytes
             guard Int(chunk.rawValue) <= self.chunkCount else { return nil }
@@ -64,7 +67,7 @@ package struct FileUpload: Equatable, Sendable {
 
     package var isComplete: Bool { self.received.count == self.plan.chunkCount }
 
-    /// Whether an upload that a client announces is this one.
+    /// Returns whether a request to open an upload matches this unfinished one.
     func isSame(as plan: Plan, to name: ItemName, in folder: ItemNumber, by user: UserName)
         -> Bool
     {
@@ -78,10 +81,10 @@ package struct FileUpload: Equatable, Sendable {
 enum FileUploadRows: SlotRowKind {
     static let section: UInt8 = 32
     static let firstByte: CatalogKeys.Kind? = .fileUpload
-    static let leavesTraces = true
+    static let isIndexed = true
 
-    /// The sweep of all uploads ends those that nobody goes on with.
-    static func end(of value: [UInt8]) throws(FormatError) -> Timestamp? {
+    /// Only finished uploads expire here. The upload sweep aborts abandoned ones.
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
         try FileUpload(decoding: value).finished.map {
             $0.time + CatalogLimits.completedUploadLifetime
         }
@@ -94,15 +97,15 @@ extension Uploads {
             FileUploadRows.self, CatalogKeys.fileUpload(name), to: upload?.encoded)
     }
 
-    /// Notes that a chunk came, if the upload is that of a file.
+    /// Records the arrival of a chunk, if the upload is a `FileUpload`.
     func received(_ chunk: PartNumber, of name: UploadName) throws(StoreError) {
         guard var upload = try self.entry.view.fileUpload(name), upload.received.insert(chunk)
         else { return }
         try self.set(upload, name)
     }
 
-    /// Deletes the row of a file's upload that ends without a file.
-    func endFileUpload(_ name: UploadName) throws(StoreError) {
+    /// Deletes the row of an unfinished `FileUpload`.
+    func discardFileUpload(_ name: UploadName) throws(StoreError) {
         guard let upload = try self.entry.view.fileUpload(name), upload.finished == nil else {
             return
         }
@@ -111,11 +114,11 @@ extension Uploads {
 }
 
 extension FileUpload: WireMessage {
-    /// Version 2 adds folders at the end. An upload without them is written in version 1.
+    /// Version 2 appends `deferredFolders`. An upload without any is written as version 1.
     private static let versionWithFolders: UInt8 = 2
 
     package func encode(into writer: inout ByteWriter) {
-        writer.write(self.laterFolders.isEmpty ? 1 : Self.versionWithFolders)
+        writer.write(self.deferredFolders.isEmpty ? 1 : Self.versionWithFolders)
         writer.write(self.id.rawValue)
         writer.write(self.user)
         writer.write(self.item.rawValue)
@@ -129,7 +132,7 @@ extension FileUpload: WireMessage {
             $0.write($1.item.rawValue)
             $0.write($1.time)
         }
-        if !self.laterFolders.isEmpty { writer.writeMessages(self.laterFolders) }
+        if !self.deferredFolders.isEmpty { writer.writeMessages(self.deferredFolders) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -148,7 +151,7 @@ extension FileUpload: WireMessage {
             return Finish(item: item, time: try reader.readTimestamp())
         }
         guard version >= Self.versionWithFolders else { return }
-        self.laterFolders = try reader.readMessages(
+        self.deferredFolders = try reader.readMessages(
             field: "folders", limit: CatalogLimits.itemDepth)
     }
 }
@@ -171,7 +174,7 @@ extension FileUpload.Plan: WireMessage {
         guard size <= CatalogLimits.objectBytes,
             (1...CatalogLimits.objectBytes).contains(chunk),
             (size + chunk - 1) / chunk <= UInt64(CatalogLimits.partsPerUpload)
-        else { throw .invalid(field: "size of an upload", offset: at) }
+        else { throw .invalid(field: "upload size", offset: at) }
         self.init(sizeBytes: size, chunkBytes: chunk)
         self.attributes = try ObjectAttributes(from: &reader)
         self.details = try FileDetails(from: &reader)

@@ -2,12 +2,13 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for the uploads of files that a user has begun in a drive.
+/// Returns the unfinished file uploads in a drive.
 package struct FileUploadsQuery: Query {
     package static let rules = QueryRules(tag: 76, answerTag: 76, mayAnswerFromMemory: false)
 
     package let drive: BucketName
-    /// `nil` asks for everybody's, which only the drive's managers may be shown.
+    /// The user whose uploads to return, or `nil` for all users. The caller must show those only to
+    /// the drive's managers.
     package let user: UserName?
 
     package init(of user: UserName?, in drive: BucketName) {
@@ -36,7 +37,7 @@ package struct FileUploadsQuery: Query {
     }
 }
 
-/// Asks for one upload of a file, the finished ones of the last day included.
+/// Returns a file upload that is in progress or finished within the last day.
 package struct FileUploadQuery: Query {
     package static let rules = QueryRules(tag: 77, answerTag: 77, mayAnswerFromMemory: true)
 

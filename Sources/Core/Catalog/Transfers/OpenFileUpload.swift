@@ -2,27 +2,28 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Announces a file that will come in chunks. A client that has the hashes of its chunks finds the upload that it began
-/// before.
+/// Starts a resumable `FileUpload`, or returns an unfinished one with the same destination and
+/// fingerprint.
 package struct OpenFileUpload: SubjectCommand {
     package static let rules = CommandRules(
         tag: 80, scope: .dataGroups, proposer: .anyNode, grows: true)
 
     package let drive: BucketName
+    /// The file to create or overwrite.
     package let subject: Subject
     /// A folder and a name in it, or a file.
     package let path: ItemPath
-    package let makesFolders: Bool
+    package let createsParents: Bool
     package let plan: FileUpload.Plan
 
     package init(
         _ plan: FileUpload.Plan, to path: ItemPath, in drive: BucketName,
-        by subject: some SubjectConvertible, makesFolders: Bool = false
+        by subject: some SubjectConvertible, createsParents: Bool = false
     ) {
         self.drive = drive
         self.subject = subject.subject
         self.path = path
-        self.makesFolders = makesFolders
+        self.createsParents = createsParents
         self.plan = plan
     }
 
@@ -60,10 +61,11 @@ package struct OpenFileUpload: SubjectCommand {
         else { return .driveRefused(.noSuchDrive) }
         var found = try tree.view.find(self.path)
         var later: [ItemName] = []
-        let free = try tree.freePlace(
-            for: self.path, found, makesFolders: self.makesFolders, sentBy: self.subject)
+        let free = try tree.uploaderDestination(
+            for: self.path, found, createsParents: self.createsParents, sentBy: self.subject)
         if free != nil {
-            // The file gets its folders and a free name when it is complete, so that nobody learns what is there.
+            // Folders and name conflicts are resolved on completion, so that the outcome reveals
+            // nothing about the folder's contents.
             let top = found.folders.prefix { $0.number != self.path.start }.count
             found = FoundPath(
                 folders: Array(found.folders[...top]), item: nil, missing: self.path.names.suffix(1)
@@ -73,7 +75,7 @@ package struct OpenFileUpload: SubjectCommand {
             return .driveRefused(refusal)
         }
         let folders =
-            self.makesFolders && found.item == nil && found.missing.count > 1
+            self.createsParents && found.item == nil && found.missing.count > 1
             ? try tree.createFolders(
                 found.missing.dropLast(), in: found.folders, by: self.subject.user)
             : found.folders
@@ -82,10 +84,10 @@ package struct OpenFileUpload: SubjectCommand {
         }
         let known = try entry.view.fileUploads(in: self.drive) {
             $0.isSame(as: self.plan, to: name, in: folder.number, by: self.subject.user)
-                && $0.laterFolders == later
+                && $0.deferredFolders == later
         }
         if var known = known.first {
-            // The client may have other wishes now, such as to keep both files.
+            // The client may have changed its options, such as `keepsBoth`.
             if known.plan != self.plan {
                 known.plan = self.plan
                 try entry.uploads.set(known, UploadName(bucket: self.drive, id: known.id))
@@ -98,28 +100,31 @@ package struct OpenFileUpload: SubjectCommand {
         }
         let id = UploadID(rawValue: entry.version.rawValue)
         var upload = FileUpload(
-            id: id, user: self.subject.user, item: found.item?.number ?? tree.takeNumber(),
+            id: id, user: self.subject.user, item: found.item?.number ?? tree.allocateNumber(),
             isNewItem: found.item == nil, folder: folder.number, name: name, plan: self.plan,
             opened: entry.now)
-        upload.laterFolders = later
+        upload.deferredFolders = later
         let uploadName = UploadName(bucket: self.drive, id: id)
         try entry.uploads.open(
             Upload(
                 id: id, key: Self.key, sealedFor: bucket.version, opened: entry.now,
                 attributes: self.plan.attributes, checksum: nil, isImplicit: false),
-            // An uploader may be a stranger, so only the chunks that they send take quota.
+            // An uploader may be anonymous, so only the chunks that they send count against the
+            // quota.
             in: self.drive, reservedBytes: free == nil ? self.plan.sizeBytes : 0)
         try entry.uploads.set(upload, uploadName)
         return .fileUploadOpened(upload)
     }
 
-    /// Files of drives have no keys.
+    /// The placeholder key of the underlying multipart upload. Files in drives have no keys.
     package static let key: ObjectKey = {
-        guard let key = ObjectKey("file") else { brokenInvariant("a word is a key") }
+        guard let key = ObjectKey("file") else {
+            brokenInvariant("the placeholder is a valid object key")
+        }
         return key
     }()
 
-    /// The most unfinished uploads of one uploader in a drive.
+    /// The maximum number of unfinished uploads per uploader and drive.
     private static let maxPerUploader = 100
 
     private func refusal(
@@ -141,7 +146,7 @@ package struct OpenFileUpload: SubjectCommand {
         if let item = found.item {
             guard found.isPresent else { return .noSuchItem }
             if item.isFolder { return .wrongKind }
-        } else if let refusal = found.refusalToCreate(makesFolders: self.makesFolders) {
+        } else if let refusal = found.refusalToCreate(createsParents: self.createsParents) {
             return refusal
         }
         if let refusal = try tree.refusal(ofSize: self.plan.sizeBytes, at: found) {
@@ -157,7 +162,7 @@ extension OpenFileUpload: WireMessage {
         writer.write(self.drive)
         writer.write(self.subject)
         writer.write(self.path)
-        writer.write(self.makesFolders)
+        writer.write(self.createsParents)
         writer.write(self.plan)
     }
 
@@ -165,9 +170,9 @@ extension OpenFileUpload: WireMessage {
         let drive = try BucketName(from: &reader)
         let subject = try Subject(from: &reader)
         let path = try ItemPath(from: &reader)
-        let makesFolders = try reader.readBool()
+        let createsParents = try reader.readBool()
         self.init(
             try FileUpload.Plan(from: &reader), to: path, in: drive, by: subject,
-            makesFolders: makesFolders)
+            createsParents: createsParents)
     }
 }

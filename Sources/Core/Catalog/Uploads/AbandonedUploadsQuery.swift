@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for uploads that have received no part since a time, those that are idle longest first.
+/// Returns the uploads that have received no part since `time`, longest idle first.
 package struct AbandonedUploadsQuery: Query {
     package static let rules = QueryRules(
         tag: 21, answerTag: 22, mayAnswerFromMemory: false)

@@ -2,14 +2,14 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Aborts an upload. The sweep releases its parts later, a few at a time.
+/// Aborts an upload. The sweep releases its parts later.
 package struct AbortUpload: Command {
     package static let rules = CommandRules(
-        tag: 20, scope: .dataGroups, proposer: .anyNode, mayRepeat: true)
+        tag: 20, scope: .dataGroups, proposer: .anyNode, isIdempotent: true)
 
     package let upload: UploadName
-    /// If a part came after this time, the command is refused with `.uploadActive`. So the sweep
-    /// doesn't abort an upload that has become active again since the sweep read it.
+    /// If set, the command is refused with `.uploadActive` if a part arrived after this time. This
+    /// keeps the sweep from aborting an upload that has just resumed.
     package let untouchedSince: Timestamp?
 
     package init(upload: UploadName, untouchedSince: Timestamp? = nil) {
@@ -19,9 +19,9 @@ package struct AbortUpload: Command {
 
     package enum Outcome: UInt8, CommandOutcome {
         case uploadAborted = 45
-        /// The upload never existed, or has already ended.
+        /// The upload doesn't exist, or was already completed or aborted.
         case noSuchUpload = 41
-        /// A part came after `untouchedSince`. Nothing changed.
+        /// A part arrived after `untouchedSince`. Nothing changed.
         case uploadActive = 46
     }
 
@@ -30,7 +30,7 @@ package struct AbortUpload: Command {
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let progress = try entry.view.progress(of: self.upload) else { return .noSuchUpload }
         if let time = self.untouchedSince, progress.touched > time { return .uploadActive }
-        try entry.uploads.end(self.upload)
+        try entry.uploads.abort(self.upload)
         return .uploadAborted
     }
 }

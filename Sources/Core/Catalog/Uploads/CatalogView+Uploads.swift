@@ -1,7 +1,7 @@
 package import OrderedStorage
 package import Primitives
 
-/// Uploads, their parts, and the queues of the sweep.
+/// Uploads, their parts, and the sweep's queues.
 extension CatalogView {
     package func upload(_ name: UploadName) throws(StoreError) -> Upload? {
         try self.row(CatalogFamilies.rows, CatalogKeys.upload(name))
@@ -11,11 +11,11 @@ extension CatalogView {
         try self.row(CatalogFamilies.rows, CatalogKeys.uploadProgress(name))
     }
 
-    /// What an upload counts against the quota, or 0 if it isn't open.
+    /// Returns the bytes that an upload counts against the quota, or 0 if it isn't open.
     package func heldBytes(of name: UploadName) throws(StoreError) -> UInt64 {
         guard let progress = try self.progress(of: name) else { return 0 }
         if let held = progress.heldBytes { return held }
-        // In earlier releases, only uploads of files counted, with their announced size.
+        // In earlier releases only file uploads counted, with their declared size.
         return try self.fileUpload(name)?.plan.sizeBytes ?? 0
     }
 
@@ -23,8 +23,7 @@ extension CatalogView {
         try self.row(CatalogFamilies.rows, CatalogKeys.completedUpload(name))
     }
 
-    /// The open uploads of a bucket, including implicit ones, in the order in which they were
-    /// opened.
+    /// Returns a bucket's open uploads, including implicit ones, in the order they were opened.
     func uploads(of bucket: BucketName, limit: Int) throws(StoreError) -> [UploadName] {
         let cursor = self.scan(
             CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.uploads(of: bucket)))
@@ -36,9 +35,8 @@ extension CatalogView {
         return names
     }
 
-    /// One page of a bucket's open uploads, without implicit ones (Amazon S3,
-    /// ListMultipartUploads). Its cost depends only on the number of its entries and common
-    /// prefixes.
+    /// Returns one page of a bucket's open uploads, excluding implicit ones (Amazon S3,
+    /// ListMultipartUploads). Its cost depends only on its number of entries and common prefixes.
     package func uploads(_ list: ListUploads) throws(StoreError) -> UploadPage {
         var page = UploadPage()
         let limit = min(list.limit, CatalogLimits.listPage)
@@ -65,7 +63,7 @@ extension CatalogView {
                 pair.value, of: CatalogFamilies.rows, pair.key)
             let key = upload.key.utf8
             if let prefix = Self.commonPrefix(
-                of: key[...], behind: list.prefix.count, list.delimiter)
+                of: key[...], after: list.prefix.count, list.delimiter)
             {
                 page.commonPrefixes.append(prefix)
                 end = .afterPrefix(prefix)
@@ -80,13 +78,13 @@ extension CatalogView {
         return page
     }
 
-    /// One page of an upload's parts. Nil if the upload isn't open.
+    /// Returns one page of an upload's parts, or `nil` if the upload isn't open.
     package func parts(
         of name: UploadName, after last: PartNumber?, limit: Int
     ) throws(StoreError) -> UploadPartPage? {
         guard let progress = try self.progress(of: name) else { return nil }
         var page = UploadPartPage(revision: progress.revision)
-        guard let first = last.map(\.next) ?? .least else { return page }
+        guard let first = last.map(\.next) ?? .min else { return page }
         let cursor = self.scan(
             CatalogFamilies.manifests,
             CatalogKeys.parts(of: name.id.manifest, in: name.bucket, from: first))
@@ -100,7 +98,7 @@ extension CatalogView {
         return page
     }
 
-    /// The rows of a manifest's parts, beginning with the part `first`.
+    /// Returns one page of a manifest's part rows, starting at `first`.
     package func parts(
         of id: ManifestID, in bucket: BucketName, from first: PartNumber, limit: Int
     ) throws(StoreError) -> [ManifestPart] {
@@ -124,7 +122,7 @@ extension CatalogView {
         try self.parts(of: id, in: bucket, from: first, limit: 1).first
     }
 
-    /// The chunk with this fingerprint, if a manifest still refers to it.
+    /// Returns the chunk with this fingerprint, if it is still referenced.
     package func chunk(
         _ fingerprint: ChunkFingerprint, in slot: Slot
     ) throws(StoreError) -> ChunkReference? {
@@ -135,9 +133,9 @@ extension CatalogView {
         return found
     }
 
-    // Queues, oldest first. They leave out slots that the group doesn't own.
+    // Queues, oldest first. They skip slots that the group doesn't own.
 
-    /// Uploads that have received no part since `time`.
+    /// Returns the uploads that have received no part since `time`.
     package func abandonedUploads(
         untouchedSince time: Timestamp, limit: Int
     ) throws(StoreError) -> [UploadName] {
@@ -157,7 +155,7 @@ extension CatalogView {
         }
     }
 
-    /// Manifests that were doomed by `time`.
+    /// Returns the manifests that became unreferenced by `time`.
     package func unreferencedManifests(
         before time: Timestamp, limit: Int
     ) throws(StoreError) -> [UnreferencedManifest] {
@@ -167,7 +165,7 @@ extension CatalogView {
         }
     }
 
-    /// - Parameter maxReads: How many entries to look at, including those of other groups' slots.
+    /// Reads a queue, scanning at most `maxReads` entries, including those in other groups' slots.
     private func queue(
         _ prefix: [UInt8], upTo time: Timestamp, limit: Int, maxReads: Int = .max
     ) throws(StoreError) -> [(time: Timestamp, bucket: BucketName, number: UInt64)] {
@@ -176,15 +174,11 @@ extension CatalogView {
         for _ in 0..<maxReads {
             guard found.count < min(limit, CatalogLimits.sweepPage), let pair = try cursor.next()
             else { break }
-            let place: (time: Timestamp, bucket: BucketName, number: UInt64)
-            do throws(FormatError) {
-                let (queued, bucket, number) = try CatalogKeys.queued(pair.key)
-                guard queued <= time else { break }
-                place = (queued, bucket, number)
-            } catch {
-                throw .corrupt("rows \(Hex.encode(pair.key)) is no place in a queue: \(error)")
+            let (queued, bucket, number) = try Self.parse(pair.key, with: CatalogKeys.queued(_:))
+            guard queued <= time else { break }
+            if case .owned = try self.ownership(of: bucket.slot) {
+                found.append((queued, bucket, number))
             }
-            if case .owned = try self.ownership(of: place.bucket.slot) { found.append(place) }
         }
         return found
     }
@@ -193,7 +187,7 @@ extension CatalogView {
         try self.row(CatalogFamilies.rows, CatalogKeys.fileUpload(name))
     }
 
-    /// The unfinished uploads of files in a drive, in the order in which they began.
+    /// Returns a drive's open file uploads, in the order they were opened.
     func fileUploads(
         in drive: BucketName, where isWanted: (FileUpload) -> Bool
     ) throws(StoreError) -> [FileUpload] {
@@ -205,6 +199,6 @@ extension CatalogView {
         return uploads
     }
 
-    /// Multipart uploads of S3 clients are among them.
+    /// The scan also passes over the multipart uploads of S3 clients, hence the margin.
     private static let maxUploadsExamined = 10 * CatalogLimits.fileUploadsPerDrive
 }

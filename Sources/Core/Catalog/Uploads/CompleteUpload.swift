@@ -2,12 +2,12 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Makes an upload's parts the current version of its object. The number of rows that this changes
-/// doesn't depend on the number of parts.
+/// Assembles an upload's parts into the object's current version. The number of rows written is
+/// independent of the number of parts.
 ///
-/// The edge first reads all parts at one revision and checks the client's list against them. If a
-/// part came after that revision, the command is refused with `.uploadChanged`, and the edge reads
-/// the parts again.
+/// The edge first reads all parts at one revision and validates the client's list against them. If
+/// another part has arrived since, the command is refused with `.uploadChanged`, and the edge
+/// starts over.
 package struct CompleteUpload: Command {
     package static let rules = CommandRules(
         tag: 19, scope: .dataGroups, proposer: .anyNode, grows: true)
@@ -15,10 +15,10 @@ package struct CompleteUpload: Command {
     package let upload: UploadName
     package let key: ObjectKey
     package let revision: UInt64
-    /// The parts of the object.
+    /// The parts that make up the object.
     package let parts: PartTable
-    /// All other parts of the upload. The sweep releases them a few at a time. A command that names
-    /// a part here and in `parts` can't be decoded.
+    /// The upload's remaining parts, which the sweep releases. Decoding fails if they overlap with
+    /// `parts`.
     package let leftOut: PartSet
     package let etag: ObjectETag
     package let sha256: [UInt8]?
@@ -45,13 +45,13 @@ package struct CompleteUpload: Command {
         case stored(VersionID, at: Timestamp)
         case noSuchBucket
         case quotaExceeded
-        /// The upload never existed, was aborted, was completed more than
-        /// `CatalogLimits.completedUploadLifetime` ago, or has another key.
+        /// The upload doesn't exist, was aborted, was completed more than
+        /// `CatalogLimits.completedUploadLifetime` ago, or belongs to another key.
         case noSuchUpload
-        /// A part came after `revision` was read: read the parts again.
+        /// A part arrived after `revision`. Read the parts again and retry.
         case uploadChanged(revision: UInt64)
-        /// The upload was completed before, and made this version.
-        case uploadCompletedBefore(VersionID, at: Timestamp)
+        /// The upload was already completed, as this version.
+        case uploadAlreadyCompleted(VersionID, at: Timestamp)
         case preconditionFailed
         case noSuchKey
     }
@@ -67,7 +67,7 @@ package struct CompleteUpload: Command {
             guard let done = try entry.view.completedUpload(name), done.key == self.key else {
                 return .noSuchUpload
             }
-            return .uploadCompletedBefore(done.version, at: done.completed)
+            return .uploadAlreadyCompleted(done.version, at: done.completed)
         }
         guard upload.key == self.key else { return .noSuchUpload }
         guard progress.revision == self.revision else {
@@ -86,7 +86,7 @@ package struct CompleteUpload: Command {
         entry.put(
             CatalogFamilies.manifests, CatalogKeys.manifest(manifest, in: name.bucket),
             Manifest.parts(self.parts).row)
-        entry.manifests.doom(self.leftOut, of: manifest, in: name.bucket)
+        entry.manifests.queueForSweep(self.leftOut, of: manifest, in: name.bucket)
         try entry.objects.supersede(current, of: self.key, in: bucket)
 
         let head = ObjectHead(
@@ -94,7 +94,7 @@ package struct CompleteUpload: Command {
             sealedFor: bucket.version, size: self.parts.sizeBytes, modified: entry.now,
             etag: self.etag, sha256: self.sha256, checksums: self.checksums,
             attributes: upload.attributes)
-        if !upload.isImplicit { try entry.uploads.remember(head, of: upload, in: name) }
+        if !upload.isImplicit { try entry.uploads.recordCompletion(head, of: upload, in: name) }
         try entry.objects.makeCurrent(head, of: self.key, in: name.bucket)
         return .stored(head.version, at: head.modified)
     }
@@ -141,7 +141,7 @@ extension CompleteUpload.Outcome {
         case .quotaExceeded: writer.write(UInt8(237))
         case .noSuchUpload: writer.write(UInt8(41))
         case .uploadChanged(let revision): writer.write(tag: 43) { $0.write(revision) }
-        case .uploadCompletedBefore(let version, let time): writer.write(tag: 44, version, time)
+        case .uploadAlreadyCompleted(let version, let time): writer.write(tag: 44, version, time)
         case .preconditionFailed: writer.write(UInt8(23))
         case .noSuchKey: writer.write(UInt8(24))
         }
@@ -156,7 +156,7 @@ extension CompleteUpload.Outcome {
         case 41: self = .noSuchUpload
         case 43: self = .uploadChanged(revision: try reader.read())
         case 44:
-            self = .uploadCompletedBefore(
+            self = .uploadAlreadyCompleted(
                 VersionID(rawValue: try reader.read()), at: try reader.readTimestamp())
         case 23: self = .preconditionFailed
         case 24: self = .noSuchKey

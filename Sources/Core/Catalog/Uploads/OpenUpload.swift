@@ -2,15 +2,15 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Opens an upload. Any edge may then store its parts, in any order and at the same time.
+/// Opens a multipart upload. Any edge may then store its parts, concurrently and in any order.
 package struct OpenUpload: Command {
     package static let rules = CommandRules(
         tag: 17, scope: .dataGroups, proposer: .anyNode, grows: true)
 
     package let bucket: BucketName
     package let key: ObjectKey
-    /// The version of the bucket whose key will seal the parts. If the bucket has another version
-    /// now, the command is refused with `.bucketReplaced`.
+    /// The version of the bucket whose key will encrypt the parts. If it isn't the current one, the
+    /// command is refused with `.bucketReplaced`.
     package let sealedFor: VersionID
     package let attributes: ObjectAttributes
     package let checksum: UploadChecksum?
@@ -33,7 +33,7 @@ package struct OpenUpload: Command {
     package enum Outcome: CommandOutcome {
         case uploadOpened(UploadID)
         case noSuchBucket
-        /// The bucket was deleted and made again, with another key.
+        /// The bucket was deleted and recreated with a different key.
         case bucketReplaced
     }
 

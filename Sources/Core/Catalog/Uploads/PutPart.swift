@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Stores a part of an upload. Replaces the part that has the same number.
+/// Stores a part of an upload, replacing any part with the same number.
 package struct PutPart: Command {
     package static let rules = CommandRules(
         tag: 18, scope: .dataGroups, proposer: .anyNode, grows: true)
@@ -32,16 +32,15 @@ package struct PutPart: Command {
         case partStored(revision: UInt64, at: Timestamp)
         case noSuchBucket
         case quotaExceeded
-        /// The upload never existed, was aborted or was completed. Or this is so for the inner
-        /// upload, or the inner upload isn't implicit.
+        /// The upload or the nested upload isn't open, or the nested upload isn't implicit.
         case noSuchUpload
-        /// The bucket was deleted and made again, with another key.
+        /// The bucket was deleted and recreated with a different key.
         case bucketReplaced
-        /// A part came to the inner upload after `revision` was read: read the parts again.
+        /// The nested upload received a part after `revision`. Read its parts again and retry.
         case uploadChanged(revision: UInt64)
-        /// See `PutObject.Outcome.chunkCondemned`.
-        case chunkCondemned(ChunkName)
-        /// The upload is itself implicit, so it can't contain another upload.
+        /// See `PutObject.Outcome.chunkMarkedForDeletion`.
+        case chunkMarkedForDeletion(ChunkName)
+        /// The upload is itself implicit, so it can't contain another.
         case malformed
     }
 
@@ -59,11 +58,11 @@ package struct PutPart: Command {
         switch self.source {
         case .content(let new):
             guard new.sealedFor == open.version else { return .bucketReplaced }
-            if let chunk = try entry.chunks.condemnedChunk(in: new, of: bucket.slot) {
-                return .chunkCondemned(chunk)
+            if let chunk = try entry.chunks.markedChunk(in: new, of: bucket.slot) {
+                return .chunkMarkedForDeletion(chunk)
             }
             guard let chunks = new.manifest.chunks else { return .malformed }
-            // Must come before the replaced part is released: a repeated command may name the same
+            // Retain before releasing the replaced part, since a retry may reference the same
             // chunks.
             try entry.chunks.retain(new, in: bucket.slot)
             content = .chunks(chunks)
@@ -89,9 +88,9 @@ package struct PutPart: Command {
         return .partStored(revision: progress.revision, at: entry.now)
     }
 
-    /// What the upload counts against the quota with this part.
+    /// Returns the bytes that the upload will count against the quota with this part.
     private func heldBytes(after held: UInt64, _ view: CatalogView) throws(StoreError) -> UInt64 {
-        // An implicit upload ends with its request, and is checked then.
+        // An implicit upload is completed by its own request, and its quota is checked then.
         guard try view.upload(self.upload)?.isImplicit == false else { return held }
         let key = CatalogKeys.part(self.number, of: self.upload.id.manifest, in: self.upload.bucket)
         let replaced = try view.row(CatalogFamilies.manifests, key, as: ManifestPart.self)
@@ -112,26 +111,26 @@ package struct PutPart: Command {
         if let replaced { try entry.manifests.release(replaced.content, in: bucket) }
     }
 
-    /// The refusal, if an implicit upload can't become a part of this one.
+    /// Returns the reason why `inner` can't become a part of this upload, if any.
     private func refusal(
         of inner: UploadName, at revision: UInt64, _ view: CatalogView
     ) throws(StoreError) -> Outcome? {
         guard let progress = try view.progress(of: inner),
             try view.upload(inner)?.isImplicit == true
         else { return .noSuchUpload }
-        // Parts are never nested more deeply, so readers know how far they may have to look.
+        // Parts nest only one level deep, which bounds the work of readers.
         guard try view.upload(self.upload)?.isImplicit == false else { return .malformed }
         return progress.revision == revision
             ? nil : .uploadChanged(revision: progress.revision)
     }
 }
 
-/// Where a part's bytes come from.
+/// The source of a part's data.
 package enum PartSource: Equatable, Sendable {
-    /// At most `CatalogLimits.chunksPerRow` chunks, sealed with the key of the upload's bucket.
+    /// At most `CatalogLimits.chunksPerRow` chunks, encrypted with the bucket's key.
     case content(ObjectContent)
-    /// All parts of an implicit upload of the same bucket. The command ends that upload. Edges use
-    /// this for a part with more chunks than one row may name.
+    /// All parts of an implicit upload in the same bucket, which the command consumes. Edges use
+    /// this for a part with too many chunks for one row.
     case upload(UploadID, revision: UInt64, PartTable)
 }
 
@@ -193,7 +192,7 @@ extension PartSource: WireMessage {
         }
     }
 
-    /// Whether the bytes can be those of a part of `size` bytes.
+    /// Returns whether the source is consistent with a part of `size` bytes.
     fileprivate func allows(size: UInt64) -> Bool {
         switch self {
         case .content(let content): content.allows(size: size)
@@ -215,7 +214,7 @@ extension PutPart.Outcome {
         case .noSuchUpload: writer.write(UInt8(41))
         case .bucketReplaced: writer.write(UInt8(30))
         case .uploadChanged(let revision): writer.write(tag: 43) { $0.write(revision) }
-        case .chunkCondemned(let name): writer.write(tag: 128) { $0.write(name) }
+        case .chunkMarkedForDeletion(let name): writer.write(tag: 128) { $0.write(name) }
         case .malformed: writer.write(UInt8(1))
         }
     }
@@ -228,7 +227,7 @@ extension PutPart.Outcome {
         case 41: self = .noSuchUpload
         case 30: self = .bucketReplaced
         case 43: self = .uploadChanged(revision: try reader.read())
-        case 128: self = .chunkCondemned(try ChunkName(from: &reader))
+        case 128: self = .chunkMarkedForDeletion(try ChunkName(from: &reader))
         case 1: self = .malformed
         default: throw reader.unknownOutcome
         }

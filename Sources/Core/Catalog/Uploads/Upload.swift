@@ -1,9 +1,8 @@
 package import Primitives
 internal import Wire
 
-/// Identifies an upload within its bucket. The number is that of the version that the opening
-/// command would have made. The rows of the parts belong to the manifest with this number, which
-/// becomes the object's manifest.
+/// Identifies an upload within its bucket. The value is the version of the command that opened it,
+/// and also the ID of the manifest that holds its parts and later becomes the object's.
 package struct UploadID: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible {
     package let rawValue: UInt64
     package init(rawValue: UInt64) { self.rawValue = rawValue }
@@ -20,7 +19,7 @@ extension UploadID: WireMessage {
     }
 }
 
-/// Identifies an upload among all uploads of a group.
+/// Identifies an upload within a group.
 package struct UploadName: Equatable, Hashable, Sendable {
     package let bucket: BucketName
     package let id: UploadID
@@ -31,10 +30,10 @@ package struct UploadName: Equatable, Hashable, Sendable {
     }
 }
 
-/// Which checksum a client asks for, of the parts and of the whole object (Amazon S3, "Checking
+/// The checksum that a client requests for the parts and the whole object (Amazon S3, "Checking
 /// object integrity").
 package struct UploadChecksum: Equatable, Sendable {
-    /// Raw values never change.
+    /// How the object's checksum is computed. Raw values never change.
     package enum Kind: UInt8, Sendable, CaseIterable {
         /// The checksum of the parts' checksums.
         case composite = 1
@@ -51,18 +50,18 @@ package struct UploadChecksum: Equatable, Sendable {
     }
 }
 
-/// The properties of an upload, which are set when it is opened and never change.
+/// The immutable properties of an upload.
 package struct Upload: Equatable, Sendable {
     package let id: UploadID
     package let key: ObjectKey
-    /// The version of the bucket whose key seals its bytes.
+    /// The version of the bucket whose key encrypts the data.
     package let sealedFor: VersionID
     package let opened: Timestamp
     /// The attributes that the object will have.
     package let attributes: ObjectAttributes
     package let checksum: UploadChecksum?
-    /// Whether an edge opened the upload by itself, to store one large body. Listings don't show
-    /// such an upload, and the group doesn't remember that it was completed.
+    /// Whether an edge opened the upload on its own to store one large request body. Such an upload
+    /// isn't listed, and its completion isn't recorded.
     package let isImplicit: Bool
 
     package init(
@@ -79,15 +78,15 @@ package struct Upload: Equatable, Sendable {
     }
 }
 
-/// The state of an upload that changes with each part.
+/// The mutable state of an upload.
 package struct UploadProgress: Equatable, Sendable {
-    /// Grows with every part that is stored or replaced. `CompleteUpload` must name the current
+    /// Increases with each part that is stored or replaced. `CompleteUpload` must pass the current
     /// value.
     package var revision: UInt64
-    /// The log time at which the last part came, accurate to `CatalogLimits.uploadTouchInterval`.
+    /// The log time of the last part, accurate to `CatalogLimits.uploadTouchInterval`.
     package var touched: Timestamp
-    /// What the upload counts against the quota: its parts, or the size that it has reserved. It is
-    /// `nil` in rows of earlier releases; see `CatalogView.heldBytes`.
+    /// The bytes counted against the quota: the parts' total size, or the reserved size. It is
+    /// `nil` in rows from earlier releases; see `CatalogView.heldBytes`.
     var heldBytes: UInt64?
 
     package init(revision: UInt64, touched: Timestamp) {
@@ -96,9 +95,8 @@ package struct UploadProgress: Equatable, Sendable {
     }
 }
 
-/// The result of a completed upload. The group keeps it for
-/// `CatalogLimits.completedUploadLifetime`, so that a client that did not receive the answer can
-/// ask again.
+/// The result of a completed upload. It is kept for `CatalogLimits.completedUploadLifetime`, so
+/// that a client that missed the response can retry.
 package struct CompletedUpload: Equatable, Sendable {
     package let key: ObjectKey
     package let version: VersionID
@@ -122,14 +120,13 @@ package struct CompletedUpload: Equatable, Sendable {
     }
 }
 
-/// A manifest whose part rows will be released a few at a time. Its object was deleted, its upload
-/// was aborted, or `CompleteUpload` left out some of its parts.
+/// A manifest with part rows that await release, because its object was deleted, its upload was
+/// aborted, or `CompleteUpload` omitted some parts.
 ///
-/// The leader finds it in the queue of doomed manifests. After a wait, it proposes `SweepManifest`
-/// until the outcome says that nothing is left. Readers that have already begun can continue during
-/// the wait.
+/// The leader finds it in a queue. After a grace period, in which downloads in progress can finish,
+/// it proposes `SweepManifest` until no parts remain.
 package struct UnreferencedManifest: Equatable, Hashable, Sendable {
-    /// In log time; orders the queue.
+    /// The log time at which it was queued, which orders the queue.
     package let unreferenced: Timestamp
     package let bucket: BucketName
     package let manifest: ManifestID

@@ -1,12 +1,12 @@
 package import Primitives
 internal import Wire
 
-/// A page of a bucket's open uploads (Amazon S3, ListMultipartUploads), in the byte order of their
-/// keys. The uploads of one key are in the order in which they were opened.
+/// A request for one page of a bucket's open uploads (Amazon S3, ListMultipartUploads), in byte
+/// order of their keys and then in the order they were opened.
 package typealias ListUploads = ListRequest<MemberListStart<UploadID>>
 package typealias UploadPage = ListPage<ListedUpload, MemberListStart<UploadID>>
 
-/// An upload as a listing shows it.
+/// An upload's entry in a listing.
 package struct ListedUpload: Equatable, Sendable {
     package let key: ObjectKey
     package let id: UploadID
@@ -21,12 +21,12 @@ package struct ListedUpload: Equatable, Sendable {
     }
 }
 
-/// One page of an upload's parts, ordered by number, and the upload's revision. Pages of the same
-/// revision show the parts as they were at one moment.
+/// One page of an upload's parts, ordered by number. Pages with the same revision form a consistent
+/// snapshot.
 package struct UploadPartPage: Equatable, Sendable {
     package var revision: UInt64
     package var parts: [ListedPart] = []
-    /// Whether more parts follow the last of these.
+    /// Whether more parts follow.
     package var isTruncated = false
 
     package init(revision: UInt64, parts: [ListedPart] = [], isTruncated: Bool = false) {
@@ -36,7 +36,7 @@ package struct UploadPartPage: Equatable, Sendable {
     }
 }
 
-/// A part without its content.
+/// A part's entry in a listing.
 package struct ListedPart: Equatable, Sendable {
     package let number: PartNumber
     package let size: UInt64

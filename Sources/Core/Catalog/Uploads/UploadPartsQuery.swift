@@ -2,12 +2,12 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for one page of an upload's parts. Absent if the upload isn't open.
+/// Returns one page of an upload's parts, or `.absent` if the upload isn't open.
 package struct UploadPartsQuery: Query {
     package static let rules = QueryRules(tag: 19, answerTag: 20, mayAnswerFromMemory: false)
 
     package let upload: UploadName
-    /// Only parts with a greater number; nil: all.
+    /// The part number after which the page begins, or `nil` for the first page.
     package let last: PartNumber?
     /// At most `CatalogLimits.listPage`.
     package let limit: Int

@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for an upload that is open or was completed recently.
+/// Returns an open or recently completed upload.
 package struct UploadQuery: Query {
     package static let rules = QueryRules(
         tag: 17, answerTag: nil, mayAnswerFromMemory: true)
@@ -39,7 +39,7 @@ extension UploadQuery: WireMessage {
     }
 }
 
-/// An upload that is open, or was completed.
+/// An open or completed upload.
 package enum FoundUpload: Equatable, Sendable {
     case open(Upload, UploadProgress)
     case completed(CompletedUpload)

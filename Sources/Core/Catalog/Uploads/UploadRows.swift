@@ -10,19 +10,19 @@ enum UploadRows: SlotRowKind {
 enum UploadProgressRows: SlotRowKind {
     static let section: UInt8 = 6
     static let firstByte: CatalogKeys.Kind? = .uploadProgress
-    static let leavesTraces = true
+    static let isIndexed = true
 
-    static func traces(
+    static func indexEntries(
         of key: [UInt8], _ value: [UInt8]
-    ) throws(FormatError) -> SlotRowTraces {
+    ) throws(FormatError) -> IndexEntries {
         let progress = try UploadProgress(decoding: value)
-        let (bucket, number) = try CatalogKeys.member(key)
+        let (bucket, number) = try CatalogKeys.bucketAndNumber(ofKey: key)
         let name = UploadName(bucket: bucket, id: UploadID(rawValue: number))
-        return SlotRowTraces(index: [CatalogKeys.uploadAge(name, touched: progress.touched)])
+        return IndexEntries(keys: [CatalogKeys.uploadAge(name, touched: progress.touched)])
     }
 }
 
-/// The uploads that listings show, by their keys.
+/// The listed uploads, by object key.
 enum UploadListingRows: SlotRowKind {
     static let section: UInt8 = 7
     static let firstByte: CatalogKeys.Kind? = .uploadOfKey
@@ -31,14 +31,14 @@ enum UploadListingRows: SlotRowKind {
 enum CompletedUploadRows: SlotRowKind {
     static let section: UInt8 = 8
     static let firstByte: CatalogKeys.Kind? = .completedUpload
-    static let leavesTraces = true
+    static let isIndexed = true
 
-    static func traces(
+    static func indexEntries(
         of key: [UInt8], _ value: [UInt8]
-    ) throws(FormatError) -> SlotRowTraces {
+    ) throws(FormatError) -> IndexEntries {
         let completed = try CompletedUpload(decoding: value).completed
-        let (bucket, number) = try CatalogKeys.member(key)
+        let (bucket, number) = try CatalogKeys.bucketAndNumber(ofKey: key)
         let name = UploadName(bucket: bucket, id: UploadID(rawValue: number))
-        return SlotRowTraces(index: [CatalogKeys.completedUploadAge(name, completed: completed)])
+        return IndexEntries(keys: [CatalogKeys.completedUploadAge(name, completed: completed)])
     }
 }

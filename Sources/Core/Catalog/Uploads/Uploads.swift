@@ -2,13 +2,13 @@ internal import OrderedStorage
 internal import Primitives
 internal import Wire
 
-/// The rows of uploads. The rows of their parts belong to the manifest that the object will have.
+/// Updates the rows of uploads. Part rows belong to the object's future manifest instead.
 struct Uploads {
     let entry: OpenEntry
 
-    /// Makes the rows of an upload, apart from its place in listings.
+    /// Creates an upload's rows, except for its listing entry.
     ///
-    /// - Parameter reservedBytes: Counts against the quota before any part arrives.
+    /// - Parameter reservedBytes: The bytes to count against the quota before any part arrives.
     func open(_ upload: Upload, in bucket: BucketName, reservedBytes: UInt64 = 0) throws(StoreError)
     {
         try self.forgetCompleted()
@@ -22,15 +22,15 @@ struct Uploads {
         self.entry.put(CatalogFamilies.rows, CatalogKeys.uploadAge(name, touched: now), [])
     }
 
-    /// Ends an upload and queues its parts for release.
-    func end(_ name: UploadName) throws(StoreError) {
+    /// Aborts an upload and queues its parts for the sweep.
+    func abort(_ name: UploadName) throws(StoreError) {
         try self.deleteRows(of: name)
-        try self.endFileUpload(name)
-        self.entry.manifests.doom(.all, of: name.id.manifest, in: name.bucket)
+        try self.discardFileUpload(name)
+        self.entry.manifests.queueForSweep(.all, of: name.id.manifest, in: name.bucket)
     }
 
-    /// Deletes all rows of an upload except those of its parts, and releases its quota. Ignores
-    /// missing rows: they must not stop all voters of a group at the same entry.
+    /// Deletes an upload's rows, except for its parts, and releases its quota. Missing rows are
+    /// ignored: they must not crash every replica at the same entry.
     func deleteRows(of name: UploadName) throws(StoreError) {
         let held = try self.entry.view.heldBytes(of: name)
         try self.entry.quotas.addUsage(-Int64(clamping: held), to: name.bucket)
@@ -53,8 +53,7 @@ struct Uploads {
         self.entry.put(CatalogFamilies.rows, CatalogKeys.uploadProgress(name), progress.row)
     }
 
-    /// Records that a part came, unless the recorded time is less than
-    /// `CatalogLimits.uploadTouchInterval` ago.
+    /// Records the arrival of a part, at most once per `CatalogLimits.uploadTouchInterval`.
     func touch(_ name: UploadName, _ progress: inout UploadProgress) {
         let now = self.entry.now
         guard now - progress.touched >= CatalogLimits.uploadTouchInterval else { return }
@@ -64,8 +63,8 @@ struct Uploads {
         self.entry.put(CatalogFamilies.rows, CatalogKeys.uploadAge(name, touched: now), [])
     }
 
-    /// Stores the result of a completed upload, for a client that did not receive the answer.
-    func remember(
+    /// Stores the result of a completed upload, for a client that missed the response.
+    func recordCompletion(
         _ head: ObjectHead, of upload: Upload, in name: UploadName
     ) throws(StoreError) {
         try self.forgetCompleted()
@@ -78,7 +77,7 @@ struct Uploads {
             CatalogFamilies.rows, CatalogKeys.completedUploadAge(name, completed: now), [])
     }
 
-    /// Deletes the results of some completed uploads whose lifetime is over.
+    /// Deletes a bounded number of expired upload results.
     func forgetCompleted() throws(StoreError) {
         let expired = try self.entry.view.completedUploads(
             before: self.entry.now + (.zero - CatalogLimits.completedUploadLifetime),

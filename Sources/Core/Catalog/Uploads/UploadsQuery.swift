@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for one page of the uploads of a bucket that are not complete.
+/// Returns one page of a bucket's open uploads.
 package struct UploadsQuery: Query {
     package static let rules = QueryRules(
         tag: 18, answerTag: 19, mayAnswerFromMemory: false)

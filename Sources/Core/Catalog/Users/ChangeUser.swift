@@ -2,11 +2,11 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Changes an account. Disabling a user suspends all their credentials. Users may change how others see them, and
-/// administrators everything.
+/// Updates an account. Users may change their own profile, and administrators anything. Disabling a
+/// user suspends all their credentials.
 package struct ChangeUser: Command {
     package static let rules = CommandRules(
-        tag: 50, scope: .dataGroups, proposer: .operator, mayRepeat: true)
+        tag: 50, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
     package let name: UserName
     package let changes: UserChanges
@@ -23,9 +23,9 @@ package struct ChangeUser: Command {
 
     package var slot: Slot? { self.name.slot }
 
-    package func isAllowed(to proof: PersonalProof) -> Bool {
-        proof.isOfAdministrator
-            || !self.changes.haveRights && proof.isOf(self.name.owner)
+    package func isAllowed(to proof: VerifiedCredential) -> Bool {
+        proof.isAdministrator
+            || !self.changes.affectsPermissions && proof.isUser(self.name.owner)
     }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
@@ -43,7 +43,7 @@ package struct ChangeUser: Command {
     }
 }
 
-/// New values; nil leaves the old one.
+/// New settings for an account. A `nil` property leaves its setting unchanged.
 package struct UserChanges: Equatable, Sendable {
     package var isAdministrator: Bool?
     package var isDisabled: Bool?
@@ -53,8 +53,8 @@ package struct UserChanges: Equatable, Sendable {
 
     package init() {}
 
-    /// Whether they say more than how others see the user.
-    var haveRights: Bool {
+    /// Whether the changes go beyond the display name and email address.
+    var affectsPermissions: Bool {
         self.isAdministrator != nil || self.isDisabled != nil || self.mayCreateBuckets != nil
     }
 }

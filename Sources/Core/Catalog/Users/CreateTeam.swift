@@ -5,12 +5,12 @@ internal import Wire
 /// Creates a team and its first drive.
 package struct CreateTeam: Command {
     package static let rules = CommandRules(
-        tag: 58, scope: .dataGroups, proposer: .operator, mayRepeat: true, grows: true)
+        tag: 58, scope: .dataGroups, proposer: .operator, isIdempotent: true, grows: true)
 
     package let name: UserName
-    /// The drive's own key, sealed under the master key.
+    /// The drive's encryption key, wrapped with the master key.
     package let wrappedKey: [UInt8]
-    /// Of the drive; nil: none.
+    /// The drive's quota in bytes, or `nil` if it is unlimited.
     package let quotaBytes: UInt64?
 
     package init(_ name: UserName, wrappedKey: [UInt8], quotaBytes: UInt64?) {
@@ -21,7 +21,7 @@ package struct CreateTeam: Command {
 
     package enum Outcome: UInt8, CommandOutcome, SecretOutcome {
         case teamCreated = 36
-        /// A user, a team, a drive or a bucket has the name.
+        /// The name belongs to a user, team, drive or bucket.
         case nameTaken = 49
         case wrongMasterKey = 192
         case limitReached = 5
@@ -29,11 +29,11 @@ package struct CreateTeam: Command {
 
     package var slot: Slot? { self.name.slot }
 
-    package func isAllowed(to proof: PersonalProof) -> Bool { proof.isOfAdministrator }
+    package func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         if let bucket = try entry.anyBucket(self.name.drive) {
-            // A repetition brings the same key, which is random.
+            // The key is random, so a match identifies a retry.
             return bucket.isDrive && bucket.wrappedKey == self.wrappedKey
                 ? .teamCreated : .nameTaken
         }

@@ -5,15 +5,15 @@ internal import Wire
 /// Creates a user and their drive.
 package struct CreateUser: Command {
     package static let rules = CommandRules(
-        tag: 48, scope: .dataGroups, proposer: .operator, mayRepeat: true, grows: true)
+        tag: 48, scope: .dataGroups, proposer: .operator, isIdempotent: true, grows: true)
 
     package let name: UserName
     package let isAdministrator: Bool
-    /// Nil for a user who is to be invited.
+    /// The initial password, or `nil` if the user will be invited.
     package let password: PasswordRecord?
-    /// The drive's own key, sealed under the master key.
+    /// The drive's encryption key, wrapped with the master key.
     package let wrappedKey: [UInt8]
-    /// Of the drive; nil: none.
+    /// The drive's quota in bytes, or `nil` if it is unlimited.
     package let quotaBytes: UInt64?
 
     package init(
@@ -29,7 +29,7 @@ package struct CreateUser: Command {
 
     package enum Outcome: UInt8, CommandOutcome, SecretOutcome {
         case userCreated = 48
-        /// A user, a drive or a bucket has the name.
+        /// The name belongs to a user, team, drive or bucket.
         case nameTaken = 49
         case wrongMasterKey = 192
         case limitReached = 5
@@ -37,11 +37,11 @@ package struct CreateUser: Command {
 
     package var slot: Slot? { self.name.slot }
 
-    package func isAllowed(to proof: PersonalProof) -> Bool { proof.isOfAdministrator }
+    package func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         if let bucket = try entry.anyBucket(self.name.drive) {
-            // A repetition brings the same key, which is random.
+            // The key is random, so a match identifies a retry.
             return bucket.isDrive && bucket.wrappedKey == self.wrappedKey
                 ? .userCreated : .nameTaken
         }

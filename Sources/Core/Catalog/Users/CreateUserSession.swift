@@ -2,21 +2,21 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Signs a user in. Only a leader that has checked the password itself proposes this.
+/// Signs a user in. Only the leader proposes this, after verifying the password itself.
 package struct CreateUserSession: Command {
     package static let rules = CommandRules(
-        tag: 51, scope: .dataGroups, proposer: .leader, mayRepeat: true)
+        tag: 51, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
     package let user: UserName
-    package let token: SessionToken
+    package let token: TokenHash
     package let label: String
     package let lifetimeSeconds: UInt32
-    /// The SHA-256 of the password record that the leader checked. Another one may be in force by now.
+    /// The `PasswordRecord.sha256` that the leader verified. The password may have changed since.
     package let password: [UInt8]
     package var terms = SessionTerms()
 
     package init(
-        user: UserName, token: SessionToken, label: String, lifetimeSeconds: UInt32,
+        user: UserName, token: TokenHash, label: String, lifetimeSeconds: UInt32,
         password: [UInt8]
     ) {
         self.user = user
@@ -28,7 +28,8 @@ package struct CreateUserSession: Command {
 
     package enum Outcome: UInt8, CommandOutcome {
         case signedIn = 53
-        /// The user is disabled, has another password now, or has used the code before.
+        /// The user is disabled, the password has changed, the two-factor code is missing or
+        /// already used, or the session to reauthenticate was revoked.
         case signInRefused = 54
     }
 
@@ -41,20 +42,20 @@ package struct CreateUserSession: Command {
         let sessions = try entry.view.users.sessions(of: self.user)
         let existing = sessions.first { $0.token == self.token }
         if existing != nil, !self.terms.isReauthentication { return .signedIn }
-        // A session that was revoked meanwhile must not come back.
+        // Reauthentication must not revive a revoked session.
         if existing == nil, self.terms.isReauthentication { return .signInRefused }
         if let factor = try entry.view.users.twoFactor(of: self.user) {
             guard let used = factor.after(self.terms.proof) else { return .signInRefused }
             try entry.set(used, of: self.user)
         }
         if existing == nil, sessions.count >= CatalogLimits.sessionsPerUser,
-            let first = sessions.min(by: { $0.ends < $1.ends })
+            let first = sessions.min(by: { $0.expires < $1.expires })
         {
-            try Self.end(first, in: entry)
+            try Self.delete(first, in: entry)
         }
         var session = UserSession(
             token: self.token, user: self.user, epoch: user.sessionEpoch, label: self.label,
-            created: entry.now, ends: entry.now + .seconds(Int64(self.lifetimeSeconds)))
+            created: entry.now, expires: entry.now + .seconds(Int64(self.lifetimeSeconds)))
         session.scope = self.terms.scope
         if let existing { session = existing }
         session.authenticated = entry.now
@@ -67,19 +68,19 @@ package struct CreateUserSession: Command {
         return .signedIn
     }
 
-    static func end(_ session: UserSession, in entry: OpenEntry) throws(StoreError) {
+    static func delete(_ session: UserSession, in entry: OpenEntry) throws(StoreError) {
         let key = CatalogKeys.userSession(session.token, of: session.user.slot)
         try entry.slotRows.set(UserSessionRows.self, key, to: nil)
     }
 }
 
-/// What a session is made with besides a password.
+/// The options of a sign-in.
 package struct SessionTerms: Equatable, Sendable {
     package var scope: AccessScope?
-    /// Needed from users who have a second factor.
+    /// The verified code, which is required if the user has two-factor authentication.
     package var proof: TwoFactorProof?
     package var origin: RequestOrigin?
-    /// Whether the session exists already, and only its time of authentication changes.
+    /// Whether to only update the authentication time of an existing session.
     package var isReauthentication = false
 
     package init() {}
@@ -115,7 +116,7 @@ extension CreateUserSession: WireMessage {
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
-            user: try UserName(from: &reader), token: try SessionToken(from: &reader),
+            user: try UserName(from: &reader), token: try TokenHash(from: &reader),
             label: try reader.readString(field: "label", limit: CatalogLimits.userLabelBytes),
             lifetimeSeconds: try reader.read(),
             password: Array(try reader.readBytes(field: "password", limit: 32)))

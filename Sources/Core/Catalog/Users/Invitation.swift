@@ -2,23 +2,23 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Lets a user choose a password, once. An administrator passes it on as a link.
+/// A single-use token that lets a user set a password. An administrator sends it as a link.
 package struct Invitation: Equatable, Sendable {
-    /// The hash of its secret.
-    package let token: SessionToken
-    package let ends: Timestamp
+    /// The hash of the invitation's secret.
+    package let token: TokenHash
+    package let expires: Timestamp
 }
 
-/// Invites a user to choose a password. Their old password, sessions and access keys are revoked.
+/// Invites a user to set a password, and revokes their old password, sessions and access keys.
 package struct InviteUser: Command {
     package static let rules = CommandRules(
-        tag: 53, scope: .dataGroups, proposer: .operator, mayRepeat: true)
+        tag: 53, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
     package let name: UserName
-    package let token: SessionToken
+    package let token: TokenHash
     package let lifetimeSeconds: UInt32
 
-    package init(_ name: UserName, token: SessionToken, lifetimeSeconds: UInt32) {
+    package init(_ name: UserName, token: TokenHash, lifetimeSeconds: UInt32) {
         self.name = name
         self.token = token
         self.lifetimeSeconds = lifetimeSeconds
@@ -31,16 +31,16 @@ package struct InviteUser: Command {
 
     package var slot: Slot? { self.name.slot }
 
-    package func isAllowed(to proof: PersonalProof) -> Bool { proof.isOfAdministrator }
+    package func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard var user = try entry.view.users.user(self.name) else { return .noSuchUser }
         guard user.invitation?.token != self.token else { return .userInvited }
         user.replacePassword(with: nil)
         user.invitation = Invitation(
-            token: self.token, ends: entry.now + .seconds(Int64(self.lifetimeSeconds)))
+            token: self.token, expires: entry.now + .seconds(Int64(self.lifetimeSeconds)))
         try entry.set(user)
-        // Whoever lost the app for codes gets in again.
+        // Also reset two-factor authentication, for users who have lost their authenticator.
         if try entry.view.users.twoFactor(of: self.name) != nil {
             try entry.set(nil, of: self.name)
         }
@@ -48,17 +48,17 @@ package struct InviteUser: Command {
     }
 }
 
-/// Sets the password of a user who was invited. Only a leader that has checked the invitation's secret proposes
-/// this.
+/// Sets an invited user's password. Only the leader proposes this, after verifying the invitation's
+/// secret.
 package struct AcceptInvitation: Command {
     package static let rules = CommandRules(
-        tag: 54, scope: .dataGroups, proposer: .leader, mayRepeat: true)
+        tag: 54, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
     package let name: UserName
-    package let token: SessionToken
+    package let token: TokenHash
     package let password: PasswordRecord
 
-    package init(_ token: SessionToken, of name: UserName, password: PasswordRecord) {
+    package init(_ token: TokenHash, of name: UserName, password: PasswordRecord) {
         self.name = name
         self.token = token
         self.password = password
@@ -66,22 +66,22 @@ package struct AcceptInvitation: Command {
 
     package enum Outcome: UInt8, CommandOutcome {
         case passwordSet = 50
-        /// It was accepted before, or its time is over, or another one took its place.
-        case invitationEnded = 63
+        /// The invitation has expired, was already used, or was replaced.
+        case invitationExpired = 63
     }
 
     package var slot: Slot? { self.name.slot }
 
-    package func isAllowed(to proof: PersonalProof) -> Bool { proof == .secret(self.token) }
+    package func isAllowed(to proof: VerifiedCredential) -> Bool { proof == .secret(self.token) }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard var user = try entry.view.users.user(self.name), !user.isDisabled else {
-            return .invitationEnded
+            return .invitationExpired
         }
         if user.password == self.password { return .passwordSet }
         guard let invitation = user.invitation, invitation.token == self.token,
-            invitation.ends > entry.now
-        else { return .invitationEnded }
+            invitation.expires > entry.now
+        else { return .invitationExpired }
         user.invitation = nil
         user.password = self.password
         try entry.set(user)
@@ -92,11 +92,11 @@ package struct AcceptInvitation: Command {
 extension Invitation: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.token)
-        writer.write(self.ends)
+        writer.write(self.expires)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(token: try SessionToken(from: &reader), ends: try reader.readTimestamp())
+        self.init(token: try TokenHash(from: &reader), expires: try reader.readTimestamp())
     }
 }
 
@@ -110,7 +110,7 @@ extension InviteUser: WireMessage {
     package init(from reader: inout ByteReader) throws(FormatError) {
         let name = try UserName(from: &reader)
         self.init(
-            name, token: try SessionToken(from: &reader), lifetimeSeconds: try reader.read())
+            name, token: try TokenHash(from: &reader), lifetimeSeconds: try reader.read())
     }
 }
 
@@ -124,6 +124,6 @@ extension AcceptInvitation: WireMessage {
     package init(from reader: inout ByteReader) throws(FormatError) {
         let name = try UserName(from: &reader)
         self.init(
-            try SessionToken(from: &reader), of: name, password: try PasswordRecord(from: &reader))
+            try TokenHash(from: &reader), of: name, password: try PasswordRecord(from: &reader))
     }
 }

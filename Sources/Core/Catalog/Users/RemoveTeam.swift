@@ -2,10 +2,11 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Removes a team for good, once its members and drives are gone. The name is never given out again.
+/// Permanently deletes a team, after its members and drives have been removed. The name is never
+/// reused.
 package struct RemoveTeam: Command {
     package static let rules = CommandRules(
-        tag: 61, scope: .dataGroups, proposer: .operator, mayRepeat: true)
+        tag: 61, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
     package let name: UserName
     package init(_ name: UserName) { self.name = name }
@@ -17,7 +18,7 @@ package struct RemoveTeam: Command {
 
     package var slot: Slot? { self.name.slot }
 
-    package func isAllowed(to proof: PersonalProof) -> Bool { proof.isOfAdministrator }
+    package func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard var team = try entry.view.users.team(self.name) else { return .noSuchTeam }

@@ -2,14 +2,14 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Removes a user for good. The drive of that name goes to somebody else, or is deleted with everything in it. The
-/// name is never given out again. For a user who was removed before, only the drive changes its owner or goes.
+/// Permanently deletes a user, and transfers or deletes their personal drive. The name is never
+/// reused. If the user is already deleted, only the drive is affected.
 package struct RemoveUser: Command {
     package static let rules = CommandRules(
-        tag: 55, scope: .dataGroups, proposer: .operator, mayRepeat: true)
+        tag: 55, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
     package let name: UserName
-    /// Who gets the drive; nil: nobody.
+    /// The drive's new owner, or `nil` to delete the drive.
     package let heir: UserName?
 
     package init(_ name: UserName, heir: UserName?) {
@@ -24,7 +24,7 @@ package struct RemoveUser: Command {
 
     package var slot: Slot? { self.name.slot }
 
-    package func isAllowed(to proof: PersonalProof) -> Bool { proof.isOfAdministrator }
+    package func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard var user = try entry.view.users.user(self.name) else { return .noSuchUser }
@@ -41,7 +41,7 @@ package struct RemoveUser: Command {
 }
 
 extension OpenEntry {
-    /// Gives a drive to another owner; nil deletes it with everything in it.
+    /// Transfers a drive to `heir`, or deletes it with all its contents if `heir` is `nil`.
     func handOver(
         _ drive: BucketName, from former: UserName, to heir: UserName?
     ) throws(StoreError) {

@@ -2,14 +2,14 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Changes the list of a team. The role itself stands in the user's row: `SetMembership`.
-package struct ListTeamMember: Command {
+/// Updates a team's member list. The authoritative role is in the user's row: see `SetMembership`.
+package struct SetTeamMember: Command {
     package static let rules = CommandRules(
-        tag: 59, scope: .dataGroups, proposer: .operator, mayRepeat: true)
+        tag: 59, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
     package let team: UserName
     package let user: UserName
-    /// Nil takes the user from the list.
+    /// The member's role, or `nil` to remove them from the list.
     package let role: DriveRole?
 
     package init(_ user: UserName, as role: DriveRole?, in team: UserName) {
@@ -19,16 +19,16 @@ package struct ListTeamMember: Command {
     }
 
     package enum Outcome: UInt8, CommandOutcome {
-        case memberListed = 37
+        case teamMemberSet = 37
         case noSuchTeam = 38
         case limitReached = 5
     }
 
     package var slot: Slot? { self.team.slot }
 
-    package func isAllowed(to proof: PersonalProof) -> Bool {
-        proof.isOfAdministrator || proof.isOfManager(of: self.team)
-            || self.role == nil && proof.isOf(self.user.owner)
+    package func isAllowed(to proof: VerifiedCredential) -> Bool {
+        proof.isAdministrator || proof.isManager(of: self.team)
+            || self.role == nil && proof.isUser(self.user.owner)
     }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
@@ -42,18 +42,19 @@ package struct ListTeamMember: Command {
             team.members.sort { $0.user < $1.user }
         }
         entry.set(team)
-        return .memberListed
+        return .teamMemberSet
     }
 }
 
-/// Gives a user a role in a team, or takes it away. Drives check this row, not the team's list of members.
+/// Sets or removes a user's role in a team. Authorization uses this row, not the team's member
+/// list.
 package struct SetMembership: Command {
     package static let rules = CommandRules(
-        tag: 60, scope: .dataGroups, proposer: .operator, mayRepeat: true)
+        tag: 60, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
     package let user: UserName
     package let team: UserName
-    /// Nil: the user leaves the team.
+    /// The user's role, or `nil` to remove them from the team.
     package let role: DriveRole?
 
     package init(of user: UserName, in team: UserName, as role: DriveRole?) {
@@ -70,9 +71,9 @@ package struct SetMembership: Command {
 
     package var slot: Slot? { self.user.slot }
 
-    package func isAllowed(to proof: PersonalProof) -> Bool {
-        proof.isOfAdministrator || proof.isOfManager(of: self.team)
-            || self.role == nil && proof.isOf(self.user.owner)
+    package func isAllowed(to proof: VerifiedCredential) -> Bool {
+        proof.isAdministrator || proof.isManager(of: self.team)
+            || self.role == nil && proof.isUser(self.user.owner)
     }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
@@ -96,7 +97,7 @@ extension ByteReader {
     }
 }
 
-extension ListTeamMember: WireMessage {
+extension SetTeamMember: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.team)
         writer.write(self.user)

@@ -2,11 +2,11 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Sets the password of a user, and revokes their sessions and access keys. Users may do this for themselves right after they
-/// have given the old one.
+/// Sets a user's password, and revokes their sessions and access keys. Users may change their own
+/// password shortly after entering the old one.
 package struct SetPassword: Command {
     package static let rules = CommandRules(
-        tag: 49, scope: .dataGroups, proposer: .operator, mayRepeat: true)
+        tag: 49, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
     package let name: UserName
     package let password: PasswordRecord
@@ -23,7 +23,9 @@ package struct SetPassword: Command {
 
     package var slot: Slot? { self.name.slot }
 
-    package func isAllowed(to proof: PersonalProof) -> Bool { proof.isFresh(of: self.name) }
+    package func isAllowed(to proof: VerifiedCredential) -> Bool {
+        proof.isRecentlyAuthenticated(as: self.name)
+    }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard var user = try entry.view.users.user(self.name), !user.isRemoved else {

@@ -2,11 +2,11 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Gives a user a second factor, or takes it away. Users may do this for themselves right after they have signed in;
-/// operators can only take it away, for somebody who has lost it.
+/// Enables or disables two-factor authentication. Users may do this for themselves shortly after
+/// signing in. Administrators can only disable it, for a user who has lost their authenticator.
 package struct SetTwoFactor: Command {
     package static let rules = CommandRules(
-        tag: 57, scope: .dataGroups, proposer: .operator, mayRepeat: true)
+        tag: 57, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
     package let user: UserName
     package let factor: TwoFactor?
@@ -25,8 +25,8 @@ package struct SetTwoFactor: Command {
 
     package var slot: Slot? { self.user.slot }
 
-    package func isAllowed(to proof: PersonalProof) -> Bool {
-        proof.isFresh(of: self.user) || self.factor == nil && proof.isOfAdministrator
+    package func isAllowed(to proof: VerifiedCredential) -> Bool {
+        proof.isRecentlyAuthenticated(as: self.user) || self.factor == nil && proof.isAdministrator
     }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {

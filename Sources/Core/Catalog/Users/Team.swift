@@ -2,14 +2,14 @@ internal import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// A named set of users. What a user may do through a team stands in the user's own row; the team's list repeats it.
+/// A named group of users. Each membership is stored in the user's row, and mirrored in `members`.
 package struct Team: Equatable, Sendable {
     package let name: UserName
     package let created: Timestamp
-    /// At most `CatalogLimits.usersPerTeam`, in the order of their names. Somebody in the list may have lost the role a
-    /// moment ago, and nobody with a role is missing.
+    /// The members, sorted by name; at most `CatalogLimits.usersPerTeam`. The list may briefly
+    /// include a removed member, but never omits a current one.
     package internal(set) var members: [TeamMember] = []
-    /// The team is gone. Its name is never given out again.
+    /// Whether the team is deleted. Its name is never reused.
     package internal(set) var isRemoved = false
 
     init(name: UserName, created: Timestamp) {

@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for a team and its members.
+/// Returns a team and its members.
 package struct TeamQuery: Query {
     package static let rules = QueryRules(tag: 53, answerTag: 53, mayAnswerFromMemory: true)
 
@@ -16,7 +16,7 @@ package struct TeamQuery: Query {
     }
 }
 
-/// Asks for one page of the teams that the group holds, in the order of slot and name.
+/// Returns one page of the teams in this Raft group, ordered by slot and name.
 package struct TeamsQuery: Query {
     package static let rules = QueryRules(tag: 54, answerTag: 54, mayAnswerFromMemory: false)
 
@@ -39,7 +39,7 @@ package struct TeamsQuery: Query {
 
 package struct TeamsPage: Equatable, Sendable {
     package let teams: [Team]
-    /// The slots that the group owned then: none of their teams is missing.
+    /// The slots that the group owned at the time. The listing is complete for these.
     package let slots: SlotTally
 }
 

@@ -2,15 +2,15 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Notes that a session is in use, once in `CatalogLimits.sessionUseInterval` at most.
+/// Records the use of a session. Edges send it at most once per `CatalogLimits.sessionUseInterval`.
 package struct TouchUserSession: Command {
     package static let rules = CommandRules(
-        tag: 56, scope: .dataGroups, proposer: .anyNode, mayRepeat: true)
+        tag: 56, scope: .dataGroups, proposer: .anyNode, isIdempotent: true)
 
     package let user: UserName
-    package let token: SessionToken
+    package let token: TokenHash
 
-    package init(_ token: SessionToken, of user: UserName) {
+    package init(_ token: TokenHash, of user: UserName) {
         self.user = user
         self.token = token
     }
@@ -42,6 +42,6 @@ extension TouchUserSession: WireMessage {
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         let user = try UserName(from: &reader)
-        self.init(try SessionToken(from: &reader), of: user)
+        self.init(try TokenHash(from: &reader), of: user)
     }
 }

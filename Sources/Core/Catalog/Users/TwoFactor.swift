@@ -2,24 +2,26 @@ internal import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// What a user needs besides the password to sign in: a code that an app makes every 30 seconds from a secret (RFC
-/// 6238), or one of a few codes that were written down.
+/// A user's two-factor authentication settings: a TOTP secret (RFC 6238, 30-second steps) and
+/// single-use recovery codes.
 package struct TwoFactor: Equatable, Sendable {
-    /// Sealed under the master key.
+    /// The TOTP secret, wrapped with the master key.
     package let wrappedSecret: [UInt8]
-    /// The time step of the last code that was used. Each code opens one session.
+    /// The time step of the last accepted code, which prevents replays.
     package private(set) var lastStep: UInt64
-    /// The hashes of recovery codes that were not used yet.
-    package private(set) var recoveryCodes: [SessionToken]
+    /// The hashes of the unused recovery codes.
+    package private(set) var recoveryCodes: [TokenHash]
 
-    /// - Parameter lastStep: of the code by which the user has shown that their app has the secret.
-    package init(wrappedSecret: [UInt8], recoveryCodes: [SessionToken], lastStep: UInt64 = 0) {
+    /// Creates the settings.
+    ///
+    /// - Parameter lastStep: The time step of the code with which the user confirmed the setup.
+    package init(wrappedSecret: [UInt8], recoveryCodes: [TokenHash], lastStep: UInt64 = 0) {
         self.wrappedSecret = wrappedSecret
         self.recoveryCodes = recoveryCodes
         self.lastStep = lastStep
     }
 
-    /// The factor after a code was used; nil if the code was used before.
+    /// Returns the settings after consuming a code, or `nil` if it is missing or already used.
     func after(_ proof: TwoFactorProof?) -> TwoFactor? {
         var factor = self
         switch proof {
@@ -41,22 +43,22 @@ package struct TwoFactor: Equatable, Sendable {
     package var withoutSecrets: TwoFactor { self.with(wrappedSecret: []) }
 }
 
-/// A code that the group's leader has checked.
+/// A two-factor code that the group's leader has verified.
 package enum TwoFactorProof: Equatable, Sendable {
-    /// Of this time step: the seconds since 1970, divided by 30.
+    /// A TOTP code for this time step: the seconds since 1970, divided by 30.
     case code(step: UInt64)
-    case recoveryCode(SessionToken)
+    case recoveryCode(TokenHash)
 }
 
 enum TwoFactorRows: SlotRowKind {
     static let section: UInt8 = 30
     static let firstByte: CatalogKeys.Kind? = .twoFactor
-    static let leavesTraces = true
+    static let isIndexed = true
 
-    static func traces(
+    static func indexEntries(
         of key: [UInt8], _ value: [UInt8]
-    ) throws(FormatError) -> SlotRowTraces {
-        SlotRowTraces(secret: try TwoFactor(decoding: value).wrappedSecret)
+    ) throws(FormatError) -> IndexEntries {
+        IndexEntries(secret: try TwoFactor(decoding: value).wrappedSecret)
     }
 }
 
@@ -80,7 +82,7 @@ extension TwoFactor: WireMessage {
     package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(Self.formatVersion)
         let secret = try reader.readBytes(
-            field: "second factor", limit: CatalogLimits.wrappedBytes)
+            field: "two-factor secret", limit: CatalogLimits.wrappedBytes)
         let step = try reader.read(UInt64.self)
         self.init(
             wrappedSecret: Array(secret),
@@ -102,7 +104,7 @@ extension TwoFactorProof: WireMessage {
         let at = reader.offset
         switch try reader.read(UInt8.self) {
         case 1: self = .code(step: try reader.read())
-        case 2: self = .recoveryCode(try SessionToken(from: &reader))
+        case 2: self = .recoveryCode(try TokenHash(from: &reader))
         default: throw .invalid(field: "code", offset: at)
         }
     }

@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for a user's second factor; absent where there is none.
+/// Returns a user's two-factor authentication settings. The result is absent if it is disabled.
 package struct TwoFactorQuery: Query {
     package static let rules = QueryRules(tag: 52, answerTag: 52, mayAnswerFromMemory: true)
 

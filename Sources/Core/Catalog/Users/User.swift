@@ -1,31 +1,31 @@
 package import Primitives
 internal import Wire
 
-/// An account.
+/// A user account.
 package struct User: Equatable, Sendable {
     package let name: UserName
     package let created: Timestamp
     package var isAdministrator: Bool
-    /// A disabled user can't sign in. Their sessions, access keys, links and signed URLs are
-    /// suspended until they are enabled again.
+    /// Whether the account is disabled. The user can't sign in, and their sessions, access keys,
+    /// links and signed URLs are suspended until it is enabled again.
     package var isDisabled = false
     /// Whether the user may create S3 buckets. Administrators always may.
     package var mayCreateBuckets = false
-    /// How others see the user; empty: by the name.
+    /// The name shown to other users. If empty, `name` is shown.
     package var displayName = ""
-    /// A label that administrators set. It signs nobody in.
+    /// The user's email address. It is informational, and can't be used to sign in.
     package var email = ""
-    /// Nil until the user has chosen one.
+    /// The password, or `nil` until the user has set one.
     package var password: PasswordRecord?
-    /// Nil: the user isn't invited to choose a password.
+    /// The pending invitation, if any.
     package var invitation: Invitation?
-    /// The user is gone, and disabled. Their name is never given out again.
+    /// Whether the user is deleted, which implies `isDisabled`. The name is never reused.
     package var isRemoved = false
-    /// At most `CatalogLimits.teamsPerUser`, in the order of their names.
+    /// The user's teams, sorted by name; at most `CatalogLimits.teamsPerUser`.
     package var teams: [Membership] = []
-    /// Sessions that were made in an earlier epoch have ended.
+    /// The current session epoch. Sessions from earlier epochs are revoked.
     package var sessionEpoch: UInt32 = 0
-    /// Access keys and bucket links that were created in another epoch are revoked.
+    /// The current key epoch. Access keys and signed URLs from other epochs are revoked.
     package var keyEpoch: UInt32 = 0
 
     package init(name: UserName, created: Timestamp, isAdministrator: Bool) {
@@ -34,9 +34,10 @@ package struct User: Equatable, Sendable {
         self.isAdministrator = isAdministrator
     }
 
-    /// Sets or removes the password, and revokes the credentials that the old one could create.
+    /// Sets or removes the password, and revokes all credentials that the old one could have
+    /// created.
     mutating func replacePassword(with password: PasswordRecord?) {
-        // A user's first password leaves the keys that an operator has prepared for them.
+        // The first password doesn't revoke keys that an operator has prepared for the user.
         if self.password != nil { self.keyEpoch += 1 }
         self.sessionEpoch += 1
         self.password = password
@@ -51,13 +52,13 @@ package struct User: Equatable, Sendable {
     }
 }
 
-/// What proves a password, and doesn't reveal it: the SHA-256 of what scrypt (RFC 7914) makes of it.
+/// A password verifier: the SHA-256 of the password's scrypt hash (RFC 7914).
 package struct PasswordRecord: Equatable, Sendable {
-    /// Of passwords that are set now: a guess takes 32 MiB and about a tenth of a second.
+    /// The cost for new passwords. One guess takes 32 MiB and about 0.1 seconds.
     package static let newCostBits: UInt8 = 15
 
     package let salt: [UInt8]
-    /// The cost of scrypt: N is 2 to this power.
+    /// The base-2 logarithm of scrypt's cost parameter N.
     package let costBits: UInt8
     package let sha256: [UInt8]
 
@@ -69,9 +70,9 @@ package struct PasswordRecord: Equatable, Sendable {
 }
 
 extension User: WireMessage {
-    /// Version 2 adds the teams at the end. A user without teams is written in version 1.
+    /// Version 2 appends the teams. A user without teams is written as version 1.
     private static let versionWithTeams: UInt8 = 2
-    /// Version 3 adds the key epoch and the permission for buckets, and is used only if one is set.
+    /// Version 3 appends `keyEpoch` and `mayCreateBuckets`, and is only written if either is set.
     private static let versionWithKeyEpoch: UInt8 = 3
 
     package func encode(into writer: inout ByteWriter) {
@@ -104,7 +105,7 @@ extension User: WireMessage {
         self.displayName = try reader.readString(
             field: "display name", limit: CatalogLimits.userLabelBytes)
         self.email = try reader.readString(
-            field: "e-mail address", limit: CatalogLimits.userLabelBytes)
+            field: "email address", limit: CatalogLimits.userLabelBytes)
         self.password = try reader.readOptionalMessage()
         self.invitation = try reader.readOptionalMessage()
         self.isRemoved = try reader.readBool()

@@ -1,14 +1,14 @@
 package import Primitives
 internal import Wire
 
-/// The name of a user, by which they sign in, or of a team: 3 to 40 of `a-z 0-9 -`, beginning and ending with a
-/// letter or digit. It never changes, and is the name of the first drive too.
+/// The name of a user or team: 3 to 40 characters from `a-z 0-9 -`, beginning and ending with a
+/// letter or digit. It never changes, and is also the name of their first drive.
 package struct UserName: Hashable, Comparable, Sendable, CustomStringConvertible {
     package let text: String
-    /// Everything about the user or team is in the slot of their first drive.
+    /// The first drive. Its slot holds all rows of the user or team.
     package let drive: BucketName
 
-    /// Nil unless the rules hold.
+    /// Returns `nil` if the name is invalid.
     package init?(_ text: String) {
         let isAllowed = text.utf8.allSatisfy {
             (UInt8(ascii: "a")...UInt8(ascii: "z")).contains($0)
@@ -25,15 +25,16 @@ package struct UserName: Hashable, Comparable, Sendable, CustomStringConvertible
     /// The user as the owner of buckets and access keys.
     package var owner: OwnerID {
         guard let owner = OwnerID(self.text) else {
-            brokenInvariant("every name of a user is that of an owner")
+            brokenInvariant("a user name is a valid owner ID")
         }
         return owner
     }
 
-    /// Names that paths of doors begin with, or that clients take for something else. A folder that
-    /// a user called `team` shares would look like the drive of a team.
+    /// Names that collide with URL path prefixes or would confuse clients. For example, a folder
+    /// shared by a user called `team` would look like a team drive.
     package static let reserved: Set<String> = [
         "api", "apps", "assets", "dav", "drives", "files", "guest",
+        // "people" is a legacy name that stays reserved.
         "holdfast", "index-php", "login", "logout", "metrics", "nobody", "ocs", "people", "public",
         "remote-php", "root", "shared", "static", "status-php", "system", "team", "teams", "trash",
         "users", "webdav", "well-known", "www",

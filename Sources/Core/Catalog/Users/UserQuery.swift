@@ -2,8 +2,8 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for a user. Edges receive everything but the proof of the password: its salt and cost, by which
-/// they do the costly part of checking one.
+/// Returns a user. Edges don't receive the password verifier, only its salt and cost, so that they
+/// can do the expensive part of checking a password.
 package struct UserQuery: Query {
     package static let rules = QueryRules(tag: 48, answerTag: 48, mayAnswerFromMemory: true)
 

@@ -7,22 +7,22 @@ enum UserRows: SlotRowKind {
     static let firstByte: CatalogKeys.Kind? = .user
 }
 
-/// The sessions of users, by the hashes of their tokens.
+/// The sessions of users, by token hash.
 enum UserSessionRows: SlotRowKind {
     static let section: UInt8 = 23
     static let firstByte: CatalogKeys.Kind? = .userSession
-    static let leavesTraces = true
+    static let isIndexed = true
 
-    static func traces(
+    static func indexEntries(
         of key: [UInt8], _ value: [UInt8]
-    ) throws(FormatError) -> SlotRowTraces {
+    ) throws(FormatError) -> IndexEntries {
         let session = try UserSession(decoding: value)
         try self.check(key, is: CatalogKeys.userSession(session.token, of: session.user.slot))
-        return SlotRowTraces(index: [CatalogKeys.session(session.token, of: session.user)])
+        return IndexEntries(keys: [CatalogKeys.session(session.token, of: session.user)])
     }
 
-    static func end(of value: [UInt8]) throws(FormatError) -> Timestamp? {
-        try UserSession(decoding: value).ends
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
+        try UserSession(decoding: value).expires
     }
 }
 
@@ -36,7 +36,7 @@ extension CatalogKeys {
         }
     }
 
-    static func userSession(_ token: SessionToken, of slot: Slot) -> [UInt8] {
+    static func userSession(_ token: TokenHash, of slot: Slot) -> [UInt8] {
         Self.key(.userSession) {
             $0.write(slot.rawValue)
             $0.writeRaw(token.sha256)
@@ -44,10 +44,10 @@ extension CatalogKeys {
     }
 
     static func sessions(of user: UserName) -> [UInt8] {
-        Self.key(.sessionOfUser) { $0.write(membersOf: user.drive) }
+        Self.key(.sessionOfUser) { $0.write(bucketPrefix: user.drive) }
     }
 
-    static func session(_ token: SessionToken, of user: UserName) -> [UInt8] {
+    static func session(_ token: TokenHash, of user: UserName) -> [UInt8] {
         Self.sessions(of: user) + token.sha256
     }
 
@@ -60,7 +60,7 @@ extension CatalogKeys {
         }
     }
 
-    /// The user in a key that `twoFactor` made.
+    /// Decodes the user from the key of a two-factor row.
     static func user(ofTwoFactor key: [UInt8]) throws(FormatError) -> UserName {
         guard let user = UserName(String(decoding: key.dropFirst(3), as: UTF8.self)) else {
             throw .invalid(field: "user", offset: 3)
@@ -78,12 +78,12 @@ extension CatalogKeys {
     }
 
     static func jobs(of user: UserName) -> [UInt8] {
-        Self.key(.driveJob) { $0.write(membersOf: user.drive) }
+        Self.key(.driveJob) { $0.write(bucketPrefix: user.drive) }
     }
 
     static func job(_ id: UInt64, of user: UserName) -> [UInt8] {
         Self.key(.driveJob) {
-            $0.write(membersOf: user.drive)
+            $0.write(bucketPrefix: user.drive)
             $0.write(id)
         }
     }

@@ -1,38 +1,38 @@
 package import Primitives
 internal import Wire
 
-/// A signed-in device or program of a user. The cluster stores the hash of its token, never the token.
+/// A user's signed-in device or application. The cluster stores only the hash of its token.
 package struct UserSession: Equatable, Sendable {
-    package let token: SessionToken
+    package let token: TokenHash
     package let user: UserName
     /// See `User.sessionEpoch`.
     package let epoch: UInt32
-    /// What the user knows it by, such as "laptop".
+    /// A name that the user recognizes, such as "laptop".
     package let label: String
     package let created: Timestamp
-    package let ends: Timestamp
-    /// `nil` if the session may do everything that its user may do. A session with a scope, even
-    /// `AccessScope.allFiles`, can't manage the account or the cluster.
+    package let expires: Timestamp
+    /// The scope, or `nil` if the session has all of its user's permissions. A session with any
+    /// scope, even `AccessScope.allFiles`, can't manage the account or the cluster.
     package var scope: AccessScope?
-    /// When the user last gave their password, and their two-factor code, for this session.
+    /// When the user last entered their password and two-factor code for this session.
     package internal(set) var authenticated: Timestamp
-    /// Accurate to `CatalogLimits.sessionUseInterval`; nil: not since the session was made.
+    /// The last use, accurate to `CatalogLimits.sessionUseInterval`, or `nil` if none is recorded.
     package internal(set) var lastUsed: Timestamp?
 
     package init(
-        token: SessionToken, user: UserName, epoch: UInt32, label: String, created: Timestamp,
-        ends: Timestamp
+        token: TokenHash, user: UserName, epoch: UInt32, label: String, created: Timestamp,
+        expires: Timestamp
     ) {
         self.token = token
         self.user = user
         self.epoch = epoch
         self.label = label
         self.created = created
-        self.ends = ends
+        self.expires = expires
         self.authenticated = created
     }
 
-    /// How long after giving the password a user may take sensitive actions.
+    /// How long after entering the password a user may take sensitive actions.
     package static let maxAuthenticationAge: Duration = .seconds(600)
 
     package var mayManageAccount: Bool { self.scope == nil }
@@ -47,27 +47,28 @@ package struct UserSession: Equatable, Sendable {
 }
 
 extension AccessScope {
-    /// The scope of sync clients and app passwords: they use and share files, and nothing else.
+    /// The scope of sync clients and app passwords, which may only access and share files.
     package static let allFiles = AccessScope(.manager)
 }
 
-/// The SHA-256 of a session's token. It names the session within the slot of its user.
-package struct SessionToken: Hashable, Sendable, CustomStringConvertible {
+/// The SHA-256 of a `BearerToken` or recovery code. It identifies a session, invitation or link
+/// within its slot.
+package struct TokenHash: Hashable, Sendable, CustomStringConvertible {
     package static let bytes = 32
     package let sha256: [UInt8]
 
-    /// Nil unless there are 32 bytes.
+    /// Returns `nil` unless there are exactly 32 bytes.
     package init?(sha256: [UInt8]) {
         guard sha256.count == Self.bytes else { return nil }
         self.sha256 = sha256
     }
 
-    /// Not enough to sign in with.
+    /// A prefix of the hash, which is safe to log.
     package var description: String { Hex.encode(self.sha256.prefix(8)) }
 }
 
 extension UserSession: WireMessage {
-    /// Version 2 adds the scope and the last use, and version 3 the time of authentication.
+    /// Version 2 added `scope` and `lastUsed`; version 3 added `authenticated`.
     private static let formatVersion: UInt8 = 3
 
     package func encode(into writer: inout ByteWriter) {
@@ -77,7 +78,7 @@ extension UserSession: WireMessage {
         writer.write(self.epoch)
         writer.writeString(self.label)
         writer.write(self.created)
-        writer.write(self.ends)
+        writer.write(self.expires)
         writer.writeOptionalMessage(self.scope)
         writer.writeOptional(self.lastUsed) { $0.write($1) }
         writer.write(self.authenticated)
@@ -86,10 +87,10 @@ extension UserSession: WireMessage {
     package init(from reader: inout ByteReader) throws(FormatError) {
         let version = try reader.readVersion(upTo: Self.formatVersion)
         self.init(
-            token: try SessionToken(from: &reader), user: try UserName(from: &reader),
+            token: try TokenHash(from: &reader), user: try UserName(from: &reader),
             epoch: try reader.read(),
             label: try reader.readString(field: "label", limit: CatalogLimits.userLabelBytes),
-            created: try reader.readTimestamp(), ends: try reader.readTimestamp())
+            created: try reader.readTimestamp(), expires: try reader.readTimestamp())
         guard version >= 2 else { return }
         self.scope = try reader.readOptionalMessage()
         self.lastUsed = try reader.readOptional { (reader) throws(FormatError) in
@@ -99,7 +100,7 @@ extension UserSession: WireMessage {
     }
 }
 
-extension SessionToken: WireMessage {
+extension TokenHash: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.writeRaw(self.sha256) }
 
     package init(from reader: inout ByteReader) throws(FormatError) {

@@ -2,15 +2,16 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks who is signed in by a token; absent where the session has ended.
+/// Looks up a session and its user by token. The result is absent if the session has expired or was
+/// revoked, or the user is disabled.
 package struct UserSessionQuery: Query {
     package static let rules = QueryRules(tag: 50, answerTag: 50, mayAnswerFromMemory: true)
 
-    package let token: SessionToken
-    /// The token begins with it.
+    package let token: TokenHash
+    /// The slot that is encoded in the bearer token.
     package let tokenSlot: Slot
 
-    package init(_ token: SessionToken, in slot: Slot) {
+    package init(_ token: TokenHash, in slot: Slot) {
         self.token = token
         self.tokenSlot = slot
     }
@@ -60,7 +61,7 @@ extension UserSessionQuery: WireMessage {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        let token = try SessionToken(from: &reader)
+        let token = try TokenHash(from: &reader)
         self.init(token, in: Slot(rawValue: try reader.read()))
     }
 }

@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for the sessions of a user that have not ended.
+/// Returns a user's sessions that are neither expired nor revoked.
 package struct UserSessionsQuery: Query {
     package static let rules = QueryRules(tag: 51, answerTag: 51, mayAnswerFromMemory: false)
 
@@ -16,7 +16,7 @@ package struct UserSessionsQuery: Query {
         let now = try view.applied()?.time ?? AppliedPosition.start.time
         return .found(
             try view.users.sessions(of: self.user).filter {
-                $0.epoch == user.sessionEpoch && $0.ends > now
+                $0.epoch == user.sessionEpoch && $0.expires > now
             })
     }
 

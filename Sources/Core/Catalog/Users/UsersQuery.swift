@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for one page of the users that the group holds, in the order of slot and name.
+/// Returns one page of the users in this Raft group, ordered by slot and name.
 package struct UsersQuery: Query {
     package static let rules = QueryRules(tag: 49, answerTag: 49, mayAnswerFromMemory: false)
 
@@ -29,7 +29,7 @@ package struct UsersQuery: Query {
 
 package struct UsersPage: Equatable, Sendable {
     package let users: [User]
-    /// The slots that the group owned then: none of their users is missing.
+    /// The slots that the group owned at the time. The listing is complete for these.
     package let slots: SlotTally
 
     package init(_ users: [User], of slots: SlotTally) {

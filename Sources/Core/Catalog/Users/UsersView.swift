@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// The users of a group and their sessions.
+/// Read-only access to the users, teams and user sessions in a Raft group.
 package struct UsersView {
     private let view: CatalogView
 
@@ -16,8 +16,8 @@ package struct UsersView {
         try self.view.row(CatalogFamilies.rows, CatalogKeys.team(name))
     }
 
-    /// Whether a user or a team has the name, or had it.
-    func has(_ name: UserName) throws(StoreError) -> Bool {
+    /// Returns whether a user or team has this name, even a deleted one.
+    func exists(_ name: UserName) throws(StoreError) -> Bool {
         if try self.user(name) != nil { return true }
         return try self.team(name) != nil
     }
@@ -26,37 +26,38 @@ package struct UsersView {
         try self.view.row(CatalogFamilies.rows, CatalogKeys.twoFactor(of: name))
     }
 
-    /// A session that has not ended; nil where its user is disabled, or has ended all sessions since.
+    /// Returns a session and its user, or `nil` if it has expired or was revoked, or the user is
+    /// disabled.
     ///
-    /// - Parameter time: the latest log time that the reader knows.
+    /// - Parameter time: The latest log time that the caller knows.
     package func session(
-        _ token: SessionToken, in slot: Slot, at time: Timestamp
+        _ token: TokenHash, in slot: Slot, at time: Timestamp
     ) throws(StoreError) -> (session: UserSession, user: User)? {
         let key = CatalogKeys.userSession(token, of: slot)
         guard let session = try self.view.row(CatalogFamilies.rows, key, as: UserSession.self),
-            session.ends > time, let user = try self.user(session.user),
+            session.expires > time, let user = try self.user(session.user),
             !user.isDisabled, user.sessionEpoch == session.epoch
         else { return nil }
         return (session, user)
     }
 
-    /// All sessions of a user, whether they still open anything or not.
+    /// Returns all stored sessions of a user, including expired ones and those of earlier epochs.
     package func sessions(of user: UserName) throws(StoreError) -> [UserSession] {
         let prefix = CatalogKeys.sessions(of: user)
         let cursor = self.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
         var sessions: [UserSession] = []
         while let pair = try cursor.next() {
-            guard let token = SessionToken(sha256: Array(pair.key.dropFirst(prefix.count))),
+            guard let token = TokenHash(sha256: Array(pair.key.dropFirst(prefix.count))),
                 let session = try self.view.row(
                     CatalogFamilies.rows, CatalogKeys.userSession(token, of: user.slot),
                     as: UserSession.self)
-            else { throw .corrupt("a session of \(user) is indexed and not there") }
+            else { throw .corrupt("the session index of \(user) refers to a missing session") }
             sessions.append(session)
         }
         return sessions
     }
 
-    /// The teams of slots that the group owns, in the order of slot and name.
+    /// Returns one page of the teams in the group's slots, ordered by slot and name.
     func teams(after: UserName?, limit: Int) throws(StoreError) -> [Team] {
         let cursor = self.view.scan(CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.teams))
         if let after { cursor.seek(CatalogKeys.team(after) + [0]) }
@@ -68,7 +69,7 @@ package struct UsersView {
         return teams
     }
 
-    /// The users of slots that the group owns, in the order of slot and name.
+    /// Returns one page of the users in the group's slots, ordered by slot and name.
     func page(after: UserName?, limit: Int) throws(StoreError) -> [User] {
         let cursor = self.view.scan(CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.users))
         if let after { cursor.seek(CatalogKeys.user(after) + [0]) }

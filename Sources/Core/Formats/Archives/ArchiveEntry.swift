@@ -5,18 +5,19 @@ package struct ArchiveEntry: Equatable, Sendable {
     package enum Kind: Equatable, Sendable {
         case file
         case folder
-        /// - `target`: what the link says, whether there is such a file or not.
+        /// A symbolic link, whose target need not exist.
         case symbolicLink(target: String)
     }
 
-    /// With slashes between the names, and none at either end.
+    /// The slash-separated path, without a leading or trailing slash.
     package var path: String
     package var kind: Kind
     package var sizeBytes: UInt64
     package var isExecutable = false
-    /// In nanoseconds since 1970.
+    /// The modification time in nanoseconds since 1970.
     package var modifiedNanoseconds: Int64
-    /// Of a file in a drive: the SHA-256 of the SHA-256s of each 4 MiB. Nil unless a tar archive states it.
+    /// The content hash of a drive file: the SHA-256 of the SHA-256s of its 4 MiB blocks. It is
+    /// `nil` unless a tar archive records it.
     package var contentHash: [UInt8]?
 
     package init(

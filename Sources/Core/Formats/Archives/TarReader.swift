@@ -1,56 +1,59 @@
 import Primitives
 
-/// Reads the headers of a tar archive: the formats of POSIX, and the long names of GNU tar.
+/// Parses the headers of a tar archive, in the POSIX formats or with GNU long names.
 ///
-/// A caller passes each block of 512 bytes that stands where a header may be. After an entry with a size it skips the
-/// bytes of the file and their padding.
+/// The caller passes each 512-byte block at which a header may start. After an entry, it reads or
+/// skips the content and its padding.
 package struct TarReader: Sendable {
     package enum Step: Equatable, Sendable {
         /// Pass the next block.
         case next
-        /// Pass so many bytes to `read(_:)`, rounded up to whole blocks: they say more about the next entry.
-        case readDetails(bytes: Int)
+        /// An extended header for the next entry follows. Pass this many bytes to
+        /// `read(extendedHeader:)`, and skip their padding.
+        case readExtendedHeader(bytes: Int)
         case entry(ArchiveEntry)
-        /// An entry whose bytes are not the content of a file. Report it, and skip its bytes.
+        /// The entry is unsupported. Report it and skip its bytes.
         case skip(path: String, sizeBytes: UInt64, SkipReason)
         case end
     }
 
     package enum SkipReason: Equatable, Sendable {
-        /// The archive has only the parts of the file between its holes.
+        /// The archive stores only the parts of the file between its holes.
         case sparseFile
         /// The entry refers to an earlier one for its content.
         case hardLink
-        /// A device, a pipe, a part of a multi-volume archive, or an unknown type.
+        /// The entry is a device, a pipe, part of a multi-volume archive, or of an unknown type.
         case unsupportedType
-        /// The name is empty, or it or a link's target is not UTF-8.
+        /// The name is empty, or the name or link target is not UTF-8.
         case invalidName
     }
 
     package enum Failure: Error, Equatable, Sendable {
-        /// - `block`: from the beginning of the archive.
         case malformed(reason: String)
     }
 
-    /// More about one entry than any path and any link may need.
-    private static let detailsLimitBytes = 1 << 20
+    /// The maximum size of an extended header, ample for any path and link target.
+    private static let maxExtendedHeaderBytes = 1 << 20
 
-    /// The pax keywords that are kept. Others are ignored, as POSIX demands.
+    /// The supported pax keywords. Others are ignored, as POSIX requires.
     private static let keywords: Set<String> = [
         "path", "linkpath", "size", "mtime", "GNU.sparse.name", TarWriter.contentHashKeyword,
     ]
     /// The prefixes of the keywords by which GNU tar, bsdtar, Solaris and star mark sparse files.
     private static let sparseKeywords = ["GNU.sparse.", "SUN.holesdata", "SCHILY.realsize"]
 
-    /// What extended headers say about the next entry, and about all following ones.
-    private var details: [String: [UInt8]] = [:]
-    private var globalDetails: [String: [UInt8]] = [:]
-    private var detailsType: UInt8?
-    /// The step for a sparse file of GNU tar, while further blocks of its map precede its bytes.
+    /// The values from extended headers, for the next entry and for all following ones.
+    private var overrides: [String: [UInt8]] = [:]
+    private var globalOverrides: [String: [UInt8]] = [:]
+    private var extendedHeaderType: UInt8?
+    /// The deferred step for a GNU sparse file, while more blocks of its map precede its data.
     private var afterSparseMap: Step?
 
     package init() {}
 
+    /// Parses a 512-byte header block.
+    ///
+    /// - Throws: `Failure.malformed` if its checksum or size is invalid.
     package mutating func read(header block: [UInt8]) throws(Failure) -> Step {
         if self.afterSparseMap != nil {
             return block[504] == 0 ? self.afterSparseMap.take() ?? .next : .next
@@ -60,49 +63,52 @@ package struct TarReader: Sendable {
         for place in 148..<156 { plain[place] = UInt8(ascii: " ") }
         let sum = plain.reduce(UInt64(0)) { $0 + UInt64($1) }
         guard Self.number(block[148..<156]) == sum else {
-            throw .malformed(reason: "a header has a wrong checksum, so this is no tar archive")
+            throw .malformed(reason: "bad header checksum; this is not a tar archive")
         }
         guard var size = Self.number(block[124..<136]) else {
-            throw .malformed(reason: "a header has no size")
+            throw .malformed(reason: "invalid size in a header")
         }
         let type = block[156]
         if "xXgLK".utf8.contains(type) {
-            guard size <= Self.detailsLimitBytes else {
-                throw .malformed(reason: "a header is followed by \(size) bytes of details")
+            guard size <= Self.maxExtendedHeaderBytes else {
+                throw .malformed(reason: "extended header too large (\(size) bytes)")
             }
-            self.detailsType = type
-            return size == 0 ? .next : .readDetails(bytes: Int(size))
+            self.extendedHeaderType = type
+            return size == 0 ? .next : .readExtendedHeader(bytes: Int(size))
         }
         // An empty value cancels a keyword.
-        let details = self.globalDetails.merging(self.details) { $1 }.filter { !$0.value.isEmpty }
-        self.details = [:]
-        if let text = details["size"] {
+        let overrides = self.globalOverrides.merging(self.overrides) { $1 }.filter {
+            !$0.value.isEmpty
+        }
+        self.overrides = [:]
+        if let text = overrides["size"] {
             guard let number = UInt64(String(decoding: text, as: UTF8.self)) else {
-                throw .malformed(reason: "the size of an entry is no number")
+                throw .malformed(reason: "invalid size in an extended header")
             }
             size = number
         }
-        // No bytes follow a directory, whatever its size says.
-        let step = Self.step(for: block, size: type == UInt8(ascii: "5") ? 0 : size, details)
+        // A directory has no data, regardless of its size field.
+        let step = Self.step(for: block, size: type == UInt8(ascii: "5") ? 0 : size, overrides)
         guard type == UInt8(ascii: "S"), block[482] != 0 else { return step }
         self.afterSparseMap = step
         return .next
     }
 
-    private static func step(for block: [UInt8], size: UInt64, _ details: [String: [UInt8]]) -> Step
+    private static func step(for block: [UInt8], size: UInt64, _ overrides: [String: [UInt8]])
+        -> Step
     {
-        let name = details["GNU.sparse.name"] ?? details["path"] ?? Self.path(in: block)
+        let name = overrides["GNU.sparse.name"] ?? overrides["path"] ?? Self.path(in: block)
         let path = String(decoding: name, as: UTF8.self)
         func skip(_ reason: SkipReason) -> Step { .skip(path: path, sizeBytes: size, reason) }
-        // Two names that aren't UTF-8 could become one.
+        // Two different names that aren't UTF-8 could decode to the same string.
         guard String(validating: name, as: UTF8.self) != nil else { return skip(.invalidName) }
-        guard details["sparse"] == nil else { return skip(.sparseFile) }
+        guard overrides["sparse"] == nil else { return skip(.sparseFile) }
         let kind: ArchiveEntry.Kind
         switch Unicode.Scalar(block[156]) {
         case "\0", "0", "7": kind = path.hasByteSuffix("/") ? .folder : .file
         case "5": kind = .folder
         case "2":
-            let bytes = details["linkpath"] ?? Self.text(block[157..<257])
+            let bytes = overrides["linkpath"] ?? Self.text(block[157..<257])
             guard let target = String(validating: bytes, as: UTF8.self) else {
                 return skip(.invalidName)
             }
@@ -116,48 +122,51 @@ package struct TarReader: Sendable {
         guard kind == .folder || !entry.path.isEmpty else { return skip(.invalidName) }
         entry.isExecutable = kind == .file && (Self.number(block[100..<108]) ?? 0) & 0o100 != 0
         entry.modifiedNanoseconds =
-            details["mtime"].flatMap {
+            overrides["mtime"].flatMap {
                 Timestamp.nanoseconds(ofDecimalSeconds: String(decoding: $0, as: UTF8.self))
             } ?? Timestamp.nanoseconds(clamping: Self.seconds(block[136..<148]))
-        entry.contentHash = details[TarWriter.contentHashKeyword].flatMap {
+        entry.contentHash = overrides[TarWriter.contentHashKeyword].flatMap {
             Hex.decode(String(decoding: $0, as: UTF8.self))
         }
         return .entry(entry)
     }
 
-    /// Takes the bytes that `readDetails` asked for, without their padding.
-    package mutating func read(details bytes: [UInt8]) throws(Failure) {
-        let type = self.detailsType.take()
+    /// Parses the bytes requested by `readExtendedHeader`, without their padding.
+    ///
+    /// - Throws: `Failure.malformed` if a pax record is invalid.
+    package mutating func read(extendedHeader bytes: [UInt8]) throws(Failure) {
+        let type = self.extendedHeaderType.take()
         switch type {
-        case UInt8(ascii: "L"): self.details["path"] = Self.text(bytes[...])
-        case UInt8(ascii: "K"): self.details["linkpath"] = Self.text(bytes[...])
-        case UInt8(ascii: "g"): try Self.read(records: bytes, into: &self.globalDetails)
-        default: try Self.read(records: bytes, into: &self.details)
+        case UInt8(ascii: "L"): self.overrides["path"] = Self.text(bytes[...])
+        case UInt8(ascii: "K"): self.overrides["linkpath"] = Self.text(bytes[...])
+        case UInt8(ascii: "g"): try Self.read(records: bytes, into: &self.globalOverrides)
+        default: try Self.read(records: bytes, into: &self.overrides)
         }
     }
 
-    private static func read(records: [UInt8], into details: inout [String: [UInt8]]) throws(Failure)
+    private static func read(records: [UInt8], into overrides: inout [String: [UInt8]])
+        throws(Failure)
     {
         var rest = records[...]
         while !rest.isEmpty {
             guard let space = rest.firstIndex(of: UInt8(ascii: " ")),
                 let length = Int(String(decoding: rest[..<space], as: UTF8.self)),
                 length > space - rest.startIndex + 1, length <= rest.count
-            else { throw .malformed(reason: "the details of an entry can't be read") }
+            else { throw .malformed(reason: "malformed extended header") }
             let record = rest[(space + 1)..<(rest.startIndex + length - 1)]
             guard let equals = record.firstIndex(of: UInt8(ascii: "=")) else {
-                throw .malformed(reason: "the details of an entry can't be read")
+                throw .malformed(reason: "malformed extended header")
             }
             let name = String(decoding: record[..<equals], as: UTF8.self)
-            if Self.keywords.contains(name) { details[name] = Array(record[(equals + 1)...]) }
+            if Self.keywords.contains(name) { overrides[name] = Array(record[(equals + 1)...]) }
             if Self.sparseKeywords.contains(where: { name.hasBytePrefix($0) }) {
-                details["sparse"] = [1]
+                overrides["sparse"] = [1]
             }
             rest = rest[(rest.startIndex + length)...]
         }
     }
 
-    /// Without slashes at the ends, and without the `./` that tar puts before relative paths.
+    /// Strips leading and trailing slashes, and the `./` that tar prepends to relative paths.
     private static func plain(_ path: String) -> String {
         path.splitBytes(separator: "/").drop { $0 == "." }.joined(separator: "/")
     }
@@ -172,14 +181,15 @@ package struct TarReader: Sendable {
         Array(field.prefix { $0 != 0 })
     }
 
-    /// Seconds since 1970. GNU tar writes earlier times in two's complement.
+    /// Parses seconds since 1970. GNU tar writes earlier times in two's complement.
     private static func seconds(_ field: ArraySlice<UInt8>) -> Int64 {
         field.first == 0xff
             ? field.suffix(8).reduce(Int64(0)) { $0 << 8 | Int64($1) }
             : Int64(clamping: Self.number(field) ?? 0)
     }
 
-    /// Octal digits, or a binary number whose first bit is set (GNU tar). An empty field is 0.
+    /// Parses octal digits, or a base-256 number if the high bit is set (GNU tar). An empty field
+    /// is 0.
     private static func number(_ field: ArraySlice<UInt8>) -> UInt64? {
         if let first = field.first, first & 0x80 != 0 {
             let bytes = field.dropFirst()

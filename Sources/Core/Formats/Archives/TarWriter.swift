@@ -1,16 +1,18 @@
 import Primitives
 
-/// Writes the headers of a tar archive, in the interchange format of POSIX (IEEE Std 1003.1, "pax Interchange Format").
+/// Writes tar headers in the POSIX pax format (IEEE Std 1003.1, "pax Interchange Format").
 ///
-/// The bytes of a file follow its header, then `padding(after:)`. `end` ends the archive.
+/// Follow each header with the file's content and `padding(after:)`, and finish the archive with
+/// `end`.
 package enum TarWriter {
     package static let blockBytes = 512
-    /// The greatest size that twelve octal digits of a header hold.
-    private static let longestPlainSize: UInt64 = 0o77_777_777_777
+    /// The largest value that fits in a 12-byte octal field.
+    private static let maxOctalValue: UInt64 = 0o77_777_777_777
 
-    /// Other programs ignore it, as the standard wants.
+    /// A vendor-specific pax keyword, which other programs ignore.
     static let contentHashKeyword = "HOLDFAST.content_hash"
 
+    /// Returns the header blocks of an entry, including an extended header if it needs one.
     package static func header(of entry: ArchiveEntry) -> [UInt8] {
         var path = Array(entry.path.utf8)
         var target: [UInt8] = []
@@ -24,11 +26,11 @@ package enum TarWriter {
             type = UInt8(ascii: "2")
             target = Array(text.utf8)
         }
-        // Readers that know no more take the first 100 bytes.
+        // Readers without pax support use the first 100 bytes.
         var records: [UInt8] = []
         if path.count > 100 { records += Self.record("path", path) }
         if target.count > 100 { records += Self.record("linkpath", target) }
-        if entry.sizeBytes > Self.longestPlainSize {
+        if entry.sizeBytes > Self.maxOctalValue {
             records += Self.record("size", Array(String(entry.sizeBytes).utf8))
         }
         if entry.modifiedNanoseconds % 1_000_000_000 != 0 || entry.modifiedSeconds < 0 {
@@ -49,11 +51,11 @@ package enum TarWriter {
         let isOpen = entry.isExecutable || entry.kind == .folder
         return bytes
             + Self.block(
-                path, target: target, type: type, size: min(entry.sizeBytes, Self.longestPlainSize),
+                path, target: target, type: type, size: min(entry.sizeBytes, Self.maxOctalValue),
                 mode: isOpen ? 0o755 : 0o644, seconds: max(entry.modifiedSeconds, 0))
     }
 
-    /// What fills the last block of a file.
+    /// Returns the zeros that fill the last block of a file.
     package static func padding(after sizeBytes: UInt64) -> [UInt8] {
         let rest = Int(sizeBytes % UInt64(Self.blockBytes))
         return [UInt8](repeating: 0, count: rest == 0 ? 0 : Self.blockBytes - rest)
@@ -61,7 +63,7 @@ package enum TarWriter {
 
     package static let end = [UInt8](repeating: 0, count: 2 * blockBytes)
 
-    /// The length counts itself.
+    /// Returns a pax record. Its length prefix includes itself.
     private static func record(_ name: String, _ value: [UInt8]) -> [UInt8] {
         let rest = Array(" \(name)=".utf8) + value + [UInt8(ascii: "\n")]
         var length = rest.count
@@ -87,8 +89,8 @@ package enum TarWriter {
         write(0, at: 108, digits: 7)
         write(0, at: 116, digits: 7)
         write(size, at: 124, digits: 11)
-        write(UInt64(min(seconds, Int64(Self.longestPlainSize))), at: 136, digits: 11)
-        // The checksum counts itself as spaces.
+        write(UInt64(min(seconds, Int64(Self.maxOctalValue))), at: 136, digits: 11)
+        // The checksum is computed with its own field set to spaces.
         write([UInt8](repeating: UInt8(ascii: " "), count: 8), at: 148)
         block[156] = type
         write(target.prefix(100), at: 157)

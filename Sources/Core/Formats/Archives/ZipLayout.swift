@@ -1,25 +1,26 @@
 import Primitives
 
-/// Says which bytes a zip archive has, before any file is read (PKWARE, "APPNOTE.TXT", with the extension for large files).
+/// Computes the layout of a ZIP64 archive before any file is read (PKWARE, "APPNOTE.TXT").
 ///
-/// Files are stored without compression, so the length of the archive and the place of each file follow from the sizes
-/// alone. A client can therefore go on with a download where it was cut.
+/// Files are stored uncompressed, so the archive's length and each file's offset follow from the
+/// sizes alone. This makes downloads resumable.
 package struct ZipLayout: Sendable {
     package struct File: Sendable {
         package let entry: ArchiveEntry
         package let crc32: UInt32
-        /// Of its header in the archive.
+        /// The offset of the file's local header.
         package let start: UInt64
         fileprivate let headerBytes: UInt64
 
-        /// Where the bytes of the file are in the archive.
+        /// The range of the file's content within the archive.
         package var content: Range<UInt64> {
             let start = self.start + self.headerBytes
             return start..<(start + self.entry.sizeBytes)
         }
     }
 
-    /// Changes whenever the same files give other bytes, so that no download resumes across that.
+    /// The layout version. Increment it whenever the same files yield different bytes, so that no
+    /// download resumes across the change.
     package static let version = 2
 
     package private(set) var files: [File] = []
@@ -30,11 +31,12 @@ package struct ZipLayout: Sendable {
 
     private static let fixedHeaderBytes: UInt64 = 30
     private static let fixedRecordBytes: UInt64 = 46
-    /// Sizes and places that don't fit into 32 bits; always written, so that lengths don't depend on them.
+    /// The size of the extra fields. The ZIP64 field is always written, so that lengths don't
+    /// depend on sizes or offsets.
     private static let headerExtraBytes: UInt64 = 20 + timestampBytes
     private static let recordExtraBytes: UInt64 = 28 + timestampBytes
     private static let timestampBytes: UInt64 = 9
-    /// The end of the directory in both of its forms, and what leads from one to the other.
+    /// The size of the ZIP64 end of central directory record, its locator, and the classic record.
     private static let closingBytes: UInt64 = 56 + 20 + 22
 
     package mutating func append(_ entry: ArchiveEntry, crc32: UInt32) {
@@ -46,12 +48,13 @@ package struct ZipLayout: Sendable {
         self.directoryBytes += Self.fixedRecordBytes + name + Self.recordExtraBytes
     }
 
-    /// Of the whole archive.
+    /// The size of the whole archive.
     package var sizeBytes: UInt64 { self.end + self.directoryBytes + Self.closingBytes }
 
-    /// Where the list of all files begins.
+    /// The offset of the central directory.
     package var directoryStart: UInt64 { self.end }
 
+    /// Returns the local header that precedes a file's content.
     package func header(of file: File) -> [UInt8] {
         var writer = ByteWriter(capacity: Int(file.headerBytes))
         writer.write(UInt32(0x0403_4b50))
@@ -70,7 +73,7 @@ package struct ZipLayout: Sendable {
         return writer.bytes
     }
 
-    /// The list of all files, which ends the archive.
+    /// The central directory and its end records, which finish the archive.
     package var directory: [UInt8] {
         var writer = ByteWriter(capacity: Int(self.directoryBytes + Self.closingBytes))
         for file in self.files { Self.writeRecord(file, into: &writer) }
@@ -99,12 +102,13 @@ package struct ZipLayout: Sendable {
         return writer.bytes
     }
 
-    /// Unix, whose permissions the archive has.
+    /// The "version made by" field. It declares Unix, so that readers apply the permissions.
     private static let madeBy: UInt16 = 3 << 8 | neededVersion
     private static let neededVersion: UInt16 = 45
 
-    /// The entry's path, safe to extract on Windows. There a backslash separates names, `C:` names a
-    /// drive, and `.. ` is `..`. These characters become their fullwidth forms, as in rclone.
+    /// Returns the entry's path, made safe to extract on Windows. There, a backslash is a
+    /// separator, `C:` is a drive, and `.. ` means `..`. Such characters are replaced by their
+    /// fullwidth forms, as in rclone.
     private static func name(of entry: ArchiveEntry) -> [UInt8] {
         var path: [UInt8] = []
         for name in entry.path.splitBytes(separator: "/") {
@@ -152,7 +156,8 @@ package struct ZipLayout: Sendable {
         Self.writeTimestamp(of: file.entry, into: &writer)
     }
 
-    /// Info-ZIP's "extended timestamp", in UTC. Readers take the MS-DOS time for their local time.
+    /// Writes Info-ZIP's extended timestamp, in UTC. Readers interpret the MS-DOS time as local
+    /// time.
     private static func writeTimestamp(of entry: ArchiveEntry, into writer: inout ByteWriter) {
         writer.write(UInt16(0x5455))
         writer.write(UInt16(5))
@@ -160,7 +165,8 @@ package struct ZipLayout: Sendable {
         writer.write(UInt32(clamping: entry.modifiedSeconds))
     }
 
-    /// The version that a reader needs, the flag for names in UTF-8, no compression, the time and the checksum.
+    /// Writes the fields common to both headers: required version, UTF-8 flag, method (stored),
+    /// time and checksum.
     private static func writeCommon(_ file: File, into writer: inout ByteWriter) {
         writer.write(Self.neededVersion)
         writer.write(UInt16(1 << 11))
@@ -171,7 +177,7 @@ package struct ZipLayout: Sendable {
         writer.write(file.crc32)
     }
 
-    /// The MS-DOS date and time, clamped to the years 1980 to 2107.
+    /// Returns the MS-DOS date and time, clamped to the years 1980 to 2107.
     private static func time(of entry: ArchiveEntry) -> (date: UInt16, time: UInt16) {
         let seconds = min(max(entry.modifiedSeconds, 315_532_800), 4_354_819_199)
         let at = CalendarTime(Timestamp(milliseconds: seconds * 1_000))

@@ -1,18 +1,19 @@
 import Catalog
 import Primitives
 
-/// Gives mounts their names. An item keeps its name for as long as it is mounted, unless an item of the own drive gets the
-/// same one.
+/// Assigns names to mounts. A mount keeps its name, unless an item in the user's own drive takes
+/// it.
 ///
-/// Each name says whose the item is. A sync client merges a folder of its device with the server's folder of that name. If a
-/// share were called `Photos`, the first sync would send the user's own photos to the owner. For the same reason a mount
-/// never gets a name that an earlier one had: what a device keeps of an ended share becomes the user's own folder.
+/// Each name includes the item's owner, because a sync client merges a local folder with the
+/// server's folder of the same name. If a share were called `Photos`, the first sync would upload
+/// the user's own photos to its owner. For the same reason, names are never reused: what a device
+/// keeps of a revoked share becomes the user's own folder.
 package enum MountPlan {
-    /// An item of another drive that a user should find in their own.
+    /// An item of another drive that should be mounted.
     package struct Wanted: Equatable, Sendable {
         package let item: DriveItem
         package let name: String
-        /// Whose it is.
+        /// The owner, as shown in the mount's name.
         package let from: String
         package let isFolder: Bool
 
@@ -24,7 +25,9 @@ package enum MountPlan {
         }
     }
 
-    /// - Parameter taken: the keys of names that items of the own drive have.
+    /// Returns the new list of mounts.
+    ///
+    /// - Parameter taken: The name keys that are in use in the user's own drive.
     package static func mounts(
         for wanted: [Wanted], after table: MountTable, taken: Set<[UInt8]>
     ) -> [Mount] {
@@ -45,7 +48,7 @@ package enum MountPlan {
         return mounts
     }
 
-    /// `Plans (anna)`, `Plans (anna 2)` and so on.
+    /// Returns the candidates `Plans (anna)`, `Plans (anna 2)` and so on.
     private static func names(for item: Wanted) -> some Sequence<ItemName> {
         let name = ItemName(item.name) ?? ItemName("Shared")
         return (1...).lazy.compactMap { (count: Int) -> ItemName? in

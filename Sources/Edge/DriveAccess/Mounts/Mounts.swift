@@ -3,12 +3,12 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// An item of another drive that a user finds in the root of their own.
+/// An item of another drive that appears in the root of a user's own drive.
 package struct MountedItem: Equatable, Sendable {
     package enum Origin: Equatable, Sendable {
-        /// Somebody shares it with the user.
+        /// Shared with the user.
         case share
-        /// Somebody shares it with a team of the user.
+        /// Shared with one of the user's teams.
         case teamShare
         case teamDrive
     }
@@ -23,31 +23,33 @@ package struct MountedItem: Equatable, Sendable {
         self.origin = origin
     }
 
-    /// Whose it is, as its name says in brackets.
+    /// The owner, as shown in parentheses in the mount's name.
     package var owner: String { self.origin == .teamDrive ? Self.team : self.item.drive.text }
 
     fileprivate static let team = "team"
 
-    /// Whether the user may give it a name. The name must still say whose it is (see `MountPlan`).
+    /// Returns whether the mount may have this name, which must still show the owner (see
+    /// `MountPlan`).
     package func mayBeNamed(_ name: ItemName) -> Bool {
         ["(\(self.owner))", "(\(self.owner) "].contains { name.description.contains($0) }
     }
 }
 
-/// Everything that a user finds in the root of their own drive, and doesn't own.
+/// A user's mounts.
 package struct MountList: Equatable, Sendable {
     package let items: [MountedItem]
-    /// Changes when an item comes, goes for good or is renamed, and never returns. 0: there was no item yet.
+    /// Increases when a mount is added, permanently removed or renamed. It is 0 if there never was
+    /// one.
     package let revision: VersionID
 }
 
-/// What others share with users, and the drives of their teams, in the root of their own drives. Sync clients know no
-/// other place.
+/// Mounts shares and team drives in the root of each user's own drive, the only place where sync
+/// clients look.
 package final class Mounts: Sendable {
     private static let lifetime: Duration = .seconds(1)
     private static let maxUsers = 10_000
-    /// How often names are chosen again if somebody else changes them.
-    private static let maxTries = 10
+    /// The number of attempts to assign names while others change them concurrently.
+    private static let maxAttempts = 10
 
     private let drives: DriveAccess
     private let known: TTLCache<UserName, MountList, DriveError>
@@ -55,24 +57,24 @@ package final class Mounts: Sendable {
     package init(_ drives: DriveAccess) {
         self.drives = drives
         self.known = TTLCache(
-            lifetime: Self.lifetime, maxFacts: Self.maxUsers, maxAbsences: 0)
+            lifetime: Self.lifetime, maxEntries: Self.maxUsers, maxNegativeEntries: 0)
     }
 
-    /// Everything that the user hasn't hidden. Some of it may be gone; the drives know that.
+    /// Returns the mounts that the user hasn't hidden. Their items may have been deleted since.
     ///
-    /// Throws if anything can't be read: a client deletes its copy of a folder that is missing from a list.
-    ///
-    /// - Parameter isFreshOnly: false: what was true a second ago is good enough.
+    /// - Parameter bypassCache: Whether to bypass the cache, which may be a second old.
+    /// - Throws: `DriveError` if any part can't be read. A partial list would make clients delete
+    ///   their local copies.
     package func list(
-        of subject: Subject, isFreshOnly: Bool = false, deadline: Instant
+        of subject: Subject, bypassCache: Bool = false, deadline: Instant
     ) async throws(DriveError) -> MountList {
-        let list = try await self.known.fact(
+        let list = try await self.known.value(
             subject.user, in: self.drives.environment, deadline: deadline,
-            isFreshOnly: isFreshOnly
+            bypassCache: bypassCache
         ) { () async throws(DriveError) -> MountList? in
             try await self.read(subject, deadline: deadline)
         }
-        guard let list else { throw .access(.unavailable("the shares of a user")) }
+        guard let list else { throw .access(.unavailable("can't read the user's shares")) }
         return list
     }
 
@@ -82,13 +84,11 @@ package final class Mounts: Sendable {
         var isHidden = false
     }
 
-    private func read(
-        _ subject: Subject, deadline: Instant
-    ) async throws(DriveError) -> MountList {
+    private func read(_ subject: Subject, deadline: Instant) async throws(DriveError) -> MountList {
         let found = try await self.find(subject, deadline: deadline)
         let table = try await self.name(found.map(\.wanted), for: subject.user, deadline)
         let names = Dictionary(uniqueKeysWithValues: table.mounts.map { ($0.item, $0.name) })
-        // What is hidden keeps its name.
+        // Hidden mounts keep their names.
         let items = found.filter { !$0.isHidden }.compactMap { found in
             names[found.wanted.item].map {
                 MountedItem(found.wanted.item, named: $0, from: found.origin)
@@ -97,9 +97,7 @@ package final class Mounts: Sendable {
         return MountList(items: items, revision: table.revision)
     }
 
-    private func find(
-        _ subject: Subject, deadline: Instant
-    ) async throws(DriveError) -> [Found] {
+    private func find(_ subject: Subject, deadline: Instant) async throws(DriveError) -> [Found] {
         let own = subject.user.drive
         let teamDrives = try await self.drives.teamDrives(of: subject, deadline: deadline)
         var found = teamDrives.map { drive in
@@ -127,28 +125,29 @@ package final class Mounts: Sendable {
         return found
     }
 
-    /// The names of items, which the user's group keeps. New ones get theirs here.
+    /// Returns the user's mount table, after assigning names to new mounts.
     private func name(
         _ wanted: [MountPlan.Wanted], for user: UserName, _ deadline: Instant
     ) async throws(DriveError) -> MountTable {
-        for _ in 0..<Self.maxTries {
-            let table = try await self.drives.ask(MountsQuery(of: user), deadline: deadline)
+        for _ in 0..<Self.maxAttempts {
+            let table = try await self.drives.query(MountsQuery(of: user), deadline: deadline)
             var taken = Set<[UInt8]>()
             var mounts: [Mount]
             repeat {
                 mounts = MountPlan.mounts(for: wanted, after: table, taken: taken)
-            } while try await self.takeNames(
+            } while try await self.findConflicts(
                 of: mounts.filter { !table.mounts.contains($0) }, user, &taken, deadline)
             guard mounts != table.mounts else { return table }
-            // Read again: it has a new revision then.
+            // The next iteration reads the table again, for its new revision.
             let set = SetMounts(mounts, of: user, replacing: table)
             _ = try await self.drives.submit(set, deadline: deadline)
         }
-        throw .access(.unavailable("others go on changing the names of shares"))
+        throw .access(.unavailable("the names of the shares keep changing"))
     }
 
-    /// Whether the own drive has some of the names already.
-    private func takeNames(
+    /// Adds the mounts' names that exist in the user's own drive to `taken`. Returns whether there
+    /// were any.
+    private func findConflicts(
         of mounts: [Mount], _ user: UserName, _ taken: inout Set<[UInt8]>, _ deadline: Instant
     ) async throws(DriveError) -> Bool {
         let count = taken.count
@@ -164,11 +163,13 @@ package final class Mounts: Sendable {
 
     // MARK: Changing
 
-    /// Gives a mount another name. The item itself keeps its own.
+    /// Renames a mount. The item keeps its own name.
+    ///
+    /// - Throws: `.refused(.noSuchItem)` if it isn't mounted, or `.refused(.nameTaken)`.
     package func rename(
         _ item: DriveItem, to name: ItemName, of user: UserName, deadline: Instant
     ) async throws(DriveError) {
-        let table = try await self.drives.ask(MountsQuery(of: user), deadline: deadline)
+        let table = try await self.drives.query(MountsQuery(of: user), deadline: deadline)
         guard table.mounts.contains(where: { $0.item == item }) else {
             throw .refused(.noSuchItem)
         }
@@ -177,14 +178,16 @@ package final class Mounts: Sendable {
         }
         let mounts = table.mounts.map { $0.item == item ? Mount(item, named: name) : $0 }
         let set = SetMounts(mounts, of: user, replacing: table)
-        // Another edge has changed the mounts, or the own drive has the name.
+        // This fails if another edge has changed the mounts, or the user's drive has the name.
         guard try await self.drives.submit(set, deadline: deadline) == .mountsSet else {
             throw .refused(.nameTaken)
         }
         self.known.forget(user)
     }
 
-    /// Takes a share out of the user's drive. The right stays, and the page can show it again.
+    /// Hides a share from the user's drive. The grant remains, and the web app can show it again.
+    ///
+    /// - Throws: `.refused(.noSuchItem)` if the item isn't shared with the user.
     package func hide(
         _ item: DriveItem, of user: UserName, deadline: Instant
     ) async throws(DriveError) {

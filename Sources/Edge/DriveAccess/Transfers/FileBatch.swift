@@ -3,7 +3,7 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// Small files of one drive that are stored by one command.
+/// Small files that are stored in one drive by a single command.
 package struct FileBatch: Sendable {
     package struct File: Sendable {
         package var path: ItemPath
@@ -17,15 +17,15 @@ package struct FileBatch: Sendable {
         }
     }
 
-    /// The largest file that a batch takes.
+    /// The maximum size of a file in a batch.
     package static let largestFileBytes = 256 << 10
-    /// The bytes are in memory until the command is answered.
+    /// Limits the total size, since the content stays in memory until the command completes.
     private static let maxBytes = 512 << 10
-    /// Of the files that are so small that the command carries them.
+    /// Limits the total size of the files that are inlined in the command.
     private static let maxCarriedBytes = 128 << 10
 
-    /// Path components that differ from those of the previous file. Each may be a new folder, and
-    /// together they must stay within `CatalogLimits.rowsPerCommand`.
+    /// Limits the path components that differ from the previous file's. Each may be a new folder,
+    /// and together they must stay within `CatalogLimits.rowsPerCommand`.
     private static let maxDistinctNames = 384
 
     package private(set) var files: [File] = []
@@ -34,7 +34,7 @@ package struct FileBatch: Sendable {
     private var carriedBytes = 0
     private var distinctNames = 0
 
-    package init(for drives: DriveAccess) { self.inlineBytes = drives.bytes.bodies.inlineBytes }
+    package init(for drives: DriveAccess) { self.inlineBytes = drives.objects.bodies.inlineBytes }
 
     package var isFull: Bool {
         self.files.count == CatalogLimits.filesPerCommand || self.sizeBytes >= Self.maxBytes
@@ -42,7 +42,7 @@ package struct FileBatch: Sendable {
             || self.distinctNames >= Self.maxDistinctNames
     }
 
-    /// Must not be full, and the file not larger than `largestFileBytes`.
+    /// Adds a file of at most `largestFileBytes`. The batch must not be full.
     package mutating func add(_ file: File) {
         let shared = zip(file.path.names, self.files.last?.path.names ?? []).prefix { $0 == $1 }
         self.distinctNames += file.path.names.count - shared.count
@@ -53,11 +53,13 @@ package struct FileBatch: Sendable {
 }
 
 extension DriveAccess {
-    /// Files of a batch that are on their way to the stores at the same time.
-    private static let bodiesAtOnce = 8
+    /// The number of a batch's files that are written to the stores concurrently.
+    private static let maxConcurrentWrites = 8
 
-    /// Stores files with the folders that they lack. Returns the name that each has got, or why it has none, in their order.
-    /// What it throws holds for all of them.
+    /// Stores a batch, creating missing folders.
+    ///
+    /// - Returns: Each file's stored name or error, in order.
+    /// - Throws: `DriveError` if the whole batch fails.
     package func store(
         _ batch: FileBatch, in drive: BucketName, by subject: LiveSubject,
         on loop: any EventLoop, deadline: Instant
@@ -71,13 +73,13 @@ extension DriveAccess {
             switch file {
             case .stored(_, let name, _): .success(name)
             case .refused(let refusal): .failure(.refused(refusal))
-            case .bucketReplaced: .failure(.access(self.bytes.buckets.bucketReplaced(bucket)))
-            case .chunkCondemned: .failure(.access(self.bytes.bodies.commitCondemned()))
+            case .bucketReplaced: .failure(.access(self.objects.buckets.bucketReplaced(bucket)))
+            case .chunkMarkedForDeletion: .failure(.access(self.objects.bodies.lateCommit()))
             }
         }
     }
 
-    /// Stores the bytes of files, and returns what names them, in their order.
+    /// Stores the files' content, and returns their entries for the command, in order.
     private func write(
         _ files: [FileBatch.File], in bucket: OpenBucket, on loop: any EventLoop, deadline: Instant
     ) async throws(DriveError) -> [PutFiles.File] {
@@ -92,7 +94,7 @@ extension DriveAccess {
                     return (place, result)
                 }
             }
-            for _ in 0..<Self.bodiesAtOnce { beginNext() }
+            for _ in 0..<Self.maxConcurrentWrites { beginNext() }
             while let (place, result) = await group.next() {
                 switch result {
                 case .success(let file): written[place] = file
@@ -112,7 +114,7 @@ extension DriveAccess {
             let (new, body) = try await self.write(
                 BytesSource(file.bytes), StatedBody(sizeBytes: UInt64(file.bytes.count)),
                 file.attributes, file.details, in: bucket, on: loop, deadline: deadline)
-            // A body this small becomes an upload only if it has waited long for memory.
+            // A body this small becomes a multipart upload only after a long wait for memory.
             guard case .row(let row) = body.content else { return .failure(.overloaded) }
             return .success(PutFiles.File(new, row.content(in: bucket), to: file.path))
         } catch { return .failure(error) }

@@ -4,56 +4,57 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// Files that come in chunks: to any edge, in any order, and over days.
+/// Resumable uploads, whose chunks may arrive at any edge, in any order, over several days.
 package struct FileUploads: Sendable {
-    /// The hash of a file is made of the hashes of blocks of this size, so chunks are multiples of it.
+    /// The block size of the content hash. Chunk sizes are multiples of it.
     package static let blockBytes: UInt64 = 4 << 20
-    /// The size of the largest file that may come in chunks, and of the largest chunk.
+    /// The maximum size of a file, and of a chunk.
     package static let maxBytes: UInt64 = 40 << 40
 
     private let drives: DriveAccess
 
     package init(_ drives: DriveAccess) { self.drives = drives }
 
-    /// The smallest chunk size with which a file fits into one upload.
+    /// Returns the smallest chunk size with which a file fits into one upload.
     package static func chunkBytes(for sizeBytes: UInt64) -> UInt64 {
-        // Divides before it adds: the size may be any number that a client sends.
+        // Divide before adding, since the client-supplied size could overflow.
         let longest = Self.blockBytes * UInt64(CatalogLimits.partsPerUpload)
         let (whole, rest) = sizeBytes.quotientAndRemainder(dividingBy: longest)
         return Self.blockBytes * max(1, rest == 0 ? whole : whole + 1)
     }
 
-    /// Announces a file. Returns the upload that the same user began before, if the plan has its fingerprint.
+    /// Starts an upload, or returns the user's unfinished upload with the same fingerprint.
     package func open(
         _ plan: FileUpload.Plan, to path: ItemPath, in drive: BucketName, by subject: Subject,
-        makesFolders: Bool, deadline: Instant
+        createsParents: Bool, deadline: Instant
     ) async throws(DriveError) -> FileUpload {
         let open = OpenFileUpload(
-            plan, to: path, in: drive, by: subject, makesFolders: makesFolders)
+            plan, to: path, in: drive, by: subject, createsParents: createsParents)
         switch try await self.drives.submit(open, deadline: deadline) {
         case .fileUploadOpened(let upload): return upload
         case .driveRefused(let refusal): throw .refused(refusal)
         }
     }
 
-    /// An upload of this user, or one that became a file within the last day.
+    /// Returns one of the user's uploads that is in progress or was completed within the last day.
+    ///
+    /// - Throws: `.refused(.noSuchUpload)` if there is none, or `.refused(.forbidden)` if the user
+    ///   may no longer write there.
     package func upload(
         _ name: UploadName, of subject: Subject, deadline: Instant
     ) async throws(DriveError) -> FileUpload {
         do throws(DriveError) {
-            let upload = try await self.drives.ask(FileUploadQuery(name), deadline: deadline)
+            let upload = try await self.drives.query(FileUploadQuery(name), deadline: deadline)
             guard upload.user == subject.user else { throw .refused(.noSuchUpload) }
             let owner = try await self.owner(of: name.bucket, deadline: deadline)
             guard owner != subject.user.owner || subject.scope != nil else { return upload }
-            // The right may have ended since, and a session may open only some folders.
-            func check(_ item: ItemNumber) async throws(DriveError) -> DriveRefusal? {
-                let room = RoomQuery(for: 0, at: ItemPath(from: item), in: name.bucket, by: subject)
-                return try await self.drives.ask(room, deadline: deadline).refusal
-            }
-            var refusal = try await check(upload.folder)
-            // The editor of a single shared file has no right to its folder.
+            // The permission may have been revoked since, or the session may be scoped to other
+            // folders.
+            let drive = self.drives.drive(name.bucket, for: subject, deadline: deadline)
+            var refusal = try await drive.refusalOfUpload(to: ItemPath(from: upload.folder))
+            // The editor of a single shared file has no permission on its folder.
             if refusal == .noSuchItem || refusal == .forbidden, !upload.isNewItem {
-                refusal = try await check(upload.item)
+                refusal = try await drive.refusalOfUpload(to: ItemPath(from: upload.item))
             }
             switch refusal {
             case nil, .quotaExceeded: return upload
@@ -67,21 +68,21 @@ package struct FileUploads: Sendable {
         of drive: BucketName, deadline: Instant
     ) async throws(DriveError) -> OwnerID {
         do throws(AccessError) {
-            return try await self.drives.bytes.buckets.owner(of: drive, deadline: deadline)
+            return try await self.drives.objects.buckets.owner(of: drive, deadline: deadline)
         } catch {
             if case .noSuchBucket = error { throw .refused(.noSuchDrive) }
             throw .access(error)
         }
     }
 
-    /// Stores a chunk. With the last one the upload becomes a file.
+    /// Stores a chunk. The last missing chunk completes the upload.
     ///
-    /// - Returns: the MD5 of the chunk, and the file if it is complete. Nil if the upload has become a file before, and
-    ///   these are not the bytes that the file got.
+    /// - Returns: The chunk's MD5, and the file if it is complete. `nil` if the upload was already
+    ///   completed with different content for this chunk.
     package func store(
         _ chunk: PartNumber, of name: UploadName, _ source: any BodySource, stated: StatedBody,
         by subject: Subject, on loop: any EventLoop, deadline: Instant
-    ) async throws(DriveError) -> (tag: ObjectETag, file: LocatedItem?)? {
+    ) async throws(DriveError) -> (etag: ObjectETag, file: LocatedItem?)? {
         let sender = LiveSubject(subject, self.drives)
         let upload = try await self.upload(name, of: subject, deadline: deadline)
         guard let size = upload.plan.size(of: chunk), size == stated.sizeBytes ?? size else {
@@ -100,57 +101,59 @@ package struct FileUploads: Sendable {
         stated.sizeBytes = size
         let stored: StoredPart
         do throws(AccessError) {
-            stored = try await self.drives.bytes.putPart(
+            stored = try await self.drives.objects.putPart(
                 chunk, of: name.id, of: OpenFileUpload.key, in: name.bucket, source, stated: stated,
                 on: loop, deadline: deadline)
         } catch {
             guard case .noSuchUpload = error else { throw .access(error) }
-            // Another edge may have got the last chunk, too.
+            // Another edge may have completed the upload in the meantime.
             let now = try await self.upload(name, of: subject, deadline: deadline)
             guard now.finished != nil else { throw .refused(.noSuchUpload) }
             return try await self.repeated(chunk, source, now, name, by: subject, deadline)
         }
         let deadline = max(deadline, loop.now + Self.completionTimeout)
-        let now = try await self.drives.ask(FileUploadQuery(name), deadline: deadline)
+        let now = try await self.drives.query(FileUploadQuery(name), deadline: deadline)
         guard now.isComplete else { return (stored.etag, nil) }
         let subject = try await sender.current(deadline: deadline)
         let file = try await self.complete(now, name, by: subject, deadline: deadline)
         return (stored.etag, file)
     }
 
-    /// The answer for a client that has missed it: the chunk comes again after the file was complete.
-    /// Nil if the chunk has other bytes now.
+    /// Handles a chunk that is retried after the upload was completed. Returns `nil` if its content
+    /// differs.
     private func repeated(
         _ chunk: PartNumber, _ source: any BodySource, _ upload: FileUpload, _ name: UploadName,
         by subject: Subject, _ deadline: Instant
-    ) async throws(DriveError) -> (tag: ObjectETag, file: LocatedItem?)? {
-        // The rows of the parts stay as long as the version of the file that they became.
+    ) async throws(DriveError) -> (etag: ObjectETag, file: LocatedItem?)? {
+        // The part rows last as long as the file version that they became.
         let query = ManifestPartsQuery(upload.id.manifest, in: name.bucket, from: chunk, limit: 1)
-        guard let part = try await self.drives.ask(query, deadline: deadline).first,
+        guard let part = try await self.drives.query(query, deadline: deadline).first,
             part.number == chunk
         else { return nil }
-        var tag = MD5Digest()
+        var md5 = MD5Digest()
         var receivedBytes: UInt64 = 0
         do throws(BodyError) {
             while receivedBytes <= part.size {
                 let bytes = try await source.next(upTo: 256 << 10)
                 if bytes.isEmpty { break }
-                tag.update(bytes)
+                md5.update(bytes)
                 receivedBytes += UInt64(bytes.count)
             }
         } catch { throw .access(.source(error)) }
-        guard Hex.encode(tag.finish()) == part.etag.text else { return nil }
+        guard Hex.encode(md5.finish()) == part.etag.text else { return nil }
         let file = try await self.complete(upload, name, by: subject, deadline: deadline)
         return (part.etag, file)
     }
 
     private static let completionTimeout: Duration = .seconds(30)
-    /// How often completing is tried if a chunk comes again each time.
+    /// The number of attempts to complete an upload while its chunks are being replaced.
     private static let maxCompletions = 8
 
-    /// Makes a file of an upload whose chunks have all come. Does the same again for an upload that became one before.
+    /// Turns an upload whose chunks have all arrived into a file. It is idempotent.
     ///
-    /// - Parameter path: another place than the one that was announced.
+    /// - Parameter path: A new destination, or `nil` for the original one.
+    /// - Throws: `.refused(.changed)` if chunks are missing, or the file to be replaced has
+    ///   changed.
     package func complete(
         _ upload: FileUpload, _ name: UploadName, to path: ItemPath? = nil, by subject: Subject,
         deadline: Instant
@@ -164,18 +167,20 @@ package struct FileUploads: Sendable {
                 by: subject)
             do throws(DriveError) {
                 return try await self.drives.change(complete, deadline: deadline)
-                    .hidingName(behind: path?.names.last ?? upload.name)
+                    .maskingName(as: path?.names.last ?? upload.name)
             } catch {
                 guard error == .refused(.changed) else { throw error }
-                // If no chunk came again, the file that was to be replaced has changed.
+                // If no chunk was replaced, then the target file has changed.
                 let revision = try await self.revision(name, deadline)
                 guard revision != sum.revision else { throw error }
             }
         }
-        throw .access(.unavailable("chunks of the upload go on coming"))
+        throw .access(.unavailable("chunks of the upload keep being replaced"))
     }
 
-    /// Ends an upload and deletes its chunks.
+    /// Cancels an upload and deletes its chunks.
+    ///
+    /// - Throws: `.refused(.noSuchUpload)` if it doesn't exist or is complete.
     package func cancel(
         _ name: UploadName, by subject: Subject, deadline: Instant
     ) async throws(DriveError) {
@@ -191,18 +196,20 @@ package struct FileUploads: Sendable {
         _ = try await self.drives.submit(AbortUpload(upload: name), deadline: deadline)
     }
 
-    /// Everybody's unfinished uploads in a drive. Its managers may see and cancel them.
+    /// Returns all users' unfinished uploads to a drive.
+    ///
+    /// - Throws: `.refused(.forbidden)` unless the subject manages the drive.
     package func all(
         in drive: BucketName, for subject: Subject, deadline: Instant
     ) async throws(DriveError) -> [FileUpload] {
-        let use = try await self.drives.ask(DriveQuery(drive, for: subject), deadline: deadline)
-        guard use.role == .manager else { throw .refused(.forbidden) }
-        return try await self.drives.ask(FileUploadsQuery(of: nil, in: drive), deadline: deadline)
+        let usage = try await self.drives.drive(drive, for: subject, deadline: deadline).usage()
+        guard usage.role == .manager else { throw .refused(.forbidden) }
+        return try await self.drives.query(FileUploadsQuery(of: nil, in: drive), deadline: deadline)
     }
 
-    // MARK: Sums
+    // MARK: Combining parts
 
-    /// What the parts are together.
+    /// The combined properties of an upload's parts.
     private struct Sum {
         var parts = PartTable()
         var revision: UInt64
@@ -215,7 +222,7 @@ package struct FileUploads: Sendable {
         _ name: UploadName, _ deadline: Instant
     ) async throws(DriveError) -> UInt64? {
         do throws(AccessError) {
-            return try await self.drives.bytes.listParts(
+            return try await self.drives.objects.listParts(
                 of: name.id, in: name.bucket, limit: 1, deadline: deadline
             ).revision
         } catch {
@@ -224,7 +231,8 @@ package struct FileUploads: Sendable {
         }
     }
 
-    /// The SHA-256 of each chunk that stores hold, by its number; nil if the upload isn't open any more.
+    /// Returns the SHA-256 of each stored chunk by number, or `nil` if the upload is no longer
+    /// open.
     package func hashes(
         of name: UploadName, deadline: Instant
     ) async throws(DriveError) -> [Int: [UInt8]]? {
@@ -233,30 +241,31 @@ package struct FileUploads: Sendable {
         }
     }
 
-    /// The SHA-256 of each chunk that a file was made of. One that came as a whole is one chunk.
+    /// Returns the SHA-256s of the chunks that a file was uploaded in. A file sent in one request
+    /// is one chunk.
     package func hashes(
         of file: StoredFile, in drive: BucketName, deadline: Instant
     ) async throws(DriveError) -> Set<[UInt8]> {
         var hashes = Set([file.head.sha256].compactMap(\.self))
-        var next: PartNumber? = .least
+        var next: PartNumber? = .min
         while let first = next {
             let query = ManifestPartsQuery(
                 file.head.manifest, in: drive, from: first, limit: CatalogLimits.partRowsPerPage)
-            let parts = try await self.drives.ask(query, deadline: deadline)
+            let parts = try await self.drives.query(query, deadline: deadline)
             hashes.formUnion(parts.compactMap(\.sha256))
             next = parts.last?.number.next
         }
         return hashes
     }
 
-    /// Nil if the upload isn't open.
+    /// Returns all parts, or `nil` if the upload isn't open.
     private func parts(
         of name: UploadName, deadline: Instant
     ) async throws(DriveError) -> (parts: [ListedPart], revision: UInt64)? {
         var parts: [ListedPart] = []
         do throws(AccessError) {
             while true {
-                let page = try await self.drives.bytes.listParts(
+                let page = try await self.drives.objects.listParts(
                     of: name.id, in: name.bucket, after: parts.last?.number, deadline: deadline)
                 parts += page.parts
                 if !page.isTruncated { return (parts, page.revision) }
@@ -270,7 +279,7 @@ package struct FileUploads: Sendable {
     private func sum(
         of name: UploadName, _ upload: FileUpload, deadline: Instant
     ) async throws(DriveError) -> Sum {
-        // If another edge has completed it, the group returns the file.
+        // If another edge has already completed the upload, the group returns the file anyway.
         let (parts, revision) = try await self.parts(of: name, deadline: deadline) ?? ([], 0)
         var table = PartTable()
         var tags = MD5Digest()
@@ -284,7 +293,7 @@ package struct FileUploads: Sendable {
         }
         let tag = "\(Hex.encode(tags.finish()))-\(parts.count)"
         guard let etag = ObjectETag(tag) else {
-            throw .access(.broken("\(tag) is no entity tag"))
+            throw .access(.broken("\(tag) is not a valid ETag"))
         }
         return Sum(
             parts: table, revision: revision, etag: etag,

@@ -4,14 +4,16 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// Signs URLs for requests to one drive, so that a client may give them to a program without its session's token.
+/// Signs URLs for requests to a drive, so that a client can delegate them without sharing its
+/// session token.
 ///
-/// Any edge checks a signature by the drive's own key. A signed URL names the session that asked for it, and a request
-/// by it counts as one of that session: it has the session's scope, and is suspended and revoked with the session.
+/// Any edge can verify a signature with the drive's key. A signed URL names the session that
+/// requested it and acts as that session: it has the same scope, and is suspended and revoked with
+/// it.
 package struct SignedRequests: Sendable {
-    /// How long a URL for reading works.
+    /// The lifetime of a download URL.
     package static let readLifetime: Duration = .seconds(300)
-    /// How long a URL for a chunk works: as long as an upload waits for the next one.
+    /// The lifetime of a chunk URL, which equals an upload's idle timeout.
     package static let uploadLifetime: Duration = .seconds(7 * 86_400)
 
     private static let purpose = "signed requests"
@@ -21,12 +23,12 @@ package struct SignedRequests: Sendable {
 
     package init(_ drives: DriveAccess) { self.drives = drives }
 
-    /// The path and query of a signed URL.
+    /// Returns the path and query of a signed URL.
     ///
     /// - Parameters:
-    ///   - path: percent-encoded.
-    ///   - query: without a question mark; may be empty.
-    ///   - drive: the one that the path addresses.
+    ///   - path: The percent-encoded path.
+    ///   - query: The query without a question mark. It may be empty.
+    ///   - drive: The drive that the path addresses.
     package func sign(
         _ method: String, _ path: String, query: String = "", in drive: BucketName,
         for session: UserSession, lifetime: Duration, deadline: Instant
@@ -42,12 +44,13 @@ package struct SignedRequests: Sendable {
     /// Verifies a signed URL. The caller must still check that its session is valid.
     ///
     /// - Parameter drive: Returns the drive that the request addresses when this user sends it, or
-    ///   `nil` if the endpoint takes no signed URLs. Only that drive's key is accepted.
-    /// - Returns: The session that the URL names, or `nil` if the URL is unsigned, expired or forged.
+    ///   `nil` if the endpoint doesn't accept signed URLs. Only that drive's key is accepted.
+    /// - Returns: The session that the URL names, or `nil` if the URL is unsigned, expired or
+    ///   forged.
     package func session(
         signing method: String, _ target: String, deadline: Instant,
         drive: (UserName) -> BucketName?
-    ) async throws(DriveError) -> (user: UserName, token: SessionToken)? {
+    ) async throws(DriveError) -> (user: UserName, token: TokenHash)? {
         guard let place = target.lastIndex(of: "&"), target[place...].hasPrefix(Self.mark) else {
             return nil
         }
@@ -56,14 +59,14 @@ package struct SignedRequests: Sendable {
             let proof = Base64.decodeForURL(String(target[place...].dropFirst(Self.mark.count))),
             let query = text.split(separator: "?", maxSplits: 1).dropFirst().first
         else { return nil }
-        // Signed parameters come last.
+        // The signer appends its parameters, so the last occurrence counts.
         func parameter(_ name: String) -> String? {
             query.split(separator: "&").last { $0.hasPrefix(name + "=") }
                 .map { String($0.dropFirst(name.utf8.count + 1)) }
         }
         guard let user = parameter("user").flatMap({ UserName($0) }), let drive = drive(user),
             let id = parameter("session").flatMap({ Base64.decodeForURL($0) }),
-            let token = SessionToken(sha256: id),
+            let token = TokenHash(sha256: id),
             let end = parameter("until").flatMap({ Int64($0) }),
             end > self.drives.environment.wallClock.seconds
         else { return nil }

@@ -3,10 +3,10 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// Reads small files, many at a time, since each may need its stores.
+/// Reads many small files concurrently, to hide the latency of the stores.
 struct SmallFiles {
     static let maxBytes: UInt64 = 64 << 10
-    static let together = 32
+    static let maxConcurrency = 32
     private static let timeout: Duration = .seconds(30)
 
     private let drives: DriveAccess
@@ -25,15 +25,15 @@ struct SmallFiles {
 
     func open(_ object: FoundObject) async throws(DriveError) -> ObjectReader {
         do throws(AccessError) {
-            return try await self.drives.bytes.read(
+            return try await self.drives.objects.read(
                 object, in: self.drive, on: self.loop, deadline: self.loop.now + Self.timeout)
         } catch { throw .access(error) }
     }
 
-    /// The entries with the bytes of their files; nil for folders and large files.
+    /// Returns the entries with their content, which is `nil` for folders and large files.
     func reading(
-        _ entries: [FolderWalk.Entry]
-    ) async throws(DriveError) -> [(entry: FolderWalk.Entry, content: [UInt8]?)] {
+        _ entries: [DriveWalk.Entry]
+    ) async throws(DriveError) -> [(entry: DriveWalk.Entry, content: [UInt8]?)] {
         let sources = entries.map { entry in
             entry.object.map { ZipDownload.Source.object($0) } ?? .none
         }
@@ -41,7 +41,7 @@ struct SmallFiles {
         return entries.enumerated().map { ($1, contents[$0]) }
     }
 
-    /// The bytes of the small files among these, by their places.
+    /// Returns the content of the small files among `sources[places]`, keyed by index.
     func read(
         _ sources: [ZipDownload.Source], at places: Range<Int>
     ) async throws(DriveError) -> [Int: [UInt8]] {
@@ -61,7 +61,7 @@ struct SmallFiles {
                 if case .object(let object) = source, object.head.size > Self.maxBytes {
                     continue
                 }
-                if running == Self.together, let (place, result) = await group.next() {
+                if running == Self.maxConcurrency, let (place, result) = await group.next() {
                     take(place, result)
                     running -= 1
                 }
@@ -86,7 +86,7 @@ struct SmallFiles {
             if let object = found.object { return object }
         case .none: break
         }
-        throw .access(.broken("a folder has no bytes"))
+        throw .access(.broken("a folder has no content to read"))
     }
 
     private func read(_ source: ZipDownload.Source) async -> Result<[UInt8], DriveError> {

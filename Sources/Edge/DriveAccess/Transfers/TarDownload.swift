@@ -4,40 +4,42 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// A folder as a tar archive, made while it is sent.
+/// Generates a tar archive of a folder while it is sent.
 package final class TarDownload {
-    /// What is collected before it is sent.
+    /// The amount of output to buffer before returning it.
     private static let pieceBytes = 256 << 10
     private static let stepTimeout: Duration = .seconds(30)
 
     private let drives: DriveAccess
     private let drive: BucketName
     private let loop: any EventLoop
-    private let statesHashes: Bool
-    private var walk: FolderWalk
+    private let includesHashes: Bool
+    private var walk: DriveWalk
     private var small: SmallFiles
-    private var entries: ArraySlice<(entry: FolderWalk.Entry, content: [UInt8]?)> = []
-    /// The file that is being sent, and what fills its last block.
+    private var entries: ArraySlice<(entry: DriveWalk.Entry, content: [UInt8]?)> = []
+    /// The large file being sent, and the padding for its last block.
     private var open: (reader: ObjectReader, padding: [UInt8])?
     private var piece: [UInt8] = []
     private var isOver = false
 
-    /// - Parameter statesHashes: whether the archive has the content hash of each file.
+    /// - Parameter includesHashes: Whether to record each file's content hash in the archive.
     package init(
         of folder: LocatedItem, named name: String, in drive: BucketName, for subject: Subject,
-        _ drives: DriveAccess, on loop: any EventLoop, statesHashes: Bool = false
+        _ drives: DriveAccess, on loop: any EventLoop, includesHashes: Bool = false
     ) {
-        self.statesHashes = statesHashes
+        self.includesHashes = includesHashes
         self.drives = drives
         self.drive = drive
         self.loop = loop
         let subject = LiveSubject(subject, drives)
-        self.walk = FolderWalk(
+        self.walk = DriveWalk(
             folder.item.number, with: folder.item, named: name, in: drive, for: subject, drives)
         self.small = SmallFiles(drives, drive, loop, for: subject)
     }
 
-    /// The next bytes; nil at the end.
+    /// Returns the next bytes, or `nil` at the end.
+    ///
+    /// - Throws: `DriveError` if a folder or file can't be read.
     package func next() async throws(DriveError) -> ArraySlice<UInt8>? {
         while true {
             if let open = self.open {
@@ -68,9 +70,7 @@ package final class TarDownload {
         return self.piece[...]
     }
 
-    private func append(
-        _ entry: FolderWalk.Entry, _ content: [UInt8]?
-    ) async throws(DriveError) {
+    private func append(_ entry: DriveWalk.Entry, _ content: [UInt8]?) async throws(DriveError) {
         var header = ArchiveEntry(of: entry)
         if entry.item.file?.details.isSymbolicLink == true, let content {
             header.kind = .symbolicLink(target: String(decoding: content, as: UTF8.self))
@@ -78,7 +78,7 @@ package final class TarDownload {
             self.piece += TarWriter.header(of: header)
             return
         }
-        if self.statesHashes { header.contentHash = entry.item.file?.details.contentHash }
+        if self.includesHashes { header.contentHash = entry.item.file?.details.contentHash }
         self.piece += TarWriter.header(of: header)
         let padding = TarWriter.padding(after: header.sizeBytes)
         if let content {
@@ -95,7 +95,7 @@ package final class TarDownload {
 }
 
 extension ArchiveEntry {
-    init(of entry: FolderWalk.Entry) {
+    init(of entry: DriveWalk.Entry) {
         let file = entry.item.file
         let modified =
             file?.details.modifiedNanoseconds ?? entry.item.updated.milliseconds * 1_000_000

@@ -4,15 +4,15 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// Stores the files of a tar archive while it arrives. Small files are stored by the hundred.
+/// Extracts a tar archive into a drive while it arrives. Small files are stored in batches.
 ///
-/// If a path comes twice, as after `tar --append`, the later entry becomes the newer version.
+/// If a path occurs twice, as after `tar --append`, the later entry becomes the newer version.
 package struct TarUpload: Sendable {
     package struct Report: Equatable, Sendable {
         package var files = 0
         package var folders = 0
         package var bytes: UInt64 = 0
-        /// What a drive can't have, or wouldn't take. At most `maxFailures`.
+        /// The first `maxFailures` entries that were unsupported or refused.
         package var failures: [Failure] = []
         package var failureCount = 0
 
@@ -31,23 +31,25 @@ package struct TarUpload: Sendable {
     }
 
     package enum Reason: Equatable, Sendable {
-        /// A drive has files, folders and symbolic links, with names in UTF-8 of 1 to 255 bytes.
+        /// Drives can't represent the entry's name or depth.
         case impossible
-        /// The archive doesn't have the entry as a plain file, folder or symbolic link.
+        /// The entry isn't a regular file, folder or symbolic link.
         case skipped(TarReader.SkipReason)
-        /// A drive takes the names for the same. What the file had before is kept as a version.
+        /// The name is equivalent to an existing one. That file's previous content is kept as a
+        /// version.
         case replaced(ItemName)
         case error(DriveError)
     }
 
-    /// Why the rest of an archive was not read. The files before are stored.
+    /// Why the rest of an archive wasn't read. Earlier files are stored.
     package enum ArchiveError: Error, Equatable, Sendable {
         case body(BodyError)
         case malformed(String)
     }
 
-    /// Folders, or batches of files, that are stored at the same time. Larger files are stored while they arrive, one at a time.
-    private static let together = 16
+    /// The number of folders or batches that are stored concurrently. Large files are streamed one
+    /// at a time.
+    private static let maxConcurrency = 16
     private static let stepTimeout: Duration = .seconds(60)
 
     private let drives: DriveAccess
@@ -67,6 +69,8 @@ package struct TarUpload: Sendable {
         self.loop = loop
     }
 
+    /// Reads the archive to its end. Returns what was stored, and the error that stopped it early,
+    /// if any.
     package func run(_ source: any BodySource) async -> (Report, ArchiveError?) {
         var report = Report()
         var failure: ArchiveError?
@@ -74,20 +78,20 @@ package struct TarUpload: Sendable {
         await withTaskGroup(of: [Stored].self) { group in
             var running = 0
             var batch = Batch(files: FileBatch(for: self.drives))
-            // The folded paths of the entries that are read and not yet stored.
+            // The case-folded paths of the entries that were read but not yet stored.
             var pending: Set<[UInt8]> = []
             func record(_ stored: [Stored]) {
                 for one in stored { pending.remove(FoldedName.of(one.entry.path)) }
                 report.add(stored)
             }
-            func wait(untilRunning most: Int) async {
-                while running > most, let stored = await group.next() {
+            func wait(untilRunning limit: Int) async {
+                while running > limit, let stored = await group.next() {
                     running -= 1
                     record(stored)
                 }
             }
             func begin(_ work: @escaping @Sendable () async -> [Stored]) async {
-                await wait(untilRunning: Self.together - 1)
+                await wait(untilRunning: Self.maxConcurrency - 1)
                 running += 1
                 group.addTask { await work() }
             }
@@ -112,18 +116,13 @@ package struct TarUpload: Sendable {
                         if let failure = part.error { throw .body(failure) }
                         try await body.skip(part.leftBytes)
                     } else {
-                        var bytes = try await body.read(Int(entry.sizeBytes))
-                        if case .symbolicLink(let target) = entry.kind {
-                            bytes = Array(target.utf8)
-                        }
+                        let bytes = try await self.content(of: entry, in: body)
                         if let file = self.file(of: entry, bytes) {
                             batch.entries.append(entry)
                             batch.files.add(file)
                             if batch.files.isFull { await beginBatch() }
                         } else {
-                            await begin { [bytes] in
-                                [await self.store(entry, BytesSource(bytes))]
-                            }
+                            await begin { [await self.store(entry, BytesSource(bytes))] }
                         }
                     }
                     try await body.skip(Self.padding(after: entry.sizeBytes))
@@ -135,11 +134,20 @@ package struct TarUpload: Sendable {
         return (report, failure)
     }
 
+    /// Reads a small entry into memory. The content of a symbolic link is its target.
+    private func content(
+        of entry: ArchiveEntry, in body: BlockBody
+    ) async throws(ArchiveError) -> [UInt8] {
+        let bytes = try await body.read(Int(entry.sizeBytes))
+        if case .symbolicLink(let target) = entry.kind { return Array(target.utf8) }
+        return bytes
+    }
+
     private static func padding(after sizeBytes: UInt64) -> UInt64 {
         UInt64(TarWriter.padding(after: sizeBytes).count)
     }
 
-    /// Nil at the end of the archive.
+    /// Returns the next entry, or `nil` at the end of the archive.
     private func nextEntry(
         of body: BlockBody, _ reader: inout TarReader, _ report: inout Report
     ) async throws(ArchiveError) -> ArchiveEntry? {
@@ -155,10 +163,10 @@ package struct TarUpload: Sendable {
             case .end:
                 try await body.checkPadding()
                 return nil
-            case .readDetails(let count):
+            case .readExtendedHeader(let count):
                 let details = try await body.read(count)
                 try await body.skip(Self.padding(after: UInt64(count)))
-                do throws(TarReader.Failure) { try reader.read(details: details) } catch {
+                do throws(TarReader.Failure) { try reader.read(extendedHeader: details) } catch {
                     throw ArchiveError(error)
                 }
             case .skip(let path, let size, let reason):
@@ -182,13 +190,12 @@ package struct TarUpload: Sendable {
             let deadline = self.loop.now + Self.stepTimeout
             let subject = try await self.subject.current(deadline: deadline)
             guard entry.kind != .folder else {
-                _ = try await self.drives.change(
-                    CreateFolder(path, in: self.drive, by: subject, makesFolders: true),
-                    deadline: deadline)
+                try await self.drives.drive(self.drive, for: subject, deadline: deadline)
+                    .createFolder(path, createsParents: true)
                 return Stored(entry: entry, error: nil)
             }
             var upload = DriveAccess.Upload(to: path, in: self.drive, by: subject)
-            upload.makesFolders = true
+            upload.createsParents = true
             if entry.kind == .file { upload.stated.sizeBytes = entry.sizeBytes }
             upload.details = entry.details
             let stored = try await self.drives.store(
@@ -198,13 +205,14 @@ package struct TarUpload: Sendable {
         } catch { return Stored(entry: entry, error: .error(error)) }
     }
 
-    /// Small files that one command stores.
+    /// Small files that are stored by one command.
     private struct Batch: Sendable {
         var entries: [ArchiveEntry] = []
         var files: FileBatch
     }
 
-    /// Nil for what can't be stored with others. The target of a link may be too long.
+    /// Returns `nil` if the entry can't be batched, such as a folder or a link with a very long
+    /// target.
     private func file(of entry: ArchiveEntry, _ bytes: [UInt8]) -> FileBatch.File? {
         guard entry.kind != .folder, bytes.count <= FileBatch.largestFileBytes,
             let path = self.path(of: entry)
@@ -231,7 +239,7 @@ package struct TarUpload: Sendable {
         } catch { return batch.entries.map { Stored(entry: $0, error: .error(error)) } }
     }
 
-    /// Nil if a drive can't have it.
+    /// Returns the entry's destination, or `nil` if its name or depth is invalid in a drive.
     private func path(of entry: ArchiveEntry) -> ItemPath? {
         var names = self.folder.names
         for word in entry.path.splitBytes(separator: "/") {
@@ -277,7 +285,7 @@ extension TarUpload.ArchiveError {
     }
 }
 
-/// A body of which exact numbers of bytes are read.
+/// A buffered body from which exact numbers of bytes can be read.
 private final class BlockBody {
     private let source: any BodySource
     private var buffer: [UInt8] = []
@@ -289,7 +297,7 @@ private final class BlockBody {
 
     init(_ source: any BodySource) { self.source = source }
 
-    /// At least one byte, and at most `limit`; none at the end.
+    /// Returns between 1 and `limit` bytes, or none at the end.
     func next(upTo limit: Int) async throws(BodyError) -> ArraySlice<UInt8> {
         if self.start == self.buffer.count {
             self.buffer = try await self.source.next(upTo: Self.pieceBytes)
@@ -312,7 +320,8 @@ private final class BlockBody {
         while left > 0 { left -= UInt64(try await self.some(upTo: Int(clamping: left)).count) }
     }
 
-    /// Throws if more than zeros follow the end of the archive, as in two concatenated archives.
+    /// Throws if anything but zeros follows the end of the archive, as in two concatenated
+    /// archives.
     func checkPadding() async throws(TarUpload.ArchiveError) {
         var count = 0
         while count < Self.maxPaddingBytes {
@@ -324,7 +333,7 @@ private final class BlockBody {
             guard part.allSatisfy({ $0 == 0 }) else { break }
             count += part.count
         }
-        throw .malformed("more data follows the end of the archive")
+        throw .malformed("unexpected data after the end of the archive")
     }
 
     private func some(upTo limit: Int) async throws(TarUpload.ArchiveError) -> ArraySlice<UInt8> {
@@ -332,12 +341,12 @@ private final class BlockBody {
         do throws(BodyError) { part = try await self.next(upTo: limit) } catch {
             throw .body(error)
         }
-        guard !part.isEmpty else { throw .malformed("the archive ends in the middle") }
+        guard !part.isEmpty else { throw .malformed("unexpected end of archive") }
         return part
     }
 }
 
-/// A large file in the middle of an archive.
+/// The content of one large file within an archive.
 private final class BodyPart: BodySource {
     private let body: BlockBody
     private(set) var leftBytes: UInt64

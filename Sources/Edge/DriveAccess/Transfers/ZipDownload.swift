@@ -4,39 +4,40 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// A folder as a zip archive. Its length and every range of it are known before a file is read, so a client can go on with
-/// a download that was cut, at any edge.
+/// Generates a zip archive of a folder. The layout is computed before any file is sent, so an
+/// interrupted download can resume at any edge.
 package final class ZipDownload {
-    /// The list of files is kept in memory.
+    /// The maximum number of files, since their list is kept in memory.
     package static let maxFiles = 200_000
-    /// The most bytes that the paths of all files may have together.
+    /// The maximum total length of all paths.
     private static let maxPathBytes = 32 << 20
     private static let stepTimeout: Duration = .seconds(30)
 
     private let layout: ZipLayout
-    /// In the order of the layout.
+    /// The files' sources, in layout order.
     private let sources: [Source]
     private let files: SmallFiles
-    /// What is left to send.
+    /// The range that remains to be sent.
     private var range: Range<UInt64> = 0..<0
     private var open: ObjectReader?
-    /// The next small files, by their places.
+    /// Prefetched small files, keyed by index.
     private var ready: [Int: [UInt8]] = [:]
 
-    /// Where the bytes of a file come from. A file that is replaced or deleted during the download still has them.
+    /// Where a file's content comes from. It stays readable if the file is replaced or deleted
+    /// during the download.
     enum Source {
         case none
         case object(FoundObject)
-        /// The manifests of small files have their bytes, so they are asked for again.
+        /// An inline file. Its manifest contains the content, so it is fetched again rather than
+        /// kept in memory.
         case version(ItemPath, VersionID)
 
-        init(_ entry: FolderWalk.Entry) {
+        init(_ entry: DriveWalk.Entry) {
             if let object = entry.object {
                 let head = object.head
                 self =
                     head.isInline
-                    ? .version(
-                        ItemPath(from: entry.item.number), head.version)
+                    ? .version(ItemPath(from: entry.item.number), head.version)
                     : .object(object)
             } else {
                 self = .none
@@ -52,8 +53,10 @@ package final class ZipDownload {
 
     package var sizeBytes: UInt64 { self.layout.sizeBytes }
 
-    /// Lists everything that is in the folder. Nil if there are more than `maxFiles`, or if
-    /// their paths exceed `maxPathBytes`.
+    /// Lists the folder recursively and computes the layout.
+    ///
+    /// - Returns: `nil` if there are more than `maxFiles` entries, or their paths exceed
+    ///   `maxPathBytes`.
     package static func prepare(
         _ folder: LocatedItem, named name: String, in drive: BucketName, for subject: Subject,
         _ drives: DriveAccess, on loop: any EventLoop
@@ -63,7 +66,7 @@ package final class ZipDownload {
         var pathBytes = 0
         let subject = LiveSubject(subject, drives)
         let files = SmallFiles(drives, drive, loop, for: subject)
-        var walk = FolderWalk(
+        var walk = DriveWalk(
             folder.item.number, with: folder.item, named: name, in: drive, for: subject, drives)
         while true {
             let entries = try await walk.next(deadline: loop.now + Self.stepTimeout)
@@ -84,7 +87,7 @@ package final class ZipDownload {
         }
     }
 
-    /// Drives keep it for what is stored now. Files from before are read.
+    /// Returns the stored CRC-32, or reads the file if it has none.
     private static func crc32(
         of object: FoundObject, _ files: SmallFiles
     ) async throws(DriveError) -> UInt32 {
@@ -100,13 +103,15 @@ package final class ZipDownload {
         return sum
     }
 
-    /// Chooses the bytes that `next` returns.
+    /// Sets the byte range of the archive that `next()` returns.
     package func restrict(to range: Range<UInt64>) {
         self.range = range
         self.open = nil
     }
 
-    /// The next bytes; nil at the end.
+    /// Returns the next bytes, or `nil` at the end of the range.
+    ///
+    /// - Throws: `DriveError` if a file can't be read.
     package func next() async throws(DriveError) -> ArraySlice<UInt8>? {
         while !self.range.isEmpty {
             let start = self.range.lowerBound
@@ -131,7 +136,7 @@ package final class ZipDownload {
         return rest
     }
 
-    /// The last file that begins at or before a place.
+    /// Returns the index of the last file that begins at or before an offset.
     private func file(at place: UInt64) -> Int {
         var (low, high) = (0, self.layout.files.count)
         while high - low > 1 {
@@ -161,7 +166,7 @@ package final class ZipDownload {
         do throws(AccessError) { bytes = try await self.open?.next() } catch {
             throw .access(error)
         }
-        guard let bytes else { throw .access(.broken("a file is shorter than it should be")) }
+        guard let bytes else { throw .access(.broken("a file is shorter than its recorded size")) }
         self.range = (self.range.lowerBound + UInt64(bytes.count))..<self.range.upperBound
         if self.range.lowerBound == content.upperBound { self.open = nil }
         return bytes
@@ -171,12 +176,12 @@ package final class ZipDownload {
         _ place: Int, _ content: Range<UInt64>
     ) async throws(DriveError) -> ArraySlice<UInt8>? {
         if self.ready[place] == nil {
-            let places = place..<min(place + SmallFiles.together, self.sources.count)
+            let places = place..<min(place + SmallFiles.maxConcurrency, self.sources.count)
             self.ready = try await self.files.read(self.sources, at: places)
         }
         guard let bytes = self.ready.removeValue(forKey: place),
             UInt64(bytes.count) == content.upperBound - content.lowerBound
-        else { throw .access(.broken("a file is shorter than it should be")) }
+        else { throw .access(.broken("a file is shorter than its recorded size")) }
         return self.take(bytes, from: content.lowerBound)
     }
 }

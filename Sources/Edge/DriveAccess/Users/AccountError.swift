@@ -1,14 +1,14 @@
 import Catalog
 import ClusterClient
 
-/// Why an account stays as it is.
+/// Why an operation on an account failed.
 package enum AccountError: Error, Equatable, Sendable, CustomStringConvertible {
-    /// The session has ended, or its user may not do this.
+    /// The session is invalid, or its user lacks the permission.
     case forbidden
     case noSuchUser(UserName)
     case nameTaken(UserName)
     case nameReserved(UserName)
-    /// Nobody could manage users any more.
+    /// The change would leave no administrator.
     case lastAdministrator(UserName)
     case heirIsSame(UserName)
     case noSuchTeam(UserName)
@@ -17,38 +17,40 @@ package enum AccountError: Error, Equatable, Sendable, CustomStringConvertible {
     case tooManyMembers
     case wrongCode
     case badPassword
-    case invitationEnded
+    case invitationExpired
     case noSuchKey
     case tooManyKeys(Int)
-    /// The master key is being replaced.
-    case masterKeyChanges
+    /// The master key is being rotated.
+    case masterKeyRotating
     case cluster(ClusterError)
 
     package var description: String {
         switch self {
-        case .forbidden: "Only administrators may do this. Sign in again if you are one"
+        case .forbidden: "Only administrators can do this. If you are one, sign in again"
         case .noSuchUser(let name): "There is no user \(name)"
         case .nameTaken(let name):
-            "A user, a bucket or the owner of an access key has the name \(name) already. Choose "
-                + "another name"
-        case .nameReserved(let name):
-            "\(name) is reserved for the service. Choose another name"
+            "The name \(name) is already used by a user, a bucket or the owner of an access key. "
+                + "Choose another name"
+        case .nameReserved(let name): "The name \(name) is reserved. Choose another name"
         case .lastAdministrator(let name):
-            "\(name) is the only administrator. Give somebody else that role first"
-        case .heirIsSame(let name): "\(name) can't inherit from themselves. Name another heir"
+            "\(name) is the only administrator. Make another user an administrator first"
+        case .heirIsSame(let name):
+            "Can't transfer the drives of \(name) to \(name). Choose another user or team"
         case .noSuchTeam(let name): "There is no team \(name)"
         case .noSuchDrive(let name): "There is no drive \(name)"
-        case .driveNameTaken(let name): "A drive can't be called \(name). Choose another name"
+        case .driveNameTaken(let name):
+            "The drive name \(name) isn't available. Choose another name"
         case .tooManyMembers:
-            "A team has at most \(CatalogLimits.usersPerTeam) members, and a user is in at most "
-                + "\(CatalogLimits.teamsPerUser) teams"
-        case .wrongCode: "The code is wrong or too old. Type the one that the app shows now"
-        case .badPassword: "A password has 8 to 1,024 bytes"
-        case .invitationEnded:
-            "The invitation was used already, or its time is over. Ask an administrator for a new one"
+            "A team can have at most \(CatalogLimits.usersPerTeam) members, and a user can be in "
+                + "at most \(CatalogLimits.teamsPerUser) teams"
+        case .wrongCode:
+            "The code is incorrect or has expired. Enter the current code from your app"
+        case .badPassword: "A password must be 8 to 1,024 bytes long"
+        case .invitationExpired:
+            "This invitation has expired or was already used. Ask an administrator for a new one"
         case .noSuchKey: "You have no such access key"
-        case .tooManyKeys(let most): "You have \(most) access keys. Delete one first"
-        case .masterKeyChanges: "The master key is being replaced. Try again"
+        case .tooManyKeys(let limit): "You already have \(limit) access keys. Delete one first"
+        case .masterKeyRotating: "The master key is being rotated. Try again"
         case .cluster(let error): "\(error)"
         }
     }

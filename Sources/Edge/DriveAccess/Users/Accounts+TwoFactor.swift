@@ -4,9 +4,9 @@ import Cryptography
 import IORuntime
 import Primitives
 
-/// Codes from an app, which users need besides their passwords if they want to.
+/// Two-factor authentication with an authenticator app (TOTP).
 extension Accounts {
-    /// A secret for the user's app. Nothing keeps it until the user has shown a code.
+    /// Returns a new secret. It isn't stored until `setTwoFactor` confirms it with a code.
     package func proposeTwoFactor() -> [UInt8] {
         self.environment.randomBytes(TOTP.secretBytes)
     }
@@ -14,16 +14,18 @@ extension Accounts {
     package func hasTwoFactor(
         _ user: UserName, deadline: Instant
     ) async throws(AccountError) -> Bool {
-        try await self.ask { () async throws(ClusterError) in
+        try await self.mappingErrors { () async throws(ClusterError) in
             try await self.cluster.query(TwoFactorQuery(of: user), deadline: deadline).found
         } != nil
     }
 
-    /// Asks for codes from now on. Returns codes for the day when the app is lost; each works once.
+    /// Turns on two-factor authentication, and returns single-use recovery codes.
     ///
-    /// - Parameter code: proves that the user's app has the secret.
+    /// - Parameter code: A current code, which proves that the user's app has the secret.
+    /// - Throws: `.wrongCode` if the code doesn't match.
     package func setTwoFactor(
-        _ secret: [UInt8], code: String, of user: UserName, by right: Right, deadline: Instant
+        _ secret: [UInt8], code: String, of user: UserName, by credential: Credential,
+        deadline: Instant
     ) async throws(AccountError) -> [String] {
         let now = self.environment.wallClock
         guard secret.count == TOTP.secretBytes,
@@ -33,34 +35,33 @@ extension Accounts {
             Base32.encode(self.environment.randomBytes(Self.recoveryCodeBytes)).lowercased()
         }
         for _ in 0..<Self.wrappingAttempts {
-            let made = try await self.ask { () async throws(ClusterError) in
-                try await self.cluster.make(
-                    .twoFactor(user, secret: secret), deadline: deadline)
+            let made = try await self.mappingErrors { () async throws(ClusterError) in
+                try await self.cluster.generate(.twoFactor(user, secret: secret), deadline: deadline)
             }
             let factor = TwoFactor(
-                wrappedSecret: made.wrapped, recoveryCodes: recovery.map { SessionToken(of: $0) },
+                wrappedSecret: made.wrapped, recoveryCodes: recovery.map { TokenHash(of: $0) },
                 lastStep: step)
             let set = SetTwoFactor(factor, of: user)
-            switch try await self.decide(set, by: right, deadline: deadline) {
+            switch try await self.submit(set, by: credential, deadline: deadline) {
             case .twoFactorSet: return recovery
             case .noSuchUser: throw .noSuchUser(user)
             case .wrongMasterKey: continue
-            case .limitReached: throw .masterKeyChanges
+            case .limitReached: throw .masterKeyRotating
             }
         }
-        throw .masterKeyChanges
+        throw .masterKeyRotating
     }
 
     private static let recoveryCodes = 10
-    /// 80 bits can't be guessed.
+    /// 80 bits, which is too many to guess.
     private static let recoveryCodeBytes = 10
 
-    /// Lets the user sign in with the password alone.
+    /// Turns off two-factor authentication.
     package func removeTwoFactor(
-        of user: UserName, by right: Right, deadline: Instant
+        of user: UserName, by credential: Credential, deadline: Instant
     ) async throws(AccountError) {
         let set = SetTwoFactor(nil, of: user)
-        guard try await self.decide(set, by: right, deadline: deadline) == .twoFactorSet else {
+        guard try await self.submit(set, by: credential, deadline: deadline) == .twoFactorSet else {
             throw .noSuchUser(user)
         }
     }

@@ -4,46 +4,47 @@ import Cryptography
 import IORuntime
 import Primitives
 
-/// Creates, changes and removes users. The operator's command line and the files API both do it here.
+/// Manages users, teams and their credentials, for both the command line and the files API.
+///
+/// Methods throw `AccountError.forbidden` if the credential doesn't allow the change, and
+/// `AccountError.cluster` if metadata is unavailable.
 package struct Accounts: Sendable {
-    /// By which right somebody changes accounts.
-    package enum Right: Sendable {
-        /// The process has the cluster's authority.
-        case ofOperator
-        /// A user has sent this secret. The group's leader checks it.
-        case ofUser(secret: String)
+    /// What authorizes a change.
+    package enum Credential: Sendable {
+        /// The process has the cluster's own authority, as the operator's commands do.
+        case clusterOperator
+        /// A user's token, which the group's leader verifies.
+        case signedInUser(secret: String)
     }
 
     let environment: any Environment
     let cluster: ClusterClient
     private let passwords: PasswordHashing
-    /// The client that asks, or `nil` for the operator.
+    /// The client that sent the request, or `nil` for the operator.
     package var origin: RequestOrigin?
-    /// The signed-in user who asks, for the audit log.
+    /// The signed-in user who sent the request, for the audit log.
     package var user: UserName?
 
     package static let passwordBytes = 8...1_024
-    /// How long a user may take to accept an invitation.
+    /// The lifetime of an invitation.
     package static let invitationSeconds: UInt32 = 7 * 86_400
-    /// How often a new key is wrapped again if the master key changes meanwhile.
+    /// The number of attempts to wrap a new key while the master key is changing.
     static let wrappingAttempts = 5
 
-    package init(
-        environment: any Environment, cluster: ClusterClient, passwords: PasswordHashing
-    ) {
+    package init(environment: any Environment, cluster: ClusterClient, passwords: PasswordHashing) {
         self.environment = environment
         self.cluster = cluster
         self.passwords = passwords
     }
 
-    func decide<Asked: Command>(
-        _ command: Asked, by right: Right, deadline: Instant
-    ) async throws(AccountError) -> Asked.Outcome {
+    func submit<C: Command>(
+        _ command: C, by credential: Credential, deadline: Instant
+    ) async throws(AccountError) -> C.Outcome {
         do throws(ClusterError) {
-            switch right {
-            case .ofOperator:
+            switch credential {
+            case .clusterOperator:
                 return try await self.cluster.submitWithoutSession(command, deadline: deadline)
-            case .ofUser(let secret):
+            case .signedInUser(let secret):
                 let outcome = try await self.cluster.submit(
                     command, with: secret, deadline: deadline)
                 if let outcome { return outcome }
@@ -52,7 +53,7 @@ package struct Accounts: Sendable {
         throw .forbidden
     }
 
-    func ask<Value>(
+    func mappingErrors<Value>(
         _ work: () async throws(ClusterError) -> Value
     ) async throws(AccountError) -> Value {
         do throws(ClusterError) { return try await work() } catch { throw .cluster(error) }
@@ -60,8 +61,8 @@ package struct Accounts: Sendable {
 
     /// Writes an entry to the audit log of each drive, and waits until all are committed.
     ///
-    /// Whatever opens a drive to somebody calls this before they get the role or the secret, so
-    /// there is no such access without an entry. The operator's actions are not logged.
+    /// Operations that grant access to a drive call this before the role or secret is handed out,
+    /// so that no such access goes unlogged. The operator's actions are not logged.
     func audit(
         _ action: AuditAction, name: String, in drives: [BucketName], deadline: Instant
     ) async throws(AccountError) {
@@ -69,26 +70,24 @@ package struct Accounts: Sendable {
         let entry = AuditEntry(
             action, by: user, from: origin, at: self.environment.wallClock, name: name)
         for drive in drives {
-            _ = try await self.ask { () async throws(ClusterError) in
+            _ = try await self.mappingErrors { () async throws(ClusterError) in
                 try await self.cluster.submit(RecordAudit([entry], in: drive), deadline: deadline)
             }
         }
     }
 
     /// Returns the drives that a user or team owns, including transferred ones.
-    func drives(
-        of owner: UserName, deadline: Instant
-    ) async throws(AccountError) -> [BucketName] {
-        try await self.ask { () async throws(ClusterError) in
+    func drives(of owner: UserName, deadline: Instant) async throws(AccountError) -> [BucketName] {
+        try await self.mappingErrors { () async throws(ClusterError) in
             try await self.cluster.buckets(of: owner.owner, deadline: deadline)
         }.filter(\.isDrive).map(\.name)
     }
 
     // MARK: Users
 
-    /// Everybody who was not removed, in the order of their names.
+    /// Returns all users that weren't removed, sorted by name.
     package func users(deadline: Instant) async throws(AccountError) -> [User] {
-        try await self.ask { () async throws(ClusterError) in
+        try await self.mappingErrors { () async throws(ClusterError) in
             try await self.cluster.users(deadline: deadline).filter { !$0.isRemoved }
         }
     }
@@ -96,93 +95,106 @@ package struct Accounts: Sendable {
     package struct NewUser: Sendable {
         package let name: UserName
         package var isAdministrator = false
-        /// Of the drive; nil: none.
+        /// The drive's quota in bytes, or `nil` if it is unlimited.
         package var quotaBytes: UInt64?
-        /// Nil for a user who is to be invited.
+        /// The initial password, or `nil` if the user will be invited.
         package var password: String?
-        /// Whether the user gets the access keys and buckets of an owner who has the same name.
+        /// Whether the user takes over the access keys and buckets of an existing owner with the
+        /// same name.
         package var adoptsOwner = false
 
         package init(_ name: UserName) { self.name = name }
     }
 
     /// Creates a user and a drive of the same name.
+    ///
+    /// - Throws: `.nameTaken` or `.nameReserved` if the name isn't available, or `.badPassword`.
     package func create(
-        _ user: NewUser, by right: Right, deadline: Instant
+        _ user: NewUser, by credential: Credential, deadline: Instant
     ) async throws(AccountError) {
         let name = user.name
         guard !UserName.reserved.contains(name.text) else { throw .nameReserved(name) }
         if !user.adoptsOwner {
-            let keys = try await self.ask { () async throws(ClusterError) in
+            let keys = try await self.mappingErrors { () async throws(ClusterError) in
                 try await self.cluster.accessKeys(deadline: deadline)
             }
-            // Such a key would open the new drive.
+            // Such a key would have access to the new drive.
             guard !keys.contains(where: { $0.owner == name.owner }) else { throw .nameTaken(name) }
         }
         var record: PasswordRecord?
         if let password = user.password { record = try await self.record(of: password) }
         for _ in 0..<Self.wrappingAttempts {
-            let key = try await self.ask { () async throws(ClusterError) in
-                try await self.cluster.makeBucketKey(for: name.drive, deadline: deadline)
+            let key = try await self.mappingErrors { () async throws(ClusterError) in
+                try await self.cluster.generateBucketKey(for: name.drive, deadline: deadline)
             }
             let create = CreateUser(
                 name: name, isAdministrator: user.isAdministrator, password: record,
                 wrappedKey: key.bytes, quotaBytes: user.quotaBytes)
-            switch try await self.decide(create, by: right, deadline: deadline) {
+            switch try await self.submit(create, by: credential, deadline: deadline) {
             case .userCreated: return
             case .nameTaken: throw .nameTaken(name)
-            case .limitReached: throw .masterKeyChanges
+            case .limitReached: throw .masterKeyRotating
             case .wrongMasterKey: continue
             }
         }
-        throw .masterKeyChanges
+        throw .masterKeyRotating
     }
 
+    /// Changes a user's profile, permissions or status.
+    ///
+    /// - Throws: `.noSuchUser`, or `.lastAdministrator` if no administrator would be left.
     package func change(
-        _ name: UserName, _ changes: UserChanges, by right: Right, deadline: Instant
+        _ name: UserName, _ changes: UserChanges, by credential: Credential, deadline: Instant
     ) async throws(AccountError) {
         guard try await self.exists(name, deadline: deadline) else { throw .noSuchUser(name) }
         if changes.isAdministrator == false || changes.isDisabled == true {
-            try await self.checkIsNotLast(name, deadline: deadline)
+            try await self.requireOtherAdministrator(name, deadline: deadline)
         }
         let change = ChangeUser(name, changes)
-        guard try await self.decide(change, by: right, deadline: deadline) == .userChanged else {
+        guard try await self.submit(change, by: credential, deadline: deadline) == .userChanged
+        else {
             throw .noSuchUser(name)
         }
     }
 
-    /// - Parameter quotaBytes: nil: no bound.
+    /// Sets the quota of a user's drive in bytes, or removes it if `quotaBytes` is `nil`.
+    ///
+    /// - Throws: `.noSuchUser`.
     package func setQuota(
-        _ quotaBytes: UInt64?, of name: UserName, by right: Right, deadline: Instant
+        _ quotaBytes: UInt64?, of name: UserName, by credential: Credential, deadline: Instant
     ) async throws(AccountError) {
         do throws(AccountError) {
-            try await self.setQuota(quotaBytes, of: name.drive, by: right, deadline: deadline)
+            try await self.setQuota(quotaBytes, of: name.drive, by: credential, deadline: deadline)
         } catch {
             guard case .noSuchDrive = error else { throw error }
             throw .noSuchUser(name)
         }
     }
 
-    /// The same for any drive.
+    /// Sets the quota of any drive in bytes, or removes it if `quotaBytes` is `nil`.
+    ///
+    /// - Throws: `.noSuchDrive`.
     package func setQuota(
-        _ quotaBytes: UInt64?, of drive: BucketName, by right: Right, deadline: Instant
+        _ quotaBytes: UInt64?, of drive: BucketName, by credential: Credential, deadline: Instant
     ) async throws(AccountError) {
         let set = SetQuota(quotaBytes, of: drive)
-        guard try await self.decide(set, by: right, deadline: deadline) == .quotaSet else {
+        guard try await self.submit(set, by: credential, deadline: deadline) == .quotaSet else {
             throw .noSuchDrive(drive)
         }
     }
 
-    /// How the cluster is.
+    /// Returns the state of the cluster.
     package func overview(by deadline: Instant) async -> ClusterOverview {
         await ClusterOverview.read(from: self.cluster, by: deadline)
     }
 
-    /// Removes a user for good.
+    /// Permanently removes a user.
     ///
-    /// - Parameter heir: who gets the drive; nil: it is deleted with everything in it.
+    /// - Parameter heir: The new owner of their drives, or `nil` to delete them with their
+    ///   contents.
+    /// - Throws: `.noSuchUser` if the user or the heir doesn't exist, or `.lastAdministrator`.
     package func remove(
-        _ name: UserName, heir: UserName?, by right: Right, deadline: Instant
+        _ name: UserName, heir: UserName?, by credential: Credential, deadline: Instant
     ) async throws(AccountError) {
         if let heir {
             guard heir != name else { throw .heirIsSame(name) }
@@ -191,30 +203,31 @@ package struct Accounts: Sendable {
             }
         }
         guard try await self.exists(name, deadline: deadline) else { throw .noSuchUser(name) }
-        try await self.checkIsNotLast(name, deadline: deadline)
-        let user = try await self.ask { () async throws(ClusterError) in
+        try await self.requireOtherAdministrator(name, deadline: deadline)
+        let user = try await self.mappingErrors { () async throws(ClusterError) in
             try await self.cluster.query(UserQuery(name), deadline: deadline).found
         }
         for membership in user?.teams ?? [] {
             try await self.setRole(
-                nil, of: name, in: membership.team, by: right, deadline: deadline)
+                nil, of: name, in: membership.team, by: credential, deadline: deadline)
         }
         let drives = try await self.drives(of: name, deadline: deadline)
         if let heir {
             try await self.audit(.driveTransferred, name: heir.text, in: drives, deadline: deadline)
         }
         for drive in drives where drive != name.drive {
-            let handOver = HandOverDrive(drive, from: name, to: heir)
-            _ = try await self.decide(handOver, by: right, deadline: deadline)
+            let handOver = TransferDrive(drive, from: name, to: heir)
+            _ = try await self.submit(handOver, by: credential, deadline: deadline)
         }
         let remove = RemoveUser(name, heir: heir)
-        guard try await self.decide(remove, by: right, deadline: deadline) == .userRemoved else {
+        guard try await self.submit(remove, by: credential, deadline: deadline) == .userRemoved
+        else {
             throw .noSuchUser(name)
         }
     }
 
-    /// Throws if the user is the only one who may manage others.
-    private func checkIsNotLast(
+    /// Throws if the user is the only enabled administrator.
+    private func requireOtherAdministrator(
         _ name: UserName, deadline: Instant
     ) async throws(AccountError) {
         let administrators = try await self.users(deadline: deadline)
@@ -222,19 +235,19 @@ package struct Accounts: Sendable {
         guard administrators != [name] else { throw .lastAdministrator(name) }
     }
 
-    package func exists(
-        _ name: UserName, deadline: Instant
-    ) async throws(AccountError) -> Bool {
-        let user = try await self.ask { () async throws(ClusterError) in
+    /// Returns whether a user exists and wasn't removed.
+    package func exists(_ name: UserName, deadline: Instant) async throws(AccountError) -> Bool {
+        let user = try await self.mappingErrors { () async throws(ClusterError) in
             try await self.cluster.query(UserQuery(name), deadline: deadline).found
         }
         return user.map { !$0.isRemoved } ?? false
     }
 
-    /// Users whose display names are asked for at once.
-    private static let namesTogether = 32
+    /// The number of display names that are looked up concurrently.
+    private static let maxConcurrentLookups = 32
 
-    /// What users want to be called. Left out are those who haven't said it, and those whose group doesn't answer.
+    /// Returns the users' display names, omitting those who have none or whose group is
+    /// unavailable.
     package func displayNames(
         of names: Set<UserName>, deadline: Instant
     ) async -> [UserName: String] {
@@ -245,7 +258,7 @@ package struct Accounts: Sendable {
                 found[user.name] = user.displayName
             }
             for (place, name) in names.enumerated() {
-                if place >= Self.namesTogether, let user = await group.next() { note(user) }
+                if place >= Self.maxConcurrentLookups, let user = await group.next() { note(user) }
                 group.addTask {
                     do throws(ClusterError) {
                         return try await self.cluster.query(UserQuery(name), deadline: deadline)
@@ -261,31 +274,37 @@ package struct Accounts: Sendable {
     // MARK: Passwords
 
     /// Sets a password, and revokes the user's sessions and access keys.
+    ///
+    /// - Throws: `.noSuchUser` or `.badPassword`.
     package func setPassword(
-        _ password: String, of name: UserName, by right: Right, deadline: Instant
+        _ password: String, of name: UserName, by credential: Credential, deadline: Instant
     ) async throws(AccountError) {
         guard try await self.exists(name, deadline: deadline) else { throw .noSuchUser(name) }
         let set = SetPassword(try await self.record(of: password), of: name)
-        guard try await self.decide(set, by: right, deadline: deadline) == .passwordSet else {
+        guard try await self.submit(set, by: credential, deadline: deadline) == .passwordSet else {
             throw .noSuchUser(name)
         }
-        // An operator sets passwords for users who can't sign in any more.
-        if case .ofOperator = right {
-            try await self.removeTwoFactor(of: name, by: right, deadline: deadline)
+        // The operator resets passwords for users who are locked out, so turn off two-factor too.
+        if case .clusterOperator = credential {
+            try await self.removeTwoFactor(of: name, by: credential, deadline: deadline)
         }
     }
 
-    /// Revokes a user's password, sessions and access keys. Returns the secret by which they choose a new password.
+    /// Revokes a user's password, sessions and access keys. Returns an invitation token with which
+    /// they can set a new password.
+    ///
+    /// - Throws: `.noSuchUser`.
     package func invite(
-        _ name: UserName, isReset: Bool = true, by right: Right, deadline: Instant
-    ) async throws(AccountError) -> PersonalSecret {
+        _ name: UserName, isReset: Bool = true, by credential: Credential, deadline: Instant
+    ) async throws(AccountError) -> BearerToken {
         guard try await self.exists(name, deadline: deadline) else { throw .noSuchUser(name) }
-        let secret = PersonalSecret(
+        let secret = BearerToken(
             .invitation, in: name.slot,
-            random: self.environment.randomBytes(PersonalSecret.randomBytes))
+            random: self.environment.randomBytes(BearerToken.randomBytes))
         let invite = InviteUser(
-            name, token: SessionToken(of: secret.text), lifetimeSeconds: Self.invitationSeconds)
-        guard try await self.decide(invite, by: right, deadline: deadline) == .userInvited else {
+            name, token: TokenHash(of: secret.text), lifetimeSeconds: Self.invitationSeconds)
+        guard try await self.submit(invite, by: credential, deadline: deadline) == .userInvited
+        else {
             throw .noSuchUser(name)
         }
         // A new user has no password to reset.
@@ -296,18 +315,20 @@ package struct Accounts: Sendable {
         return secret
     }
 
-    /// Sets the password of a user who was invited.
+    /// Sets the password of an invited user.
+    ///
+    /// - Throws: `.invitationExpired` if the token is invalid, or `.badPassword`.
     package func accept(
         invitation secret: String, of name: UserName, password: String, deadline: Instant
     ) async throws(AccountError) {
         let accept = AcceptInvitation(
-            SessionToken(of: secret), of: name, password: try await self.record(of: password))
+            TokenHash(of: secret), of: name, password: try await self.record(of: password))
         let outcome: AcceptInvitation.Outcome
         do throws(AccountError) {
-            outcome = try await self.decide(
-                accept, by: .ofUser(secret: secret), deadline: deadline)
-        } catch { throw error == .forbidden ? .invitationEnded : error }
-        guard outcome == .passwordSet else { throw .invitationEnded }
+            outcome = try await self.submit(
+                accept, by: .signedInUser(secret: secret), deadline: deadline)
+        } catch { throw error == .forbidden ? .invitationExpired : error }
+        guard outcome == .passwordSet else { throw .invitationExpired }
     }
 
     private func record(of password: String) async throws(AccountError) -> PasswordRecord {
@@ -320,11 +341,11 @@ package struct Accounts: Sendable {
     }
 }
 
-extension SessionToken {
-    /// The hash of a secret.
+extension TokenHash {
+    /// Hashes a secret token.
     package init(of secret: String) {
         guard let token = Self(sha256: SHA256.hash(Array(secret.utf8))) else {
-            brokenInvariant("a SHA-256 has 32 bytes")
+            brokenInvariant("a SHA-256 digest must have 32 bytes")
         }
         self = token
     }

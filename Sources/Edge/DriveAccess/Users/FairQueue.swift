@@ -1,6 +1,6 @@
-/// A bounded queue that serves its clients in turn, so that one of them can't starve the others.
+/// A bounded queue that serves its clients round-robin, so that one can't starve the others.
 package struct FairQueue<Client: Equatable, Element> {
-    /// In the order of their next turn. Each has at least one element.
+    /// The clients in the order of their next turn. Each has at least one element.
     private var clients: [(client: Client, elements: [Element])] = []
     private let maxCount: Int
 

@@ -4,18 +4,20 @@ import IORuntime
 import Primitives
 import Synchronization
 
-/// Hashes passwords, one at a time. Strangers can ask for it, and each hash takes 32 MiB and a tenth of a second. So a
-/// flood of wrong passwords doesn't hold up other work. Clients take turns, so it doesn't hold up their sign-ins
-/// either.
+/// Hashes passwords one at a time.
+///
+/// Unauthenticated clients can trigger hashing, and each hash takes 32 MiB and about 100 ms.
+/// Running one at a time keeps a flood of wrong passwords from delaying other work, and round-robin
+/// scheduling keeps it from delaying other clients' sign-ins.
 package final class PasswordHashing: Sendable {
     private struct State {
         var isBusy = false
-        /// Each is told whether it may hash.
+        /// Each waiter is resumed with whether it may proceed.
         var waiting = FairQueue<ClientNetwork, UnsafeContinuation<Bool, Never>>(
             maxCount: PasswordHashing.maxWaiting)
     }
 
-    /// The last one waits about three seconds.
+    /// The queue's length. The last waiter waits about three seconds.
     private static let maxWaiting = 32
     private static let saltBytes = 16
 
@@ -24,21 +26,22 @@ package final class PasswordHashing: Sendable {
 
     package init(_ environment: any Environment) { self.environment = environment }
 
-    /// 32 characters, so each has five bits. None looks like another one, and none means something to a command line.
+    /// 32 characters, worth five bits each. None is easily confused with another or special to a
+    /// shell.
     private static let passwordCharacters = Array("abcdefghijkmnpqrstuvwxyz23456789")
     private static let passwordLength = 20
 
-    /// A password that nobody had to think of.
-    package func makePassword() -> String {
+    /// Returns a random password with 100 bits of entropy.
+    package func generatePassword() -> String {
         String(
             self.environment.randomBytes(Self.passwordLength).map {
                 Self.passwordCharacters[Int($0) % Self.passwordCharacters.count]
             })
     }
 
-    /// The record of a new password. Nil if too many others are waiting.
+    /// Returns the record for a new password, or `nil` if the queue is full.
     ///
-    /// - Parameter address: The client's, or `nil` for the operator.
+    /// - Parameter address: The client's address, or `nil` for the operator.
     package func record(of password: String, from address: String?) async -> PasswordRecord? {
         let salt = self.environment.randomBytes(Self.saltBytes)
         let cost = PasswordRecord.newCostBits
@@ -47,7 +50,7 @@ package final class PasswordHashing: Sendable {
         }
     }
 
-    /// What scrypt makes of a password. Nil if too many others are waiting.
+    /// Returns a password's scrypt output, or `nil` if the queue is full.
     package func key(of password: String, salt: [UInt8], costBits: UInt8, from address: String?)
         async -> [UInt8]?
     {

@@ -1,43 +1,37 @@
 import Catalog
-import Formats
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
 import IORuntime
 import ObjectAccess
 import Primitives
 
-/// Whole folders in one request: `/v1/archive/ada/photos`.
+/// Downloads and uploads whole folders as archives: `/v1/archive/ada/photos`.
 enum ArchiveOperations {
-    static func get(_ request: FilesRequest) async throws(Problem) {
+    static func get(_ request: FilesRequest) async throws(Refusal) {
         let file = try FileReference(path: request.captures, field: "path")
         let subject = try request.subject
-        let found = try await mappingErrors { () throws(DriveError) in
-            try await request.drives.find(
-                file.path, in: file.drive, for: subject, deadline: request.exchange.deadline)
+        let place = try await request.findPresent(file)
+        guard place.item.isFolder else {
+            let id = FileDocument.id(place.item.number, in: file.drive)
+            throw Refusal(
+                .conflict, code: "wrong-kind",
+                "This is a file. GET /v1/content/\(id) returns its content")
         }
-        guard found.place.isPresent else { throw Problem(DriveError.refused(.noSuchItem)) }
-        guard found.item.isFolder else {
-            throw Problem(
-                .conflict, "wrong-kind",
-                "This is a file. GET /v1/content/\(FileDocument.id(found.item.number, in: file.drive))"
-                    + " returns its bytes")
-        }
-        let (place, drive) = (found.place, file.drive)
+        let drive = file.drive
         let format = request.parameter("format") ?? "zip"
         guard ["zip", "tar"].contains(format) else {
             throw .invalid("format", "format must be zip or tar")
         }
-        let statesHashes = try request.flag("hashes")
-        try await mappingErrors { () throws(Refusal) in
-            if format == "zip" {
-                try await FolderResponse.serveZip(
-                    of: place, in: drive, for: subject, request.drives, to: request.exchange)
-            } else {
-                try await FolderResponse.serveTar(
-                    of: place, in: drive, for: subject, request.drives, to: request.exchange,
-                    statesHashes: statesHashes)
-            }
+        let includesHashes = try request.flag("hashes")
+        if format == "zip" {
+            try await FolderResponse.serveZip(
+                of: place, in: drive, for: subject, request.drives, to: request.exchange)
+        } else {
+            try await FolderResponse.serveTar(
+                of: place, in: drive, for: subject, request.drives, to: request.exchange,
+                includesHashes: includesHashes)
         }
     }
 
@@ -46,29 +40,27 @@ enum ArchiveOperations {
     private static func detail(of reason: TarUpload.Reason) -> String {
         switch reason {
         case .skipped(.sparseFile):
-            "Sparse files are not supported. Run tar without --sparse, or bsdtar with --no-read-sparse"
+            "Sparse files are not supported. Run tar without --sparse, or bsdtar with "
+                + "--no-read-sparse"
         case .skipped(.hardLink): "Hard links are not supported. Run tar with --hard-dereference"
         case .impossible, .skipped(.unsupportedType), .skipped(.invalidName):
-            "A drive has files, folders and symbolic links, with names in UTF-8 of 1 to 255 bytes, "
+            "Drives support files, folders and symbolic links with UTF-8 names of 1 to 255 bytes, "
                 + "at most \(CatalogLimits.itemDepth) levels deep"
         case .replaced(let name):
-            "A drive takes this name for the same as \(name). That file has these bytes now, and its own "
-                + "are kept as a version"
-        case .error(let error): Problem(error).detail
+            "Drives treat this name as equal to \(name). That file was replaced, and its previous "
+                + "content is kept as a version"
+        case .error(let error): Refusal(of: error).message
         }
     }
 
-    /// Stores the files of a tar archive below a folder. What a drive can't have is reported; everything else is stored.
-    static func put(_ request: FilesRequest) async throws(Problem) {
+    /// Extracts a tar archive into a folder. Entries that can't be stored are reported, and the
+    /// rest are stored.
+    static func put(_ request: FilesRequest) async throws(Refusal) {
         let file = try FileReference(path: request.captures, field: "path")
         let subject = try request.subject
-        try await request.carryOut(as: .editor, on: file) { () throws(DriveError) in
-            let room = RoomQuery(for: 0, at: file.path, in: file.drive, by: subject)
-            if let refusal = try await request.drives.ask(
-                room, deadline: request.exchange.deadline
-            ).refusal {
-                throw .refused(refusal)
-            }
+        let drive = try request.drive(file.drive, requiring: .editor, on: file)
+        if let reason = try await drive.refusalOfUpload(to: file.path) {
+            throw await request.refusal(.refused(reason), as: .editor, on: [file])
         }
         request.drives.requireWritePermission(at: file.path, in: file.drive, for: subject)
         let body = ExchangeBody(request.exchange)
@@ -76,10 +68,10 @@ enum ArchiveOperations {
             into: file.path, of: file.drive, by: subject, request.drives,
             on: request.exchange.loop
         ).run(body)
-        if error == .body(.revoked) { throw Problem(Refusal(of: BodyError.revoked)) }
+        if error == .body(.revoked) { throw Refusal(of: BodyError.revoked) }
         if let error, report.files == 0, report.folders == 0 {
             switch error {
-            case .body(let error): throw Problem(body.refusal ?? Refusal(of: error))
+            case .body(let error): throw body.refusal ?? Refusal(of: error)
             case .malformed(let reason):
                 throw .invalid("body", "The archive can't be read: \(reason)")
             }
@@ -93,13 +85,13 @@ enum ArchiveOperations {
         if let error {
             let reason =
                 switch error {
-                case .body: "it has not come"
+                case .body: "the upload was interrupted"
                 case .malformed(let reason): reason
                 }
             failures.append(
                 .object([
                     Member("path", .null),
-                    Member("detail", .text("The rest is missing: \(reason)")),
+                    Member("detail", .text("The rest of the archive was not stored: \(reason)")),
                 ]))
         }
         await request.respond(

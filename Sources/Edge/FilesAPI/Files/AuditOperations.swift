@@ -1,40 +1,38 @@
 import Catalog
-import Formats
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
 import Primitives
 
-/// What users did in a drive, for those who manage it, and what was done to an account, for administrators too.
+/// The audit log. Managers see a drive's log, and administrators also see the entries about any
+/// account.
 enum AuditOperations {
-    /// Most lines are about files, so a request for the others may look at several pages.
+    /// The maximum number of pages scanned for account entries, since most entries are about files.
     private static let maxPages = 20
 
-    static func list(_ request: FilesRequest) async throws(Problem) {
+    static func list(_ request: FilesRequest) async throws(Refusal) {
         let drive = try DriveOperations.drive(request)
         let isAboutAccount = try self.isAboutAccount(request)
         var subject = try request.subject
         if isAboutAccount, let account = try self.account(of: drive, request) {
             subject = account.subject
         } else {
-            try await GrantOperations.checkManager(
-                of: FileReference(drive, ItemPath()), request)
+            try await GrantOperations.checkManager(of: FileReference(drive, ItemPath()), request)
         }
-        var place: AuditPlace?
+        var place: AuditPosition?
         if let cursor = request.parameter("cursor") {
-            place = Base64.decodeForURL(cursor).flatMap { AuditPlace(bytes: $0) }
+            place = Base64.decodeForURL(cursor).flatMap { AuditPosition(bytes: $0) }
             guard place != nil else {
-                throw .invalid("cursor", "The cursor is none that this API has returned")
+                throw .invalidCursor()
             }
         }
-        let limit = try request.number("limit", in: 1...CatalogLimits.listPage, else: 100)
+        let limit = try request.number("limit", in: 1...CatalogLimits.listPage, default: 100)
         var entries: [AuditEntry] = []
         for _ in 0..<(isAboutAccount ? Self.maxPages : 1) {
             let query = AuditQuery(
                 of: drive, for: subject, after: place, limit: limit - entries.count)
-            let page = try await mappingErrors { () throws(DriveError) in
-                try await request.drives.ask(query, deadline: request.exchange.deadline)
-            }
+            let page = try await request.query(query)
             entries += page.entries.filter { !isAboutAccount || $0.item == nil }
             place = page.next
             if place == nil || entries.count >= limit { break }
@@ -48,7 +46,7 @@ enum AuditOperations {
             ]))
     }
 
-    private static func isAboutAccount(_ request: FilesRequest) throws(Problem) -> Bool {
+    private static func isAboutAccount(_ request: FilesRequest) throws(Refusal) -> Bool {
         switch request.parameter("about") {
         case nil: return false
         case "account": return true
@@ -56,10 +54,11 @@ enum AuditOperations {
         }
     }
 
-    /// The account whose log an administrator may see, without what is about files; nil for others.
+    /// Returns the account whose non-file entries an administrator may see, or `nil` for other
+    /// users.
     private static func account(
         of drive: BucketName, _ request: FilesRequest
-    ) throws(Problem) -> UserName? {
+    ) throws(Refusal) -> UserName? {
         guard request.signedIn?.actsAsAdministrator == true else { return nil }
         return UserName(drive.text)
     }

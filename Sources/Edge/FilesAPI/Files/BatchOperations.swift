@@ -1,27 +1,27 @@
 import Catalog
-import Formats
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
 import ObjectAccess
 import Primitives
 
-/// Many changes in one request, so that a client needn't wait for the answer to each.
+/// Applies many changes in one request, to save round trips.
 enum BatchOperations {
     private static let maxChanges = 1_000
     private static let documentLimitBytes = 4 << 20
-    /// For each item that is restored.
+    /// The timeout for each restored item.
     private static let restoreTimeout: Duration = .seconds(30)
 
     private struct Change: Sendable {
         enum Action: Sendable {
             case delete
-            /// To another place of the drive.
+            /// Moves an item within its drive.
             case move(ItemPath, replaces: Bool)
-            /// A file. Folders take long: they are copied by a job.
+            /// Copies a file. Folders are copied by jobs instead, since that takes long.
             case copy(ItemPath, replaces: Bool)
             case restore
-            case deleteForGood
+            case purge
         }
 
         let item: DriveItem
@@ -32,29 +32,30 @@ enum BatchOperations {
         var isRestore: Bool { if case .restore = self.action { true } else { false } }
     }
 
-    /// Each change succeeds or fails by itself. If one of them makes no sense, none is made.
-    static func run(_ request: FilesRequest) async throws(Problem) {
+    /// Applies the changes, each of which succeeds or fails independently. If one is malformed,
+    /// none is applied.
+    static func run(_ request: FilesRequest) async throws(Refusal) {
         let document = try await request.document(limitBytes: Self.documentLimitBytes)
         guard let values = try document.list("changes", limit: Self.maxChanges) else {
             throw .invalid("changes", "changes is missing")
         }
         var changes: [Change] = []
         for value in values { changes.append(try self.change(value)) }
-        let outcomes = await self.carryOut(
-            changes, request.drives, for: try request.subject, by: request.exchange.deadline)
+        let outcomes = await self.perform(
+            changes, request.drives, for: try request.subject, by: request.deadline)
         let results = zip(changes, outcomes).map { (change, outcome) -> JSONValue in
             switch outcome {
             case .success(let file): .object(self.describe(file, in: change.item.drive))
             case .failure(let error):
-                .object([Member("problem", Problem(error).value(request.exchange.id))])
+                .object([Member("problem", error.refusal.problem(request.exchange.id))])
             }
         }
         await request.respond(.ok, .object([Member("results", .array(results))]))
     }
 
-    private static func change(_ value: JSONValue) throws(Problem) -> Change {
+    private static func change(_ value: JSONValue) throws(Refusal) -> Change {
         guard value.names != nil else { throw .invalid("changes", "A change must be an object") }
-        let document = FilesDocument(value)
+        let document = JSONBody(value)
         let file = try FileReference(id: try document.requiredText("id"), field: "id")
         let action: Change.Action
         let verb = try document.requiredText("action")
@@ -67,26 +68,27 @@ enum BatchOperations {
             action = .copy(
                 try self.target(document, of: file), replaces: try document.flag("replace"))
         case "restore": action = .restore
-        case "delete-for-good": action = .deleteForGood
+        case "delete-permanently": action = .purge
         default:
             throw .invalid(
-                "action", "action must be one of delete, move, copy, restore, delete-for-good")
+                "action", "action must be one of delete, move, copy, restore, delete-permanently")
         }
         return Change(item: DriveItem(file.path.start, in: file.drive), action: action, verb: verb)
     }
 
     private static func target(
-        _ document: FilesDocument, of file: FileReference
-    ) throws(Problem) -> ItemPath {
+        _ document: JSONBody, of file: FileReference
+    ) throws(Refusal) -> ItemPath {
         let target = try FileReference(target: document)
         guard target.drive == file.drive else {
             throw .invalid(
-                "parent_id", "In a batch, files stay in their drive. Send a request for this one")
+                "parent_id", "A batch can't move or copy to another drive. Send a separate request")
         }
         return target.path
     }
 
-    /// Of a deleted file, the answer has only the time: the client knows the rest.
+    /// Describes a result. For a deleted item it has only the time, since the client knows the
+    /// rest.
     private static func describe(_ place: LocatedItem, in drive: BucketName) -> [Member] {
         switch place.item.state {
         case .present: [Member("file", FileDocument.make(place, in: drive))]
@@ -95,11 +97,11 @@ enum BatchOperations {
         }
     }
 
-    /// Runs neighbouring changes with the same action together, and these runs one after another.
-    /// All restores join the first one, so that no file comes back before its folder.
+    /// Runs consecutive changes with the same action concurrently, and these groups in order. All
+    /// restores run with the first one, so that no file is restored before its folder.
     ///
-    /// - Returns: the file as it is then, or why it stays as it was, for each change.
-    private static func carryOut(
+    /// - Returns: The item's new state or the error, for each change.
+    private static func perform(
         _ changes: [Change], _ drives: DriveAccess, for subject: Subject, by deadline: Instant
     ) async -> [Result<LocatedItem, DriveError>] {
         var runs: [[Int]] = []
@@ -119,7 +121,7 @@ enum BatchOperations {
                     run.map { changes[$0].item }, drives, for: subject, by: deadline)
             } else {
                 results = await DriveAccess.concurrently(run) { (index) async throws(DriveError) in
-                    try await self.carryOut(changes[index], drives, for: subject, by: deadline)
+                    try await self.perform(changes[index], drives, for: subject, by: deadline)
                 }
             }
             outcomes += zip(run, results).map { ($0, $1) }
@@ -143,33 +145,25 @@ enum BatchOperations {
         return results
     }
 
-    private static func carryOut(
+    private static func perform(
         _ change: Change, _ drives: DriveAccess, for subject: Subject, by deadline: Instant
     ) async throws(DriveError) -> LocatedItem {
-        let (path, drive) = (ItemPath(from: change.item.number), change.item.drive)
+        let (path, name) = (ItemPath(from: change.item.number), change.item.drive)
+        let drive = drives.drive(name, for: subject, deadline: deadline)
         switch change.action {
-        case .delete:
-            return try await drives.change(
-                DeleteItem(path, in: drive, by: subject), deadline: deadline)
+        case .delete: return try await drive.delete(path)
         case .move(let target, let replaces):
-            // Only the trash brings back what was deleted.
-            let found = try await drives.find(path, in: drive, for: subject, deadline: deadline)
+            // A move must not restore an item from the trash.
+            let found = try await drives.find(path, in: name, for: subject, deadline: deadline)
             guard found.place.isPresent else { throw .refused(.noSuchItem) }
-            return try await drives.change(
-                MoveItem(path, to: target, in: drive, by: subject, replaces: replaces),
-                deadline: deadline)
+            return try await drive.move(path, to: target, replaces: replaces)
         case .copy(let target, let replaces):
             do throws(DriveError) {
-                return try await drives.change(
-                    CopyFile(
-                        path, to: target, in: drive, by: subject,
-                        precondition: replaces ? .none : .absent),
-                    deadline: deadline)
+                return try await drive.copyFile(
+                    path, to: target, precondition: replaces ? .none : .absent)
             } catch { throw error == .refused(.changed) ? .refused(.nameTaken) : error }
-        case .restore: brokenInvariant("restores run together")
-        case .deleteForGood:
-            return try await drives.change(
-                PurgeItem(change.item.number, in: drive, by: subject), deadline: deadline)
+        case .restore: brokenInvariant("restores must run as a group")
+        case .purge: return try await drive.purge(change.item.number)
         }
     }
 }

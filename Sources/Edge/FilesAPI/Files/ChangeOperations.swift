@@ -1,7 +1,7 @@
 import Catalog
 import ClusterClient
-import Formats
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
 import IORuntime
@@ -9,31 +9,31 @@ import ObjectAccess
 import Primitives
 import Wire
 
-/// What changed below a folder since a client last asked.
+/// The change feed of a folder.
 ///
-/// A client first asks without `since` for a cursor, and then lists the folder. Whatever changes while it
-/// lists comes with the next answer.
+/// A client first requests a cursor by omitting `since`, and then lists the folder. Anything that
+/// changes during the listing is in the next response.
 enum ChangeOperations {
-    private static let longestWaitSeconds = 60
+    private static let maxWaitSeconds = 60
 
-    static func list(_ request: FilesRequest) async throws(Problem) {
+    static func list(_ request: FilesRequest) async throws(Refusal) {
         let subject = try request.subject
         var folder = FileReference(subject.user.drive, ItemPath())
         if let id = request.parameter("folder") {
             folder = try FileReference(id: id, field: "folder")
         }
-        let limit = try request.number("limit", in: 1...CatalogLimits.listPage, else: 1_000)
-        let wait = try request.number("wait", in: 0...Self.longestWaitSeconds, else: 0)
+        let limit = try request.number("limit", in: 1...CatalogLimits.listPage, default: 1_000)
+        let wait = try request.number("wait", in: 0...Self.maxWaitSeconds, default: 0)
         guard let text = request.parameter("since") else {
-            // Nothing is that new, so the answer has the folder alone.
-            let latest = ChangeCursor(since: VersionID(rawValue: .max), life: nil)
+            // No change is this new, so the result has only the folder.
+            let latest = ChangeCursor(since: VersionID(rawValue: .max), driveCreated: nil)
             let found = try await self.changes(of: folder, latest, 1, for: subject, request)
-            let cursor = ChangeCursor(since: found.folder.item.change, life: found.life)
-            return await self.respond(
-                [], cursor, hasMore: false, as: found.folder.role, request)
+            let cursor = ChangeCursor(
+                since: found.folder.item.change, driveCreated: found.driveCreated)
+            return await self.respond([], cursor, hasMore: false, as: found.folder.role, request)
         }
         guard let cursor = ChangeCursor(text: text) else {
-            throw .invalid("since", "The cursor is none that this API has returned")
+            throw .invalidCursor("since")
         }
         if cursor.places.isEmpty, wait > 0,
             try await self.holds(request, for: folder, after: cursor.since, seconds: wait)
@@ -42,13 +42,14 @@ enum ChangeOperations {
         }
         let changes = try await self.changes(of: folder, cursor, limit, for: subject, request)
         guard changes.isComplete else {
-            let latest = ChangeCursor(since: changes.folder.item.change, life: changes.life)
+            let latest = ChangeCursor(
+                since: changes.folder.item.change, driveCreated: changes.driveCreated)
             return await self.respond(
                 [], latest, isReset: true, hasMore: false, as: changes.folder.role, request)
         }
         var next = ChangeCursor(
             since: changes.next.isEmpty ? changes.folder.item.change : cursor.since,
-            life: cursor.life)
+            driveCreated: cursor.driveCreated)
         next.places = changes.next
         let entries = changes.entries.map {
             self.describe($0, in: folder.drive, of: changes.folder.owner)
@@ -60,38 +61,40 @@ enum ChangeOperations {
     private static func changes(
         of folder: FileReference, _ cursor: ChangeCursor, _ limit: Int, for subject: Subject,
         _ request: FilesRequest
-    ) async throws(Problem) -> ItemChanges {
+    ) async throws(Refusal) -> ItemChanges {
         let query = ItemChangesQuery(
-            below: folder.path, since: cursor.since, life: cursor.life, in: folder.drive,
+            below: folder.path, since: cursor.since, driveCreated: cursor.driveCreated,
+            in: folder.drive,
             for: subject,
             start: cursor.places, limit: limit)
         let deadline = request.exchange.loop.now + .seconds(10)
         return try await mappingErrors { () throws(DriveError) in
-            try await request.drives.ask(query, deadline: deadline)
+            try await request.drives.query(query, deadline: deadline)
         }
     }
 
-    /// Lets the request wait if nothing below the folder has changed. False if it must be answered now.
+    /// Parks the request if nothing below the folder has changed. Returns `false` if it must be
+    /// answered now.
     private static func holds(
         _ request: FilesRequest, for folder: FileReference, after change: VersionID, seconds: Int
-    ) async throws(Problem) -> Bool {
+    ) async throws(Refusal) -> Bool {
         let subject = try request.subject
-        let deadline = request.exchange.deadline
-        let watchers = request.drives.bytes.driveWatchers
+        let deadline = request.deadline
+        let watchers = request.drives.objects.driveWatchers
         let watch: DriveWatch
-        // Begins before the look, so that nothing is missed in between.
+        // Start watching before the lookup, so that no change is missed in between.
         do throws(ClusterError) {
             // The user's own drive reports the revocation of their credentials.
             watch = try await watchers.watch(
                 [folder.drive, subject.user.drive], deadline: deadline)
-        } catch { throw Problem(Refusal(of: error)) }
+        } catch { throw Refusal(of: error) }
         let found: FoundItem
         do throws(DriveError) {
             found = try await request.drives.find(
                 folder.path, in: folder.drive, for: subject, deadline: deadline)
         } catch {
             watchers.end(watch)
-            throw Problem(error)
+            throw Refusal(of: error)
         }
         if found.item.change <= change, request.hold(watch, seconds: seconds) { return true }
         watchers.end(watch)
@@ -116,7 +119,7 @@ enum ChangeOperations {
     ) -> JSONValue {
         switch entry {
         case .item(let item):
-            // The path of its folder may have changed too: clients know it by the folder's id.
+            // The folder's path may have changed too, so clients identify it by its ID.
             return .object([
                 Member("kind", .text("changed")),
                 Member(
@@ -133,23 +136,23 @@ enum ChangeOperations {
     }
 }
 
-/// How far a client has come. Clients keep it as a text without a meaning.
+/// A client's position in the change feed. Clients treat it as an opaque string.
 private struct ChangeCursor {
     let since: VersionID
-    /// See `ItemChanges.life`.
-    let life: Timestamp?
-    /// Within a pass: where the next page begins.
-    var places: [ChangePlace] = []
+    /// See `ItemChanges.driveCreated`.
+    let driveCreated: Timestamp?
+    /// Where the next page begins, in the middle of a pass.
+    var places: [ChangePosition] = []
 
-    init(since: VersionID, life: Timestamp?) {
+    init(since: VersionID, driveCreated: Timestamp?) {
         self.since = since
-        self.life = life
+        self.driveCreated = driveCreated
     }
 
     var text: String {
         var writer = ByteWriter()
         writer.write(UInt8(2))
-        writer.write(self.life?.milliseconds ?? 0)
+        writer.write(self.driveCreated?.milliseconds ?? 0)
         writer.write(self.since.rawValue)
         writer.writeArray(self.places) { $1.encode(into: &$0) }
         return Base64.encodeForURL(writer.bytes)
@@ -160,11 +163,11 @@ private struct ChangeCursor {
         var reader = ByteReader(bytes)
         do throws(FormatError) {
             guard try reader.read(UInt8.self) == 2 else { return nil }
-            self.life = Timestamp(milliseconds: try reader.read())
+            self.driveCreated = Timestamp(milliseconds: try reader.read())
             self.since = VersionID(rawValue: try reader.read())
             self.places = try reader.readArray(
                 field: "places", limit: CatalogLimits.itemDepth
-            ) { (reader) throws(FormatError) in try ChangePlace(from: &reader) }
+            ) { (reader) throws(FormatError) in try ChangePosition(from: &reader) }
             try reader.finish()
         } catch { return nil }
     }

@@ -1,33 +1,29 @@
 import Catalog
-import Formats
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
 import ObjectAccess
 import Primitives
 
 enum DriveOperations {
-    /// The drive that a parameter names; by default the user's own.
-    static func drive(_ request: FilesRequest) throws(Problem) -> BucketName {
+    /// Returns the drive in the `drive` parameter, or by default the user's own.
+    static func drive(_ request: FilesRequest) throws(Refusal) -> BucketName {
         guard let text = request.parameter("drive") else { return try request.user.drive }
         guard let drive = BucketName(text) else {
-            throw .invalid("drive", "This is no name of a drive")
+            throw .invalid("drive", "Invalid drive name")
         }
         return drive
     }
 
-    /// The user's own drive, those of their teams, and those that are shared with them as a whole.
-    static func drives(_ request: FilesRequest) async throws(Problem) -> [BucketName] {
+    /// Returns the user's own drive, their teams' drives, and the drives shared with them as a
+    /// whole.
+    static func drives(_ request: FilesRequest) async throws(Refusal) -> [BucketName] {
         let subject = try request.subject
-        var drives = [subject.user.drive]
-        for team in subject.teams {
-            let owned: [Bucket]
-            do throws(AccessError) {
-                owned = try await request.drives.bytes.buckets.listBuckets(
-                    of: team.team.owner, deadline: request.exchange.deadline)
-            } catch { throw Problem(Refusal(of: error)) }
-            drives += owned.filter(\.isDrive).map(\.name)
+        var drives = try await mappingErrors { () throws(DriveError) in
+            try await request.drives.teamDrives(of: subject, deadline: request.deadline)
         }
+        drives.insert(subject.user.drive, at: 0)
         for share in try await ShareOperations.shares(request)
         where share.notice.item.number == .root && !drives.contains(share.notice.item.drive) {
             drives.append(share.notice.item.drive)
@@ -35,7 +31,7 @@ enum DriveOperations {
         return drives
     }
 
-    static func list(_ request: FilesRequest) async throws(Problem) {
+    static func list(_ request: FilesRequest) async throws(Refusal) {
         if let owner = request.parameter("owner") {
             return try await self.list(ofOwner: owner, request)
         }
@@ -43,45 +39,41 @@ enum DriveOperations {
         var documents: [JSONValue] = []
         for drive in try await self.drives(request) {
             do throws(DriveError) {
-                let use = try await request.drives.ask(
-                    DriveQuery(drive, for: subject), deadline: request.exchange.deadline)
-                documents.append(self.describe(use, drive))
+                let handle = request.drives.drive(drive, for: subject, deadline: request.deadline)
+                documents.append(self.describe(try await handle.usage(), drive))
             } catch {
-                // The user may have lost the right a moment ago, or see only a part of the drive.
-                guard case .refused = error else { throw Problem(error) }
+                // The user may have just lost access, or may see only part of the drive.
+                guard case .refused = error else { throw Refusal(of: error) }
             }
         }
         await request.respond(.ok, .object([Member("drives", .array(documents))]))
     }
 
-    /// What the drives of a user or team hold and may hold, for administrators. They see nothing of the files.
-    private static func list(
-        ofOwner text: String, _ request: FilesRequest
-    ) async throws(Problem) {
+    /// Lists the usage and quotas of a user's or team's drives for administrators, without
+    /// revealing any files.
+    private static func list(ofOwner text: String, _ request: FilesRequest) async throws(Refusal) {
         try UserOperations.requireAdministrator(request)
         guard let owner = UserName(text) else {
-            throw .invalid("owner", "owner is no name of a user or a team")
+            throw .invalid("owner", "owner must be the name of a user or team")
         }
-        let deadline = request.exchange.deadline
+        let deadline = request.deadline
         let buckets = try await mappingErrors { () throws(AccessError) in
-            try await request.drives.bytes.buckets.listBuckets(of: owner.owner, deadline: deadline)
+            try await request.drives.objects.buckets.listBuckets(
+                of: owner.owner, deadline: deadline)
         }
         var documents: [JSONValue] = []
         for drive in buckets where drive.isDrive {
-            let use = try await mappingErrors { () throws(DriveError) in
-                try await request.drives.ask(
-                    DriveQuery(drive.name, for: Subject(owner)), deadline: deadline)
-            }
+            let use = try await request.query(DriveQuery(drive.name, for: Subject(owner)))
             documents.append(self.describe(use, drive.name))
         }
         await request.respond(.ok, .object([Member("drives", .array(documents))]))
     }
 
-    /// Sets how much the files of a drive may take.
-    static func change(_ request: FilesRequest) async throws(Problem) {
+    /// Sets a drive's quota.
+    static func change(_ request: FilesRequest) async throws(Refusal) {
         try UserOperations.requireAdministrator(request)
         guard let drive = BucketName(request.captures[0]) else {
-            throw Problem(.notFound, "no-such-drive", "This is no name of a drive")
+            throw Refusal(.notFound, code: "no-such-drive", "Invalid drive name")
         }
         let document = try await request.document()
         guard document.has("quota_bytes") else {
@@ -90,12 +82,12 @@ enum DriveOperations {
         let quota = try document.number("quota_bytes")
         try await mappingErrors { () throws(AccountError) in
             try await request.accounts.setQuota(
-                quota, of: drive, by: request.right, deadline: request.exchange.deadline)
+                quota, of: drive, by: request.credential, deadline: request.deadline)
         }
         await request.respond(.noContent)
     }
 
-    static func describe(_ use: DriveUse, _ drive: BucketName) -> JSONValue {
+    static func describe(_ use: DriveUsage, _ drive: BucketName) -> JSONValue {
         .object([
             Member("name", .text(drive.text)),
             Member("id", .text(FileDocument.id(.root, in: drive))),

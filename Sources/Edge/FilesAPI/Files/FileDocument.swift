@@ -4,7 +4,7 @@ import HTTPSyntax
 import ObjectAccess
 import Primitives
 
-/// How the API describes a file or folder.
+/// The JSON representation of a file or folder.
 enum FileDocument {
     static func id(_ number: ItemNumber, in drive: BucketName) -> String { "\(drive):\(number)" }
 
@@ -15,7 +15,7 @@ enum FileDocument {
             owner: place.owner, role: place.role, top: place.top, isPresent: place.isPresent)
     }
 
-    /// What an uploader knows of a folder.
+    /// Describes a shared item with the little that an uploader may see.
     static func make(_ notice: ShareNotice) -> JSONValue {
         let id = self.id(notice.item.number, in: notice.item.drive)
         return .object([
@@ -25,7 +25,7 @@ enum FileDocument {
         ])
     }
 
-    /// A new file whose bytes are still coming.
+    /// Describes a new file whose upload is still in progress.
     static func make(
         _ upload: FileUpload, in folder: LocatedItem, of drive: BucketName
     ) -> JSONValue {
@@ -45,7 +45,8 @@ enum FileDocument {
         return .object(members)
     }
 
-    /// A path begins with the name of the drive, or with the id of the topmost folder that the user may see.
+    /// Returns a path that begins with the drive's name, or with the ID of the topmost folder that
+    /// the user can see.
     private static func path(
         of folders: [LocatedItem.Folder], from top: ItemNumber, in drive: BucketName
     ) -> String {
@@ -53,16 +54,18 @@ enum FileDocument {
         return ([start] + folders.map(\.name.description)).joined(separator: "/")
     }
 
-    /// The path of a folder, for the items in it.
+    /// Returns a folder's path, as the prefix for its children.
     static func path(ofFolder place: LocatedItem, in drive: BucketName) -> String {
         let path = self.path(of: place.folders, from: place.top, in: drive)
         return place.item.number == place.top ? path : "\(path)/\(place.item.name)"
     }
 
+    /// Describes an item.
+    ///
     /// - Parameters:
-    ///   - folderPath: of the folder that it is in.
-    ///   - top: see `LocatedItem.top`.
-    ///   - fields: the members that the client wants; nil: all.
+    ///   - folderPath: The path of its parent folder.
+    ///   - top: See `LocatedItem.top`.
+    ///   - fields: The members to include, or `nil` for all.
     static func make(
         _ item: Item, in drive: BucketName, folderPath: String, owner: OwnerID, role: DriveRole?,
         top: ItemNumber = .root, isPresent: Bool = true, fields: Set<String>? = nil
@@ -102,9 +105,10 @@ enum FileDocument {
     }
 }
 
-/// The members of a document that a client wants. The others are not even made: a folder may have 10,000 entries.
+/// Collects only the requested members. The others aren't computed, since a page may have 10,000
+/// entries.
 private struct WantedMembers {
-    /// Nil: all.
+    /// The requested names, or `nil` for all.
     let names: Set<String>?
     private(set) var members: [JSONValue.Member] = []
 
@@ -120,7 +124,7 @@ extension Item {
 }
 
 extension JSONValue {
-    /// Numbers that a script can't hold exactly are texts.
+    /// Returns a number, or a string if JavaScript can't represent it exactly.
     static func size(_ number: UInt64) -> JSONValue {
         number <= 1 << 53 ? .integer(number) : .text(String(number))
     }

@@ -1,23 +1,23 @@
 import Catalog
-import Formats
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
 import IORuntime
 import Primitives
 
-/// Files and folders, without their bytes.
+/// Operations on files and folders, other than transferring content.
 enum FileOperations {
-    static func find(_ request: FilesRequest) async throws(Problem) {
+    static func find(_ request: FilesRequest) async throws(Refusal) {
         guard let path = request.parameter("path") else {
             throw .invalid("path", "path is missing: /v1/files?path=ada/photos")
         }
         let file = try FileReference(path: path, field: "path")
         guard request.parameter("children") != nil else {
-            return try await self.answer(file, request)
+            return try await self.respond(with: file, request)
         }
-        // The answer has the folder, and the first page of what is in it.
-        let limit = try request.number("children", in: 1...CatalogLimits.itemPage, else: 1)
+        // Include the first page of children with the folder.
+        let limit = try request.number("children", in: 1...CatalogLimits.itemPage, default: 1)
         let page = try await self.page(of: file, limit: limit, request)
         await self.respond(.ok, page.folder, in: file.drive, request) { members in
             members.append(
@@ -28,9 +28,9 @@ enum FileOperations {
         }
     }
 
-    static func get(_ request: FilesRequest) async throws(Problem) {
-        let file = try FileReference(id: request.captures[0], field: "id")
-        do throws(Problem) { try await self.answer(file, request) } catch {
+    static func get(_ request: FilesRequest) async throws(Refusal) {
+        let file = try request.file
+        do throws(Refusal) { try await self.respond(with: file, request) } catch {
             guard error.status == .notFound,
                 let coming = try await UploadOperations.file(file, request)
             else { throw error }
@@ -38,15 +38,10 @@ enum FileOperations {
         }
     }
 
-    private static func answer(
-        _ file: FileReference, _ request: FilesRequest
-    ) async throws(Problem) {
-        let subject = try request.subject
-        let found = try await mappingErrors { () throws(DriveError) in
-            try await request.drives.find(
-                file.path, in: file.drive, for: subject, deadline: request.exchange.deadline)
-        }
-        await self.respond(.ok, found.place, in: file.drive, request)
+    private static func respond(
+        with file: FileReference, _ request: FilesRequest
+    ) async throws(Refusal) {
+        await self.respond(.ok, try await request.find(file).place, in: file.drive, request)
     }
 
     static func respond(
@@ -59,38 +54,35 @@ enum FileOperations {
             document = .object(members)
         }
         await request.respond(status, document) { headers in
-            if let tag = ETag(place.item.tag) { headers.add(etag: tag) }
+            if let tag = ETag(place.item.etag) { headers.add(etag: tag) }
         }
     }
 
-    static func children(_ request: FilesRequest) async throws(Problem) {
-        let folder = try FileReference(id: request.captures[0], field: "id")
-        let limit = try request.number("limit", in: 1...CatalogLimits.itemPage, else: 1_000)
+    static func children(_ request: FilesRequest) async throws(Refusal) {
+        let folder = try request.file
+        let limit = try request.number("limit", in: 1...CatalogLimits.itemPage, default: 1_000)
         let page = try await self.page(of: folder, limit: limit, request)
         guard page.folder.item.isFolder else {
-            throw Problem(.conflict, "wrong-kind", "This is a file. Only folders have children")
+            throw Refusal(
+                .conflict, code: "wrong-kind", "This is a file. Only folders have children")
         }
         await request.respond(.ok, self.describe(page, in: folder.drive, request))
     }
 
     private static func page(
         of folder: FileReference, limit: Int, _ request: FilesRequest
-    ) async throws(Problem) -> FolderPage {
-        let subject = try request.subject
+    ) async throws(Refusal) -> FolderPage {
+        let drive = try request.drive(folder.drive)
         var after: [UInt8]?
         if let cursor = request.parameter("cursor") {
             guard let key = Base64.decodeForURL(cursor),
                 CatalogLimits.itemKeyBytes.contains(key.count)
             else {
-                throw .invalid("cursor", "The cursor is none that this API has returned")
+                throw .invalidCursor()
             }
             after = key
         }
-        let query = ChildrenQuery(
-            of: folder.path, in: folder.drive, for: subject, after: after, limit: limit)
-        return try await mappingErrors { () throws(DriveError) in
-            try await request.drives.ask(query, deadline: request.exchange.deadline)
-        }
+        return try await drive.page(of: folder.path, after: after, limit: limit)
     }
 
     private static func describe(
@@ -105,7 +97,7 @@ enum FileOperations {
                 $0, in: drive, folderPath: path, owner: page.folder.owner, role: page.role(on: $0),
                 isPresent: page.folder.isPresent, fields: fields)
         }
-        let next = page.hasMore ? page.children.last.map { Base64.encodeForURL($0.name.key) } : nil
+        let next = page.nextKey.map { Base64.encodeForURL($0) }
         return .object([
             Member("files", .array(children)),
             Member("next_cursor", next.map { .text($0) } ?? .null),
@@ -113,38 +105,20 @@ enum FileOperations {
         ])
     }
 
-    static func createFolder(_ request: FilesRequest) async throws(Problem) {
+    static func createFolder(_ request: FilesRequest) async throws(Refusal) {
         let document = try await request.document()
         let target = try FileReference(target: document)
-        let command = CreateFolder(
-            target.path, in: target.drive, by: try request.subject,
-            makesFolders: try document.flag("parents"))
-        try await self.change(command, of: target, .created, request)
+        let folder = try await request.drive(target.drive, requiring: .editor, on: target)
+            .createFolder(target.path, createsParents: try document.flag("parents"))
+        await self.respond(.created, folder, in: target.drive, request)
     }
 
-    private static func change<Asked: Command>(
-        _ command: Asked, of file: FileReference, to target: FileReference? = nil,
-        _ status: Status, _ request: FilesRequest
-    ) async throws(Problem) where Asked.Outcome == DriveOutcome {
-        let place = try await request.carryOut(as: .editor, on: file, target ?? file) {
-            () throws(DriveError) in
-            try await request.drives.change(command, deadline: request.exchange.deadline)
-        }
-        await self.respond(status, place, in: file.drive, request)
-    }
-
-    /// Renames or moves.
-    static func move(_ request: FilesRequest) async throws(Problem) {
-        let source = try FileReference(id: request.captures[0], field: "id")
-        let subject = try request.subject
+    /// Renames or moves an item.
+    static func move(_ request: FilesRequest) async throws(Refusal) {
+        let source = try request.file
         let document = try await request.document()
-        let found = try await mappingErrors { () throws(DriveError) in
-            try await request.drives.find(
-                source.path, in: source.drive, for: subject, deadline: request.exchange.deadline)
-        }
-        // Only the trash brings back what was deleted.
-        guard found.place.isPresent else { throw Problem(DriveError.refused(.noSuchItem)) }
-        let item = found.item
+        // A move must not restore an item from the trash.
+        let item = try await request.findPresent(source).item
         let target: FileReference
         if try document.text("path") == nil, try document.text("parent_id") == nil {
             let text = try document.requiredText("name")
@@ -158,34 +132,34 @@ enum FileOperations {
         guard target.drive == source.drive else {
             return try await self.move(source, item, to: target, document, request)
         }
-        let command = MoveItem(
-            source.path, to: target.path, in: source.drive, by: subject,
-            makesFolders: try document.flag("parents"), replaces: try document.flag("replace"),
-            precondition: try request.precondition())
-        try await self.change(command, of: source, to: target, .ok, request)
+        let drive = try request.drive(source.drive, requiring: .editor, on: source, target)
+        let moved = try await drive.move(
+            source.path, to: target.path, createsParents: try document.flag("parents"),
+            replaces: try document.flag("replace"), precondition: try request.precondition())
+        await self.respond(.ok, moved, in: source.drive, request)
     }
 
-    /// Moves to another drive: the item is copied there, and then goes to the trash here.
+    /// Moves an item to another drive by copying it, then moving the source to the trash.
     private static func move(
         _ source: FileReference, _ item: Item, to target: FileReference,
-        _ document: FilesDocument, _ request: FilesRequest
-    ) async throws(Problem) {
-        // Who can't take the item out of its folder would get a copy instead.
+        _ document: JSONBody, _ request: FilesRequest
+    ) async throws(Refusal) {
+        // Without this check, a user who can't remove the source would end up with a copy.
         let subject = try request.subject
         let folder = FileReference(source.drive, ItemPath(from: item.folder))
-        try await request.carryOut(as: .editor, on: folder) { () throws(DriveError) in
+        try await request.perform(as: .editor, on: folder) { () throws(DriveError) in
             do throws(DriveError) {
                 let found = try await request.drives.find(
-                    folder.path, in: folder.drive, for: subject, deadline: request.exchange.deadline
+                    folder.path, in: folder.drive, for: subject, deadline: request.deadline
                 )
                 guard found.role >= .editor else { throw .refused(.forbidden) }
             } catch { throw error == .refused(.noSuchItem) ? .refused(.forbidden) : error }
         }
         guard try request.precondition().holds(for: item) else {
-            throw Problem(DriveError.refused(.changed))
+            throw Refusal(of: DriveRefusal.changed)
         }
         if JobOperations.isWanted(request), !(try document.flag("replace")) {
-            let place = try await self.place(of: source, request)
+            let place = try await request.findPresent(source)
             return try await JobOperations.start(
                 place, in: source.drive, to: target, isMove: true, document, request)
         }
@@ -196,44 +170,31 @@ enum FileOperations {
                 wanted, on: request.exchange.loop, stepTimeout: Self.stepTimeout)
         } catch {
             guard error != .refused(.changed) else {
-                throw Problem(
-                    .conflict, "changed-meanwhile",
-                    "It changed while it was copied, so it is still here. Try again")
+                throw Refusal(
+                    .conflict, code: "changed-meanwhile",
+                    "The item changed during the move, so it wasn't removed. Try again")
             }
-            throw await request.problem(error, as: .editor, on: [target])
+            throw await request.refusal(error, as: .editor, on: [target])
         }
         await self.respond(.ok, moved, in: target.drive, request)
     }
 
-    private static func place(
-        of file: FileReference, _ request: FilesRequest
-    ) async throws(Problem) -> LocatedItem {
-        let subject = try request.subject
-        let place = try await mappingErrors { () throws(DriveError) in
-            try await request.drives.find(
-                file.path, in: file.drive, for: subject, deadline: request.exchange.deadline
-            ).place
-        }
-        guard place.isPresent else { throw Problem(DriveError.refused(.noSuchItem)) }
-        return place
-    }
-
-    /// For each item of a folder that is copied.
+    /// The timeout for each item of a copy.
     private static let stepTimeout: Duration = .seconds(30)
 
-    /// Copies a file, or a folder with everything in it, also to another drive.
-    static func copy(_ request: FilesRequest) async throws(Problem) {
-        let source = try FileReference(id: request.captures[0], field: "id")
+    /// Copies a file, or a folder recursively, within a drive or to another one.
+    static func copy(_ request: FilesRequest) async throws(Refusal) {
+        let source = try request.file
         let document = try await request.document()
         let target = try FileReference(target: document)
         if JobOperations.isWanted(request), !(try document.flag("replace")) {
-            let place = try await self.place(of: source, request)
+            let place = try await request.findPresent(source)
             return try await JobOperations.start(
                 place, in: source.drive, to: target, isMove: false, document, request)
         }
         let wanted = try self.copy(
             source, to: target, document, replacing: try request.precondition(), request)
-        let copy = try await request.carryOut(as: .editor, on: target) { () throws(DriveError) in
+        let copy = try await request.perform(as: .editor, on: target) { () throws(DriveError) in
             do throws(DriveError) {
                 return try await request.drives.copy(
                     wanted, on: request.exchange.loop, stepTimeout: Self.stepTimeout)
@@ -245,24 +206,23 @@ enum FileOperations {
         await self.respond(.created, copy, in: target.drive, request)
     }
 
-    /// - Parameter replaced: what must hold of a file that the copy replaces.
+    /// - Parameter replaced: The precondition on a file that the copy replaces.
     private static func copy(
-        _ source: FileReference, to target: FileReference, _ document: FilesDocument,
+        _ source: FileReference, to target: FileReference, _ document: JSONBody,
         replacing replaced: ItemPrecondition, _ request: FilesRequest
-    ) throws(Problem) -> DriveAccess.Copy {
+    ) throws(Refusal) -> DriveAccess.Copy {
         var copy = DriveAccess.Copy(
             source.path, in: source.drive, to: target.path, in: target.drive,
             by: try request.subject)
-        copy.makesFolders = try document.flag("parents")
+        copy.createsParents = try document.flag("parents")
         copy.precondition = try document.flag("replace") ? replaced : .absent
         return copy
     }
 
-    static func delete(_ request: FilesRequest) async throws(Problem) {
-        let file = try FileReference(id: request.captures[0], field: "id")
-        let command = DeleteItem(
-            file.path, in: file.drive, by: try request.subject,
-            precondition: try request.precondition())
-        try await self.change(command, of: file, .ok, request)
+    static func delete(_ request: FilesRequest) async throws(Refusal) {
+        let file = try request.file
+        let deleted = try await request.drive(file.drive, requiring: .editor, on: file)
+            .delete(file.path, precondition: try request.precondition())
+        await self.respond(.ok, deleted, in: file.drive, request)
     }
 }

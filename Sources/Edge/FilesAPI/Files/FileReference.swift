@@ -3,7 +3,8 @@ import Gateway
 import HTTPSyntax
 import Primitives
 
-/// A file or folder as clients name it: by its id, `ada:1k9x`, or by its path, `ada/photos/2026`.
+/// A client's reference to a file or folder: an ID such as `ada:1k9x`, or a path such as
+/// `ada/photos/2026`.
 struct FileReference {
     let drive: BucketName
     let path: ItemPath
@@ -13,10 +14,10 @@ struct FileReference {
         self.path = path
     }
 
-    /// - Parameter field: where the client named it, for the message.
-    init(id: String, field: String) throws(Problem) {
+    /// - Parameter field: The parameter or member that the ID came from, for error messages.
+    init(id: String, field: String) throws(Refusal) {
         guard let item = Self.item(id) else {
-            throw .invalid(field, "\(field) is no id of a file, such as ada:1k9x")
+            throw .invalid(field, "\(field) must be a file ID such as ada:1k9x")
         }
         self.init(item.drive, ItemPath(from: item.number))
     }
@@ -33,11 +34,11 @@ struct FileReference {
         self.item(word) ?? BucketName(word).map { DriveItem(.root, in: $0) }
     }
 
-    init(path: [String], field: String) throws(Problem) {
+    init(path: [String], field: String) throws(Refusal) {
         guard let first = path.first, let start = Self.start(first) else {
             throw .invalid(
                 field,
-                "A path begins with the name of a drive, or the id of a folder: ada/photos/2026")
+                "A path must begin with a drive name or a folder ID, as in ada/photos/2026")
         }
         var names: [ItemName] = []
         for word in path.dropFirst() {
@@ -47,19 +48,19 @@ struct FileReference {
             names.append(name)
         }
         guard names.count <= CatalogLimits.itemDepth else {
-            throw .invalid(field, "The path has more than \(CatalogLimits.itemDepth) names")
+            throw .invalid(field, "The path has more than \(CatalogLimits.itemDepth) components")
         }
         self.init(start.drive, ItemPath(from: start.number, names))
     }
 
-    init(path: String, field: String) throws(Problem) {
+    init(path: String, field: String) throws(Refusal) {
         try self.init(path: path.splitBytes(separator: "/").map(String.init), field: field)
     }
 
-    /// What a document says of where something goes: `path`, or `parent_id` and `name`.
+    /// Reads a destination from a body's `path`, or its `parent_id` and `name`.
     ///
-    /// - Parameter defaultName: for a document that names only a folder.
-    init(target document: FilesDocument, defaultName: ItemName? = nil) throws(Problem) {
+    /// - Parameter defaultName: The name to use if the body gives only a folder.
+    init(target document: JSONBody, defaultName: ItemName? = nil) throws(Refusal) {
         if let path = try document.text("path", limitBytes: 1 << 14) {
             try self.init(path: path, field: "path")
             return
@@ -76,8 +77,8 @@ struct FileReference {
     }
 }
 
-enum FileTag {
-    /// The change number in an entity tag that `Item.tag` made; nil for any other tag.
+enum FileETag {
+    /// Returns the change number in an ETag from `Item.etag`, or `nil` for any other ETag.
     static func change(_ tag: ETag) -> VersionID? {
         let words = tag.opaque.split(separator: "-")
         guard !tag.isWeak, words.count == 2 else { return nil }

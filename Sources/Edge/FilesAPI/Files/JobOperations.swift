@@ -1,55 +1,56 @@
 import Catalog
-import Formats
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
 import Primitives
 
-/// Copies and moves that go on after their request was answered. Clients ask for one by `Prefer: respond-async` (RFC 7240).
+/// Asynchronous copies and moves, which clients request with `Prefer: respond-async` (RFC 7240).
 enum JobOperations {
-    /// Sessions with a scope get no jobs, which could go on without it.
+    /// Returns whether to run a job. Scoped sessions never get one, since a resumed job would lose
+    /// the scope.
     static func isWanted(_ request: FilesRequest) -> Bool {
         request.signedIn?.session.fileScope == nil
             && request.exchange.head.headers.text("prefer")?.lowercased().contains("respond-async")
                 ?? false
     }
 
-    private static func jobs(_ request: FilesRequest) throws(Problem) -> DriveJobs {
+    private static func jobs(_ request: FilesRequest) throws(Refusal) -> DriveJobs {
         DriveJobs(request.drives, for: try request.subject, on: request.exchange.loop)
     }
 
     static func start(
         _ source: LocatedItem, in drive: BucketName, to target: FileReference, isMove: Bool,
-        _ document: FilesDocument, _ request: FilesRequest
-    ) async throws(Problem) {
+        _ document: JSONBody, _ request: FilesRequest
+    ) async throws(Refusal) {
         let jobs = try self.jobs(request)
-        let makesFolders = try document.flag("parents")
+        let createsParents = try document.flag("parents")
         let job = try await mappingErrors { () throws(DriveError) in
             try await jobs.start(
                 source, in: drive, to: target.path, in: target.drive, isMove: isMove,
-                makesFolders: makesFolders)
+                createsParents: createsParents)
         }
         await request.respond(.accepted, self.describe(job)) { headers in
             headers.addChecked("Location", "/v1/jobs/\(String(job.id, radix: 16))")
         }
     }
 
-    private static func all(_ request: FilesRequest) async throws(Problem) -> [DriveJob] {
+    private static func all(_ request: FilesRequest) async throws(Refusal) -> [DriveJob] {
         let jobs = try self.jobs(request)
         return try await mappingErrors { () throws(DriveError) in
-            try await jobs.jobs(deadline: request.exchange.deadline)
+            try await jobs.jobs(deadline: request.deadline)
         }
     }
 
-    static func list(_ request: FilesRequest) async throws(Problem) {
+    static func list(_ request: FilesRequest) async throws(Refusal) {
         let jobs = try await self.all(request).map(self.describe)
         await request.respond(.ok, .object([Member("jobs", .array(jobs))]))
     }
 
-    static func get(_ request: FilesRequest) async throws(Problem) {
+    static func get(_ request: FilesRequest) async throws(Refusal) {
         let id = UInt64(request.captures[0], radix: 16)
         guard let job = try await self.all(request).first(where: { $0.id == id }) else {
-            throw Problem(.notFound, "no-such-job", "You have no such job")
+            throw Refusal(.notFound, code: "no-such-job", "You have no such job")
         }
         await request.respond(.ok, self.describe(job))
     }

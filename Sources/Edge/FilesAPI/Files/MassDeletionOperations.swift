@@ -1,15 +1,15 @@
 import Catalog
-import Formats
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
 import Primitives
 
-/// What may have been deleted by mistake, and taking it back as a whole.
+/// Lists and undoes mass deletions, which may have been mistakes.
 enum MassDeletionOperations {
-    /// In the user's own drive, and in those of others where they may change files.
-    static func list(_ request: FilesRequest) async throws(Problem) {
-        let (subject, deadline) = (try request.subject, request.exchange.deadline)
+    /// Lists the mass deletions in the user's own drive, and in other drives that they may edit.
+    static func list(_ request: FilesRequest) async throws(Refusal) {
+        let (subject, deadline) = (try request.subject, request.deadline)
         var documents: [JSONValue] = []
         for drive in try await DriveOperations.drives(request) {
             do throws(DriveError) {
@@ -17,8 +17,8 @@ enum MassDeletionOperations {
                     in: drive, for: subject, deadline: deadline
                 ).map { self.describe($0, in: drive) }
             } catch {
-                // The user may have lost the right a moment ago.
-                guard case .refused = error else { throw Problem(error) }
+                // The user may have just lost access.
+                guard case .refused = error else { throw Refusal(of: error) }
             }
         }
         await request.respond(.ok, .object([Member("deletions", .array(documents))]))
@@ -33,10 +33,10 @@ enum MassDeletionOperations {
         ])
     }
 
-    static func restore(_ request: FilesRequest) async throws(Problem) {
+    static func restore(_ request: FilesRequest) async throws(Refusal) {
         let document = try await request.document()
         guard let drive = BucketName(try document.requiredText("drive")) else {
-            throw .invalid("drive", "This is no name of a drive")
+            throw .invalid("drive", "Invalid drive name")
         }
         let since = try self.time("since", document)
         let until = try self.time("until", document)
@@ -47,7 +47,8 @@ enum MassDeletionOperations {
                     in: drive, since: since, until: until, by: subject,
                     stepTimeout: .seconds(30))
             } catch {
-                // Users find nothing in the trash of a drive that they can't see, either.
+                // A missing drive must look like one that the user can't see, whose trash appears
+                // empty.
                 guard error == .refused(.noSuchDrive) else { throw error }
                 return (0, 0)
             }
@@ -60,9 +61,7 @@ enum MassDeletionOperations {
             ]))
     }
 
-    private static func time(
-        _ name: String, _ document: FilesDocument
-    ) throws(Problem) -> Timestamp {
+    private static func time(_ name: String, _ document: JSONBody) throws(Refusal) -> Timestamp {
         guard let nanoseconds = ISOTime.nanoseconds(of: try document.requiredText(name)) else {
             throw .invalid(name, "\(name) must be a time such as 2026-11-20T09:00:00Z")
         }

@@ -1,7 +1,7 @@
 import Catalog
 import ClusterClient
-import Formats
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
 import HTTPTransport
@@ -9,19 +9,19 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// Tells clients at once that something has changed in any drive or folder that they may see: over a WebSocket, or as the
-/// answer to a request that waits.
+/// Notifies clients of changes in any drive or folder that they can see, by WebSocket or long
+/// polling.
 enum NotificationOperations {
-    private static let longestWaitSeconds = 60
-    /// How often a WebSocket is looked after while nothing changes.
-    private static let careInterval: Duration = .seconds(5)
+    private static let maxWaitSeconds = 60
+    /// How often an idle WebSocket's session and incoming frames are checked.
+    private static let pollInterval: Duration = .seconds(5)
     private static let pingInterval: Duration = .seconds(30)
 
-    static func wait(_ request: FilesRequest) async throws(Problem) {
+    static func wait(_ request: FilesRequest) async throws(Refusal) {
         if request.exchange.head.headers.contains("upgrade") {
             return try await self.stream(request)
         }
-        let seconds = try request.number("wait", in: 0...Self.longestWaitSeconds, else: 30)
+        let seconds = try request.number("wait", in: 0...Self.maxWaitSeconds, default: 30)
         let view = try await ChangeView(request)
         if view.state == request.parameter("since"), view.hold(request, seconds: seconds) { return }
         view.end(request)
@@ -34,31 +34,32 @@ enum NotificationOperations {
     }
 
     private static func describe(_ change: ChangeView.Change) -> JSONValue {
-        .object([
-            Member(
-                "id", .text(FileDocument.id(change.place.item.number, in: change.place.item.drive))),
+        let item = change.place.item
+        return .object([
+            Member("id", .text(FileDocument.id(item.number, in: item.drive))),
             Member("change", .text(String(change.change))),
         ])
     }
 
-    private static func stream(_ request: FilesRequest) async throws(Problem) {
+    private static func stream(_ request: FilesRequest) async throws(Refusal) {
         let view = try await ChangeView(request)
         let opened: WebSocketConnection?
         do throws(Refusal) { opened = try await request.exchange.switchToWebSocket() } catch {
             view.end(request)
-            throw Problem(error)
+            throw error
         }
         defer { view.end(request) }
         guard let socket = opened else { return }
         let loop = request.exchange.loop
         var lastSent = loop.now
         do throws(StreamError) {
-            while try await socket.answer() {
+            while try await socket.processIncoming() {
                 let changes: [ChangeView.Change]
-                do throws(Problem) {
-                    changes = try await view.next(until: loop.now + Self.careInterval, request)
+                do throws(Refusal) {
+                    changes = try await view.next(until: loop.now + Self.pollInterval, request)
                 } catch {
-                    // The session has ended, or metadata doesn't answer: the client connects again.
+                    // The session is no longer valid, or metadata is unavailable. The client
+                    // reconnects.
                     return
                 }
                 for change in changes {
@@ -73,16 +74,16 @@ enum NotificationOperations {
                 }
             }
         } catch {
-            // The client is gone.
+            // The client has disconnected.
         }
     }
 }
 
-/// The drives and shared folders that a session sees, and the last change of each.
+/// The drives and shared folders that a session can see, with the last change of each.
 private final class ChangeView {
     struct Place: Equatable {
         let item: DriveItem
-        /// Of what is shared with the user; nil for drives that are theirs or a team's.
+        /// The role on a shared item, or `nil` for the user's own and team drives.
         var role: DriveRole?
     }
 
@@ -96,25 +97,25 @@ private final class ChangeView {
     private var teams: [Membership]?
     private static let stepTimeout: Duration = .seconds(10)
 
-    init(_ request: FilesRequest) async throws(Problem) {
+    init(_ request: FilesRequest) async throws(Refusal) {
         let places = try await Self.places(request)
         self.teams = request.signedIn?.user.teams
-        // Begins before the first look, so that nothing is missed in between.
+        // Start watching before the first poll, so that no change is missed in between.
         self.watch = try await Self.watch(places, request)
-        do throws(Problem) { self.changes = try await Self.look(at: places, request) } catch {
+        do throws(Refusal) { self.changes = try await Self.poll(at: places, request) } catch {
             self.end(request)
             throw error
         }
     }
 
-    func end(_ request: FilesRequest) { request.drives.bytes.driveWatchers.end(self.watch) }
+    func end(_ request: FilesRequest) { request.drives.objects.driveWatchers.end(self.watch) }
 
-    /// Lets the request wait for a change. False if it must be answered now.
+    /// Parks the request until something changes. Returns `false` if it must be answered now.
     func hold(_ request: FilesRequest, seconds: Int) -> Bool {
         request.hold(self.watch, seconds: seconds)
     }
 
-    /// The same as long as nothing changes.
+    /// An opaque token that stays the same as long as nothing changes.
     var state: String {
         let text = self.changes.map { change in
             let (item, role) = (change.place.item, change.place.role.map { "\($0)" } ?? "")
@@ -123,16 +124,16 @@ private final class ChangeView {
         return String(StableHash.of(text.joined(separator: ",").utf8), radix: 16)
     }
 
-    /// What has changed since the last call, the user's role included, and what the session sees no more. Waits for
-    /// something until about `deadline`.
-    func next(until deadline: Instant, _ request: FilesRequest) async throws(Problem) -> [Change] {
+    /// Waits until about `deadline` for changes. Returns the items that changed since the last
+    /// call, including those where the user's role changed or that are no longer visible.
+    func next(until deadline: Instant, _ request: FilesRequest) async throws(Refusal) -> [Change] {
         let due = await self.watch.next(until: deadline)
         let request = try await request.renewed()
         let isOutdated = request.signedIn?.user.teams != self.teams
         guard !due.isEmpty || isOutdated else { return [] }
         let known = self.changes
         var places = known.map(\.place)
-        // A change of the own drive may be another share, or another role.
+        // A change to the user's own drive may signal a new share or role.
         let own = try request.subject.user.drive
         if isOutdated || due.contains(own) {
             self.teams = request.signedIn?.user.teams
@@ -144,45 +145,45 @@ private final class ChangeView {
                 self.watch = watch
             }
         }
-        // The user may have another role in each drive of a team.
+        // If the teams changed, the user's role may differ in any drive but their own.
         let mayDiffer = { (place: Place) in
             due.contains(place.item.drive) || (isOutdated && place.item.drive != own)
         }
         let untouched = known.filter { !mayDiffer($0.place) && places.contains($0.place) }
-        let looked = try await Self.look(
+        let polled = try await Self.poll(
             at: places.filter { place in !untouched.contains { $0.place == place } }, request)
         self.changes = places.compactMap { place in
-            untouched.first { $0.place == place } ?? looked.first { $0.place == place }
+            untouched.first { $0.place == place } ?? polled.first { $0.place == place }
         }
-        // Whoever looks at a folder that has gone must hear of it, too.
+        // A client that shows a folder must also learn that it is gone.
         let gone = known.filter { change in
             !self.changes.contains { $0.place.item == change.place.item }
         }
-        let news = looked.filter { change in
+        let updated = polled.filter { change in
             !known.contains(change) || (isOutdated && change.place.item.drive != own)
         }
-        return news + gone
+        return updated + gone
     }
 
     private static func watch(
         _ places: [Place], _ request: FilesRequest
-    ) async throws(Problem) -> DriveWatch {
+    ) async throws(Refusal) -> DriveWatch {
         let drives = Set(places.map(\.item.drive)).union([try request.subject.user.drive])
         do throws(ClusterError) {
-            return try await request.drives.bytes.driveWatchers.watch(
+            return try await request.drives.objects.driveWatchers.watch(
                 Array(drives), deadline: request.exchange.loop.now + Self.stepTimeout)
-        } catch { throw Problem(Refusal(of: error)) }
+        } catch { throw Refusal(of: error) }
     }
 
-    /// The drives, and what is shared with the user.
-    private static func places(_ request: FilesRequest) async throws(Problem) -> [Place] {
+    /// Returns the user's drives and the items shared with them.
+    private static func places(_ request: FilesRequest) async throws(Refusal) -> [Place] {
         if let item = try request.subject.scope?.item { return [Place(item: item)] }
         var places = try await DriveOperations.drives(request).map {
             Place(item: DriveItem(.root, in: $0))
         }
         for share in try await ShareOperations.shares(request) {
             let notice = share.notice
-            // It may be shared with the user and with a team. The higher role counts.
+            // An item may be shared with both the user and a team. The higher role applies.
             if let index = places.firstIndex(where: { $0.item == notice.item }) {
                 places[index].role = [places[index].role, notice.role].compactMap { $0 }.max()
             } else {
@@ -192,9 +193,9 @@ private final class ChangeView {
         return places
     }
 
-    private static func look(
+    private static func poll(
         at places: [Place], _ request: FilesRequest
-    ) async throws(Problem) -> [Change] {
+    ) async throws(Refusal) -> [Change] {
         let subject = try request.subject
         var changes: [Change] = []
         for place in places {
@@ -205,8 +206,8 @@ private final class ChangeView {
                     deadline: request.exchange.loop.now + Self.stepTimeout)
                 changes.append(Change(place: place, change: found.item.change.rawValue))
             } catch {
-                // It was deleted, or the right has ended.
-                guard case .refused = error else { throw Problem(error) }
+                // The item was deleted, or access was revoked.
+                guard case .refused = error else { throw Refusal(of: error) }
             }
         }
         return changes

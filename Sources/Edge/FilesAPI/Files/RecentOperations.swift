@@ -1,23 +1,23 @@
 import Catalog
-import Formats
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
 import Primitives
 
-/// The files of a drive that were stored last, by the audit log.
+/// Lists a drive's most recently stored files, based on the audit log.
 enum RecentOperations {
-    /// A file that is changed all the time must not hide the others.
+    /// The number of log pages to scan, so that a frequently changed file doesn't hide the others.
     private static let pages = 3
     private static let maxFiles = 100
 
-    static func list(_ request: FilesRequest) async throws(Problem) {
+    static func list(_ request: FilesRequest) async throws(Refusal) {
         let drive = try DriveOperations.drive(request)
-        let (subject, deadline) = (try request.subject, request.exchange.deadline)
+        let (subject, deadline) = (try request.subject, request.deadline)
         try await GrantOperations.checkManager(of: FileReference(drive, ItemPath()), request)
-        let limit = try request.number("limit", in: 1...Self.maxFiles, else: 50)
+        let limit = try request.number("limit", in: 1...Self.maxFiles, default: 50)
         let documents = try await mappingErrors { () throws(DriveError) in
-            // Some of the items were deleted, or are folders without new files.
+            // Fetch extra items, since some are deleted or are folders without new files.
             let stored = try await self.stored(
                 in: drive, maxItems: 2 * limit, request.drives, subject, deadline)
             let places = try await request.drives.places(
@@ -32,16 +32,17 @@ enum RecentOperations {
         await request.respond(.ok, .object([Member("files", .array(documents))]))
     }
 
-    /// What the log says was stored, the latest first. An item may be there several times.
+    /// Returns the items that the log shows as stored, newest first. An item may appear several
+    /// times.
     private static func stored(
         in drive: BucketName, maxItems: Int, _ drives: DriveAccess, _ subject: Subject,
         _ deadline: Instant
     ) async throws(DriveError) -> [(item: DriveItem, time: Timestamp)] {
         var stored: [(item: DriveItem, time: Timestamp)] = []
         var items: Set<DriveItem> = []
-        var after: AuditPlace?
+        var after: AuditPosition?
         for _ in 0..<Self.pages {
-            let page = try await drives.ask(
+            let page = try await drives.query(
                 AuditQuery(of: drive, for: subject, after: after), deadline: deadline)
             for entry in page.entries where entry.action == .created || entry.action == .changed {
                 guard let number = entry.item else { continue }
@@ -59,8 +60,8 @@ enum RecentOperations {
 
 /// Collects files in the order of the log.
 ///
-/// Small files that came together have one entry, which names their folder. They are the files in it that were stored at
-/// the time of the entry.
+/// A batch of small files has a single log entry, which names their folder. The batch consists of
+/// the folder's files that were stored at the entry's time.
 private struct RecentFiles {
     private(set) var documents: [JSONValue] = []
 
@@ -70,19 +71,18 @@ private struct RecentFiles {
     private let deadline: Instant
     private var known: Set<ItemNumber> = []
     private var folders: [ItemNumber: FolderPage] = [:]
-    /// How much of folders may still be read for this answer. Of a larger folder the first names count.
+    /// The remaining budget of folder entries to read. In a larger folder, only the first names are
+    /// considered.
     private var entriesLeft = CatalogLimits.itemPage
 
-    init(
-        in drive: BucketName, for subject: Subject, _ drives: DriveAccess, _ deadline: Instant
-    ) {
+    init(in drive: BucketName, for subject: Subject, _ drives: DriveAccess, _ deadline: Instant) {
         self.drive = drive
         self.subject = subject
         self.drives = drives
         self.deadline = deadline
     }
 
-    /// - Parameter place: of a file, or of the folder in which files were stored.
+    /// - Parameter place: A file, or the folder in which a batch was stored.
     mutating func add(_ place: LocatedItem, storedAt time: Timestamp) async throws(DriveError) {
         guard let sums = place.item.sums else {
             guard self.known.insert(place.item.number).inserted else { return }
@@ -102,9 +102,9 @@ private struct RecentFiles {
 
     private mutating func page(of folder: ItemNumber) async throws(DriveError) -> FolderPage {
         if let known = self.folders[folder] { return known }
-        let query = ChildrenQuery(
-            of: ItemPath(from: folder), in: self.drive, for: self.subject, limit: self.entriesLeft)
-        let page = try await self.drives.ask(query, deadline: self.deadline)
+        let deadline = self.deadline
+        let drive = self.drives.drive(self.drive, for: self.subject, deadline: deadline)
+        let page = try await drive.page(of: ItemPath(from: folder), limit: self.entriesLeft)
         self.entriesLeft -= page.children.count
         self.folders[folder] = page
         return page

@@ -4,34 +4,27 @@ import Gateway
 import HTTPSyntax
 import Primitives
 
-/// Small pictures of files, for listings.
+/// Serves thumbnails of image files.
 enum ThumbnailOperations {
-    static func get(_ request: FilesRequest) async throws(Problem) {
-        let file = try FileReference(id: request.captures[0], field: "id")
-        var version: VersionID?
-        if let text = request.parameter("version_id") {
-            guard let number = UInt64(text, radix: 16) else {
-                throw .invalid("version_id", "version_id is no id of a version")
-            }
-            version = VersionID(rawValue: number)
-        }
+    static func get(_ request: FilesRequest) async throws(Refusal) {
+        let file = try request.file
+        let version = try request.parameter("version_id").map(VersionOperations.id)
         let subject = try request.subject
-        let (wanted, exchange) = (version, request.exchange)
+        let exchange = request.exchange
         let thumbnail = try await mappingErrors { () throws(DriveError) in
             try await request.drives.thumbnail(
-                of: file.path, version: wanted, in: file.drive, for: subject, on: exchange.loop,
+                of: file.path, version: version, in: file.drive, for: subject, on: exchange.loop,
                 deadline: exchange.deadline)
         }
         guard let thumbnail else {
-            throw Problem(.notFound, "no-picture", "No small picture can be made of this file")
+            throw Refusal(
+                .notFound, code: "no-thumbnail", "No thumbnail is available for this file")
         }
         var response = ObjectResponse()
-        // A version has the same picture forever.
+        // A version's thumbnail never changes.
         let freshness = version == nil ? "no-cache" : "max-age=31536000, immutable"
         response.overrides = [("cache-control", "private, \(freshness)")]
-        try await mappingErrors { () throws(Refusal) in
-            try await response.serve(
-                thumbnail, in: file.drive, of: request.drives.bytes, to: exchange)
-        }
+        try await response.serve(
+            thumbnail, in: file.drive, of: request.drives.objects, to: exchange)
     }
 }

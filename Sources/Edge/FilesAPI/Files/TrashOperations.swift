@@ -1,25 +1,26 @@
 import Catalog
-import Formats
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
 import Primitives
 
-/// What was deleted, and can be restored for 30 days.
+/// The trash, where deleted items can be restored for 30 days.
 enum TrashOperations {
-    static func list(_ request: FilesRequest) async throws(Problem) {
+    static func list(_ request: FilesRequest) async throws(Refusal) {
         let subject = try request.subject
         let drive = try DriveOperations.drive(request)
-        var after: TrashPlace?
+        var after: TrashPosition?
         if let cursor = request.parameter("cursor") { after = try TrashCursor.read(cursor) }
         let query = TrashQuery(
             of: drive, for: subject, after: after,
-            limit: try request.number("limit", in: 1...CatalogLimits.listPage, else: 100))
+            limit: try request.number("limit", in: 1...CatalogLimits.listPage, default: 100))
         let page = try await mappingErrors { () throws(DriveError) in
             do throws(DriveError) {
-                return try await request.drives.ask(query, deadline: request.exchange.deadline)
+                return try await request.drives.query(query, deadline: request.deadline)
             } catch {
-                // Users find nothing in the trash of a drive that they can't see, either.
+                // A missing drive must look like one that the user can't see, whose trash appears
+                // empty.
                 guard error == .refused(.noSuchDrive) else { throw error }
                 return TrashPage()
             }
@@ -43,17 +44,13 @@ enum TrashOperations {
             ])
     }
 
-    /// Restores to where the file was, or to the nearest folder that is left. A document may name another
-    /// place.
-    static func restore(_ request: FilesRequest) async throws(Problem) {
-        let file = try FileReference(id: request.captures[0], field: "id")
-        let subject = try request.subject
-        let found = try await mappingErrors { () throws(DriveError) in
-            try await request.drives.find(
-                file.path, in: file.drive, for: subject, deadline: request.exchange.deadline)
-        }
+    /// Restores an item to its former folder, or to the nearest remaining ancestor. The body may
+    /// give a new name.
+    static func restore(_ request: FilesRequest) async throws(Refusal) {
+        let file = try request.file
+        let found = try await request.find(file)
         guard !found.place.isPresent else {
-            throw Problem(.conflict, "not-deleted", "The file is not in the trash")
+            throw Refusal(.conflict, code: "not-deleted", "The file is not in the trash")
         }
         var name = found.item.name
         if request.exchange.head.contentLength != 0,
@@ -64,45 +61,37 @@ enum TrashOperations {
             }
             name = other
         }
-        let command = MoveItem(
-            file.path, to: ItemPath(from: found.place.folderToRestoreTo, [name]), in: file.drive,
-            by: subject)
-        let restored = try await request.carryOut(as: .editor, on: file) { () throws(DriveError) in
-            try await request.drives.change(command, deadline: request.exchange.deadline)
-        }
+        let restored = try await request.drive(file.drive, requiring: .editor, on: file)
+            .restore(found.place, as: name)
         await FileOperations.respond(.ok, restored, in: file.drive, request)
     }
 
-    static func empty(_ request: FilesRequest) async throws(Problem) {
+    static func empty(_ request: FilesRequest) async throws(Refusal) {
         let drive = try DriveOperations.drive(request)
         let subject = try request.subject
-        try await request.carryOut(as: .manager, on: FileReference(drive, ItemPath())) {
+        try await request.perform(as: .manager, on: FileReference(drive, ItemPath())) {
             () throws(DriveError) in
-            try await request.drives.emptyTrash(
-                of: drive, by: subject, deadline: request.exchange.deadline)
+            try await request.drives.emptyTrash(of: drive, by: subject, deadline: request.deadline)
         }
         await request.respond(.noContent)
     }
 
-    static func purge(_ request: FilesRequest) async throws(Problem) {
-        let file = try FileReference(id: request.captures[0], field: "id")
-        let command = PurgeItem(file.path.start, in: file.drive, by: try request.subject)
-        _ = try await request.carryOut(as: .manager, on: file) { () throws(DriveError) in
-            try await request.drives.change(command, deadline: request.exchange.deadline)
-        }
+    static func purge(_ request: FilesRequest) async throws(Refusal) {
+        let file = try request.file
+        try await request.drive(file.drive, requiring: .manager, on: file).purge(file.path.start)
         await request.respond(.noContent)
     }
 }
 
 private enum TrashCursor {
-    static func text(_ place: TrashPlace) -> String {
+    static func text(_ place: TrashPosition) -> String {
         "\(place.deleted.milliseconds)-\(place.item)"
     }
 
-    static func read(_ text: String) throws(Problem) -> TrashPlace {
+    static func read(_ text: String) throws(Refusal) -> TrashPosition {
         let words = text.split(separator: "-")
         guard words.count == 2, let time = Int64(words[0]), let item = ItemNumber(text: words[1])
-        else { throw .invalid("cursor", "The cursor is none that this API has returned") }
-        return TrashPlace(deleted: Timestamp(milliseconds: time), item: item)
+        else { throw .invalidCursor() }
+        return TrashPosition(deleted: Timestamp(milliseconds: time), item: item)
     }
 }

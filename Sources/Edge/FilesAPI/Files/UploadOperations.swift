@@ -1,40 +1,41 @@
 import Catalog
 import Cryptography
-import Formats
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
 import IORuntime
 import ObjectAccess
 import Primitives
 
-/// Files that come in chunks, which a client may send to any edge, in parallel and in any order.
+/// Resumable uploads, whose chunks a client may send to any edge, in parallel and in any order.
 enum UploadOperations {
-    /// 10,000 hashes, and what else a client may say.
+    /// Enough for 10,000 hashes and the other members.
     private static let documentLimitBytes = 1 << 20
 
-    // MARK: Beginning
+    // MARK: Starting
 
-    static func create(_ request: FilesRequest) async throws(Problem) {
+    static func create(_ request: FilesRequest) async throws(Refusal) {
         let document = try await request.document(limitBytes: Self.documentLimitBytes)
         let target = try FileReference(uploadTarget: document)
         let hashes = try self.hashes(in: document)
         var plan = try self.plan(document, chunkCount: hashes?.count)
         plan.precondition = try request.precondition()
         plan.fingerprint = hashes.map { SHA256.hash($0.flatMap { $0 }) }
-        let (wanted, makesFolders) = (plan, try document.flag("parents"))
+        let (wanted, createsParents) = (plan, try document.flag("parents"))
         let subject = try request.subject
-        let upload = try await request.carryOut(as: .editor, on: target) { () throws(DriveError) in
+        let upload = try await request.perform(as: .editor, on: target) { () throws(DriveError) in
             try await FileUploads(request.drives).open(
-                wanted, to: target.path, in: target.drive, by: subject, makesFolders: makesFolders,
-                deadline: request.exchange.deadline)
+                wanted, to: target.path, in: target.drive, by: subject,
+                createsParents: createsParents,
+                deadline: request.deadline)
         }
         let name = UploadName(bucket: target.drive, id: upload.id)
-        let answer = try await self.describe(upload, name, hashes: hashes, request)
-        await request.respond(.created, answer)
+        let response = try await self.describe(upload, name, hashes: hashes, request)
+        await request.respond(.created, response)
     }
 
-    private static func hashes(in document: FilesDocument) throws(Problem) -> [[UInt8]]? {
+    private static func hashes(in document: JSONBody) throws(Refusal) -> [[UInt8]]? {
         let limit = Int(CatalogLimits.partsPerUpload)
         guard let values = try document.list("chunks", limit: limit) else { return nil }
         var hashes: [[UInt8]] = []
@@ -48,8 +49,8 @@ enum UploadOperations {
     }
 
     private static func plan(
-        _ document: FilesDocument, chunkCount: Int?
-    ) throws(Problem) -> FileUpload.Plan {
+        _ document: JSONBody, chunkCount: Int?
+    ) throws(Refusal) -> FileUpload.Plan {
         let size = try self.size(document, field: "size")
         let chunkBytes =
             try document.number("chunk_size") ?? FileUploads.chunkBytes(for: size)
@@ -62,7 +63,7 @@ enum UploadOperations {
         }
         var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: chunkBytes)
         guard plan.chunkCount <= Int(CatalogLimits.partsPerUpload) else {
-            throw .invalid("chunk_size", "chunk_size must leave at most 10,000 chunks")
+            throw .invalid("chunk_size", "chunk_size must result in at most 10,000 chunks")
         }
         guard chunkCount ?? plan.chunkCount == plan.chunkCount else {
             throw .invalid("chunks", "A file of this size has \(plan.chunkCount) chunks")
@@ -74,10 +75,10 @@ enum UploadOperations {
         return plan
     }
 
-    /// The size of the file that a client announces.
+    /// Returns the file size that a client declares in `size`.
     ///
-    /// - Parameter field: how the answer names the member `size`.
-    static func size(_ document: FilesDocument, field: String) throws(Problem) -> UInt64 {
+    /// - Parameter field: The member's name in error messages.
+    static func size(_ document: JSONBody, field: String) throws(Refusal) -> UInt64 {
         guard let size = try document.number("size") else {
             throw .invalid(field, "\(field) is missing")
         }
@@ -87,15 +88,15 @@ enum UploadOperations {
         return size
     }
 
-    // MARK: Going on
+    // MARK: Continuing
 
-    static func list(_ request: FilesRequest) async throws(Problem) {
+    static func list(_ request: FilesRequest) async throws(Refusal) {
         let subject = try request.subject
         if request.parameter("drive") != nil {
             let drive = try DriveOperations.drive(request)
             let uploads = try await mappingErrors { () throws(DriveError) in
                 try await FileUploads(request.drives).all(
-                    in: drive, for: subject, deadline: request.exchange.deadline)
+                    in: drive, for: subject, deadline: request.deadline)
             }
             let documents = uploads.map {
                 JSONValue.object(self.members(of: $0, UploadName(bucket: drive, id: $0.id)))
@@ -117,27 +118,27 @@ enum UploadOperations {
         await request.respond(.ok, .object([Member("uploads", .array(documents))]))
     }
 
-    /// The uploads of a user with which the session may go on now.
+    /// Returns the user's uploads that this session may resume.
     private static func uploads(
         of subject: Subject, in drive: BucketName, _ request: FilesRequest
-    ) async throws(Problem) -> [FileUpload] {
-        let deadline = request.exchange.deadline
+    ) async throws(Refusal) -> [FileUpload] {
+        let deadline = request.deadline
         func unlessRefused<Value>(
             _ work: () async throws(DriveError) -> Value
-        ) async throws(Problem) -> Value? {
+        ) async throws(Refusal) -> Value? {
             do throws(DriveError) { return try await work() } catch {
-                guard case .refused = error else { throw Problem(error) }
+                guard case .refused = error else { throw Refusal(of: error) }
                 return nil
             }
         }
         let known = try await unlessRefused { () async throws(DriveError) in
-            try await request.drives.ask(
+            try await request.drives.query(
                 FileUploadsQuery(of: subject.user, in: drive), deadline: deadline)
         }
         guard drive != subject.user.drive || subject.scope != nil else { return known ?? [] }
         var uploads: [FileUpload] = []
         for upload in known ?? [] {
-            // The right to the folder may have ended, or the session doesn't open it.
+            // Access to the folder may have been revoked, or be outside the session's scope.
             let found = try await unlessRefused { () async throws(DriveError) in
                 try await FileUploads(request.drives).upload(
                     UploadName(bucket: drive, id: upload.id), of: subject, deadline: deadline)
@@ -147,15 +148,16 @@ enum UploadOperations {
         return uploads
     }
 
-    /// A file that the user has begun to upload. Nil if there is no such upload.
+    /// Describes a new file that the user is uploading, or returns `nil` if there is no such
+    /// upload.
     static func file(
         _ file: FileReference, _ request: FilesRequest
-    ) async throws(Problem) -> JSONValue? {
+    ) async throws(Refusal) -> JSONValue? {
         let subject = try request.subject
         return try await mappingErrors { () throws(DriveError) in
-            let uploads = try await request.drives.ask(
+            let uploads = try await request.drives.query(
                 FileUploadsQuery(of: subject.user, in: file.drive),
-                deadline: request.exchange.deadline)
+                deadline: request.deadline)
             guard file.path.names.isEmpty,
                 let upload = uploads.last(where: {
                     $0.item == file.path.start && $0.isNewItem && $0.finished == nil
@@ -163,35 +165,35 @@ enum UploadOperations {
             else { return nil }
             let folder = try await request.drives.find(
                 ItemPath(from: upload.folder), in: file.drive, for: subject,
-                deadline: request.exchange.deadline
+                deadline: request.deadline
             ).place
             return FileDocument.make(upload, in: folder, of: file.drive)
         }
     }
 
-    static func get(_ request: FilesRequest) async throws(Problem) {
+    static func get(_ request: FilesRequest) async throws(Refusal) {
         let name = try self.name(request)
         let upload = try await self.upload(name, request)
         await request.respond(.ok, try await self.describe(upload, name, hashes: nil, request))
     }
 
-    static func cancel(_ request: FilesRequest) async throws(Problem) {
+    static func cancel(_ request: FilesRequest) async throws(Refusal) {
         let (name, subject) = (try self.name(request), try request.subject)
         try await mappingErrors { () throws(DriveError) in
             try await FileUploads(request.drives).cancel(
-                name, by: subject, deadline: request.exchange.deadline)
+                name, by: subject, deadline: request.deadline)
         }
         await request.respond(.noContent)
     }
 
-    static func putChunk(_ request: FilesRequest) async throws(Problem) {
+    static func putChunk(_ request: FilesRequest) async throws(Refusal) {
         let (name, subject) = (try self.name(request), try request.subject)
         guard let number = Int(request.captures[1]).flatMap({ PartNumber($0) }) else {
-            throw .invalid("chunk", "Chunks have the numbers 1 to 10,000")
+            throw .invalid("chunk", "The chunk number must be from 1 to 10,000")
         }
         let head = request.exchange.head
         _ = try request.precondition()
-        var stated = try await mappingErrors { () throws(Refusal) in try PutOptions(head).stated }
+        var stated = try PutOptions(head).stated
         if let hash = request.parameter("sha256") {
             guard let bytes = Hex.decode(hash), bytes.count == 32 else {
                 throw .invalid("sha256", "sha256 must be a SHA-256 in hexadecimal")
@@ -203,41 +205,42 @@ enum UploadOperations {
             guard size == expected else {
                 throw .invalid(
                     "chunk",
-                    expected.map { "Chunk \(number) must have \($0) bytes, and has \(size)" }
+                    expected.map { "Chunk \(number) must be \($0) bytes long, but is \(size)" }
                         ?? "The upload has no chunk \(number)")
             }
         }
         let body = ExchangeBody(request.exchange, limitBytes: stated.sizeBytes ?? .max)
-        let stored: (tag: ObjectETag, file: LocatedItem?)?
+        let stored: (etag: ObjectETag, file: LocatedItem?)?
         do throws(DriveError) {
             stored = try await FileUploads(request.drives).store(
                 number, of: name, body, stated: stated, by: subject, on: request.exchange.loop,
-                deadline: request.exchange.deadline)
+                deadline: request.deadline)
         } catch {
-            throw body.refusal.map { Problem($0) } ?? Problem(error)
+            throw body.refusal ?? Refusal(of: error)
         }
         guard let stored else {
-            throw Problem(
-                .conflict, "upload-ended",
-                "The upload has become a file, in which chunk \(number) has other bytes. Begin another upload"
+            throw Refusal(
+                .conflict, code: "upload-completed",
+                "The upload was completed with different content for chunk \(number). "
+                    + "Start a new upload"
             )
         }
         let file = stored.file.map { FileDocument.make($0, in: name.bucket) }
-        let answer = JSONValue.object([
+        let response = JSONValue.object([
             Member("status", .text("uploaded")), Member("file", file ?? .null),
         ])
-        await request.respond(.ok, answer) { $0.add(etag: stored.tag) }
+        await request.respond(.ok, response) { $0.add(etag: stored.etag) }
     }
 
-    /// Makes a file of an upload whose chunks have all come. Only needed if its folder was deleted, or if the file that it
-    /// replaces has changed.
-    static func complete(_ request: FilesRequest) async throws(Problem) {
+    /// Completes an upload whose chunks have all arrived. This is needed only if its folder was
+    /// deleted, or the file that it replaces has changed.
+    static func complete(_ request: FilesRequest) async throws(Refusal) {
         let (name, subject) = (try self.name(request), try request.subject)
         let upload = try await self.upload(name, request)
         guard upload.isComplete else {
             let missing = upload.plan.chunkCount - upload.received.count
-            throw Problem(
-                .conflict, "incomplete",
+            throw Refusal(
+                .conflict, code: "incomplete",
                 "\(missing) of \(upload.plan.chunkCount) chunks are missing")
         }
         var path: ItemPath?
@@ -254,30 +257,30 @@ enum UploadOperations {
         let place = path
         let file = try await mappingErrors { () throws(DriveError) in
             try await FileUploads(request.drives).complete(
-                upload, name, to: place, by: subject, deadline: request.exchange.deadline)
+                upload, name, to: place, by: subject, deadline: request.deadline)
         }
         await FileOperations.respond(.ok, file, in: name.bucket, request)
     }
 
-    // MARK: Names
+    // MARK: Upload IDs
 
     static func id(_ name: UploadName) -> String { "\(name.bucket):\(name.id)" }
 
-    private static func name(_ request: FilesRequest) throws(Problem) -> UploadName {
+    private static func name(_ request: FilesRequest) throws(Refusal) -> UploadName {
         let words = request.captures[0].split(separator: ":", omittingEmptySubsequences: false)
         guard words.count == 2, let drive = BucketName(String(words[0])),
             let number = UInt64(words[1], radix: 16)
-        else { throw Problem(DriveError.refused(.noSuchUpload)) }
+        else { throw Refusal(of: DriveRefusal.noSuchUpload) }
         return UploadName(bucket: drive, id: UploadID(rawValue: number))
     }
 
     private static func upload(
         _ name: UploadName, _ request: FilesRequest
-    ) async throws(Problem) -> FileUpload {
+    ) async throws(Refusal) -> FileUpload {
         let subject = try request.subject
         return try await mappingErrors { () throws(DriveError) in
             try await FileUploads(request.drives).upload(
-                name, of: subject, deadline: request.exchange.deadline)
+                name, of: subject, deadline: request.deadline)
         }
     }
 
@@ -305,15 +308,16 @@ enum UploadOperations {
         ]
     }
 
-    /// With a signed URL for each chunk that is missing, and the hash of each other one.
+    /// Describes an upload, with a signed URL for each missing chunk and the hash of each stored
+    /// one.
     private static func describe(
         _ upload: FileUpload, _ name: UploadName, hashes: [[UInt8]]?, _ request: FilesRequest
-    ) async throws(Problem) -> JSONValue {
+    ) async throws(Refusal) -> JSONValue {
         var stored: [Int: [UInt8]] = [:]
         if upload.received.count > 0 {
             stored = try await mappingErrors { () throws(DriveError) in
                 try await FileUploads(request.drives).hashes(
-                    of: name, deadline: request.exchange.deadline) ?? [:]
+                    of: name, deadline: request.deadline) ?? [:]
             }
         }
         var chunks: [JSONValue] = []
@@ -332,13 +336,13 @@ enum UploadOperations {
     struct Chunk {
         let number: Int
         let size: UInt64
-        /// Nil if the chunk is there.
+        /// The signed URL, or `nil` if the chunk is stored.
         let url: String?
     }
 
     static func chunks(
         of upload: FileUpload, _ name: UploadName, hashes: [[UInt8]]?, _ request: FilesRequest
-    ) async throws(Problem) -> [Chunk] {
+    ) async throws(Refusal) -> [Chunk] {
         guard let session = request.signedIn?.session else { throw .notSignedIn }
         var chunks: [Chunk] = []
         for place in 1...upload.plan.chunkCount {
@@ -354,7 +358,7 @@ enum UploadOperations {
                 try await SignedRequests(request.drives).sign(
                     "PUT", "/v1/uploads/\(self.id(name))/chunks/\(place)", query: query,
                     in: name.bucket, for: session, lifetime: SignedRequests.uploadLifetime,
-                    deadline: request.exchange.deadline)
+                    deadline: request.deadline)
             }
             chunks.append(Chunk(number: place, size: size, url: request.exchange.url(of: target)))
         }
@@ -363,8 +367,9 @@ enum UploadOperations {
 }
 
 extension FileReference {
-    /// Where an upload goes: a path, a folder and a name, or the id of a file that gets another version.
-    fileprivate init(uploadTarget document: FilesDocument) throws(Problem) {
+    /// Reads an upload's destination: a path, a folder and name, or the ID of a file that gets a
+    /// new version.
+    fileprivate init(uploadTarget document: JSONBody) throws(Refusal) {
         if let id = try document.text("file_id") {
             try self.init(id: id, field: "file_id")
         } else {

@@ -1,18 +1,16 @@
 import Catalog
-import Formats
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
 import Primitives
 
-/// The bytes that a file had before, for 30 days.
+/// Old versions of files, which are kept for 30 days.
 enum VersionOperations {
-    static func list(_ request: FilesRequest) async throws(Problem) {
-        let file = try FileReference(id: request.captures[0], field: "id")
+    static func list(_ request: FilesRequest) async throws(Refusal) {
+        let file = try request.file
         let query = FileVersionsQuery(of: file.path, in: file.drive, for: try request.subject)
-        let versions = try await mappingErrors { () throws(DriveError) in
-            try await request.drives.ask(query, deadline: request.exchange.deadline)
-        }
+        let versions = try await request.query(query)
         await request.respond(
             .ok, .object([Member("versions", .array(versions.map(Self.describe)))]))
     }
@@ -27,36 +25,33 @@ enum VersionOperations {
         ])
     }
 
-    static func id(_ text: String) throws(Problem) -> VersionID {
+    static func id(_ text: String) throws(Refusal) -> VersionID {
         guard let version = UInt64(text, radix: 16) else {
-            throw .invalid("version_id", "version_id is no id of a version")
+            throw .invalid("version_id", "version_id is not a valid version ID")
         }
         return VersionID(rawValue: version)
     }
 
     /// Permanently deletes the version that the path names, or all old versions of the file.
-    static func delete(_ request: FilesRequest) async throws(Problem) {
-        let file = try FileReference(id: request.captures[0], field: "id")
+    static func delete(_ request: FilesRequest) async throws(Refusal) {
+        let file = try request.file
         let version = request.captures.count > 1 ? try self.id(request.captures[1]) : nil
         let subject = try request.subject
-        try await request.carryOut(as: .manager, on: file) { () throws(DriveError) in
+        try await request.perform(as: .manager, on: file) { () throws(DriveError) in
             try await request.drives.deleteVersions(
                 version, of: file.path, in: file.drive, by: subject,
-                deadline: request.exchange.deadline)
+                deadline: request.deadline)
         }
         await request.respond(.noContent)
     }
 
-    /// Makes the bytes of a version the latest again. What the file has now is kept as a version.
-    static func restore(_ request: FilesRequest) async throws(Problem) {
-        let file = try FileReference(id: request.captures[0], field: "id")
+    /// Makes an old version current again. The replaced content is kept as a version.
+    static func restore(_ request: FilesRequest) async throws(Refusal) {
+        let file = try request.file
         let version = try self.id(request.captures[1])
-        let command = CopyFile(
-            file.path, version: version, to: file.path, in: file.drive,
-            by: try request.subject, precondition: try request.precondition())
-        let restored = try await request.carryOut(as: .editor, on: file) { () throws(DriveError) in
-            try await request.drives.change(command, deadline: request.exchange.deadline)
-        }
+        let drive = try request.drive(file.drive, requiring: .editor, on: file)
+        let restored = try await drive.copyFile(
+            file.path, version: version, to: file.path, precondition: try request.precondition())
         await FileOperations.respond(.ok, restored, in: file.drive, request)
     }
 }

@@ -1,36 +1,36 @@
 import Catalog
-import Formats
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
 import Primitives
 
-/// Links that open a file or folder to everybody who has them.
+/// Share links, which give anyone who has the URL access to a file or folder.
 enum LinkOperations {
-    private static let longestLifetimeSeconds: UInt64 = 10 * 365 * 86_400
+    private static let maxLifetimeSeconds: UInt64 = 10 * 365 * 86_400
     private static let settings = [
         "label", "password", "lifetime_seconds", "role", "max_downloads",
     ]
 
-    static func list(_ request: FilesRequest) async throws(Problem) {
-        let file = try FileReference(id: request.captures[0], field: "id")
+    static func list(_ request: FilesRequest) async throws(Refusal) {
+        let file = try request.file
         try await GrantOperations.checkManager(of: file, request)
         let subject = try request.subject
         let links = try await mappingErrors { () throws(DriveError) in
             try await request.drives.links(
-                to: file.path, in: file.drive, for: subject, deadline: request.exchange.deadline)
+                to: file.path, in: file.drive, for: subject, deadline: request.deadline)
         }
         await request.respond(.ok, .object([Member("links", .array(links.map(self.describe)))]))
     }
 
-    /// Links that `listNested` describes. It counts all.
+    /// The maximum number of links that `listNested` describes. It counts all of them.
     private static let maxNestedLinks = 100
 
     /// Lists the links that a move of the item to another drive would revoke.
-    static func listNested(_ request: FilesRequest) async throws(Problem) {
-        let file = try FileReference(id: request.captures[0], field: "id")
-        let (subject, deadline) = (try request.subject, request.exchange.deadline)
-        let (count, links) = try await request.carryOut(as: .editor, on: file) {
+    static func listNested(_ request: FilesRequest) async throws(Refusal) {
+        let file = try request.file
+        let (subject, deadline) = (try request.subject, request.deadline)
+        let (count, links) = try await request.perform(as: .editor, on: file) {
             () throws(DriveError) -> (Int, [JSONValue]) in
             let drives = request.drives
             let role = try await drives.find(
@@ -62,13 +62,13 @@ enum LinkOperations {
             ])
     }
 
-    /// Everything but whether it works.
+    /// Returns a link's settings, without its status.
     static func describe(_ link: DriveLink) -> [JSONValue.Member] {
         [
             Member("id", .text(link.token.id)), Member("label", .text(link.label)),
             Member("created_by", .text(link.creator.text)),
             Member("created_at", .text(ISOTime.text(link.created))),
-            Member("ends_at", link.ends.map { .text(ISOTime.text($0)) } ?? .null),
+            Member("expires_at", link.expires.map { .text(ISOTime.text($0)) } ?? .null),
             Member("password", .bool(link.password != nil)),
             Member("role", .text("\(link.terms.role)")),
             Member("downloads", .integer(link.downloads.count)),
@@ -76,24 +76,25 @@ enum LinkOperations {
         ]
     }
 
-    /// A word for programs, and for users why the link doesn't work.
+    /// Returns a machine-readable status, and for an inactive link the reason for users.
     private static func describe(
         _ state: DriveAccess.LinkState, of link: DriveLink
     ) -> (status: String, detail: String?) {
         switch state {
-        case .works: ("works", nil)
+        case .active: ("active", nil)
         case .expired: ("expired", "it has expired")
         case .usedUp: ("used-up", "it has reached its download limit")
-        case .itemDeleted: ("deleted", "what it opens is in the trash")
-        case .creatorRemoved: ("maker-removed", "the account of \(link.creator) was removed")
-        case .creatorDisabled: ("maker-disabled", "the account of \(link.creator) is disabled")
-        case .creatorLostRole: ("maker-lost-role", "\(link.creator) is no manager here any more")
+        case .itemDeleted: ("deleted", "the item is in the trash")
+        case .creatorRemoved: ("creator-removed", "the account of \(link.creator) was removed")
+        case .creatorDisabled: ("creator-disabled", "the account of \(link.creator) is disabled")
+        case .creatorLostRole:
+            ("creator-lost-role", "\(link.creator) is no longer a manager of the item")
         }
     }
 
-    /// Makes a link. Only this answer has its URL.
-    static func create(_ request: FilesRequest) async throws(Problem) {
-        let file = try FileReference(id: request.captures[0], field: "id")
+    /// Creates a link. Only this response contains its URL.
+    static func create(_ request: FilesRequest) async throws(Refusal) {
+        let file = try request.file
         let document = try await request.document()
         try document.allow(only: Self.settings)
         var link = DriveAccess.NewLink(to: file.path, in: file.drive, by: try request.subject)
@@ -103,21 +104,21 @@ enum LinkOperations {
         link.terms.role = try self.role(document) ?? link.terms.role
         link.terms.maxDownloads = try self.maxDownloads(document)
         let wanted = link
-        let secret = try await request.carryOut(as: .manager, on: file) { () throws(DriveError) in
-            try await request.drives.make(wanted, deadline: request.exchange.deadline)
+        let secret = try await request.perform(as: .manager, on: file) { () throws(DriveError) in
+            try await request.drives.createLink(wanted, deadline: request.deadline)
         }
         let path = "/s/\(secret.text)"
         await request.respond(
             .created,
             .object([
-                Member("id", .text(SessionToken(of: secret.text).id)),
+                Member("id", .text(TokenHash(of: secret.text).id)),
                 Member("url", .text(request.exchange.url(of: path))), Member("path", .text(path)),
             ]))
     }
 
-    /// Changes what the document names, and answers with the link.
-    static func change(_ request: FilesRequest) async throws(Problem) {
-        let file = try FileReference(id: request.captures[0], field: "id")
+    /// Changes the settings that the body names, and responds with the link.
+    static func change(_ request: FilesRequest) async throws(Refusal) {
+        let file = try request.file
         let document = try await request.document()
         try document.allow(only: Self.settings)
         var changes = LinkChanges()
@@ -130,27 +131,25 @@ enum LinkOperations {
             changes.maxDownloads = NewSetting(try self.maxDownloads(document))
         }
         let password = try self.password(document)
-        let (wanted, newPassword) = (
-            changes, document.has("password") ? NewSetting(password) : nil
-        )
+        let (wanted, newPassword) = (changes, document.has("password") ? NewSetting(password) : nil)
         let link = try await self.find(request, of: file).link
         let subject = try request.subject
-        try await request.carryOut(as: .manager, on: file) { () throws(DriveError) in
+        try await request.perform(as: .manager, on: file) { () throws(DriveError) in
             try await request.drives.change(
                 link, wanted, password: newPassword, by: subject,
-                deadline: request.exchange.deadline)
+                deadline: request.deadline)
         }
         await request.respond(.ok, self.describe(try await self.find(request, of: file)))
     }
 
     private static func find(
         _ request: FilesRequest, of file: FileReference
-    ) async throws(Problem) -> DriveAccess.ListedLink {
+    ) async throws(Refusal) -> DriveAccess.ListedLink {
         try await GrantOperations.checkManager(of: file, request)
         let subject = try request.subject
         let links = try await mappingErrors { () throws(DriveError) in
             try await request.drives.links(
-                to: file.path, in: file.drive, for: subject, deadline: request.exchange.deadline)
+                to: file.path, in: file.drive, for: subject, deadline: request.deadline)
         }
         guard let link = links.first(where: { $0.link.token.id == request.captures[1] }) else {
             throw self.noSuchLink
@@ -158,37 +157,33 @@ enum LinkOperations {
         return link
     }
 
-    private static let noSuchLink = Problem(.notFound, "no-such-link", "There is no such link")
+    private static let noSuchLink = Refusal(
+        .notFound, code: "no-such-link", "There is no such link")
 
-    static func delete(_ request: FilesRequest) async throws(Problem) {
-        let file = try FileReference(id: request.captures[0], field: "id")
+    static func delete(_ request: FilesRequest) async throws(Refusal) {
+        let file = try request.file
         let subject = try request.subject
         try await GrantOperations.checkManager(of: file, request)
-        let outcome = try await mappingErrors { () throws(DriveError) in
-            let links = try await request.drives.ask(
-                DriveLinksQuery(to: file.path, in: file.drive, for: subject),
-                deadline: request.exchange.deadline)
-            guard let link = links.first(where: { $0.token.id == request.captures[1] }) else {
-                return DeleteDriveLink.Outcome.noSuchLink
-            }
-            return try await request.drives.submit(
-                DeleteDriveLink(link.token, in: file.drive, by: subject),
-                deadline: request.exchange.deadline)
-        }
-        guard outcome == .linkDeleted else {
+        let query = DriveLinksQuery(to: file.path, in: file.drive, for: subject)
+        let links = try await request.query(query)
+        guard let link = links.first(where: { $0.token.id == request.captures[1] }) else {
             throw self.noSuchLink
         }
+        let isRevoked = try await mappingErrors { () throws(DriveError) in
+            try await request.drives.revoke(link, by: subject, deadline: request.deadline)
+        }
+        guard isRevoked else { throw self.noSuchLink }
         await request.respond(.noContent)
     }
-    // MARK: What links ask for and allow
+    // MARK: Link settings
 
-    private static func label(_ document: FilesDocument) throws(Problem) -> String? {
+    private static func label(_ document: JSONBody) throws(Refusal) -> String? {
         try document.text("label", limitBytes: CatalogLimits.userLabelBytes)
     }
 
-    private static func password(_ document: FilesDocument) throws(Problem) -> String? {
+    private static func password(_ document: JSONBody) throws(Refusal) -> String? {
         let password = try document.text("password", limitBytes: 1_024)
-        // Everybody could open it with nothing, or nobody could.
+        // An empty password is ambiguous: it could admit everyone or no one.
         guard password != "" else {
             throw .invalid(
                 "password", "password must not be empty. Leave it out for a link without one")
@@ -196,29 +191,30 @@ enum LinkOperations {
         return password
     }
 
-    private static func lifetimeSeconds(_ document: FilesDocument) throws(Problem) -> UInt32? {
+    private static func lifetimeSeconds(_ document: JSONBody) throws(Refusal) -> UInt32? {
         guard let seconds = try document.number("lifetime_seconds") else { return nil }
-        guard (1...Self.longestLifetimeSeconds).contains(seconds) else {
-            throw .invalid("lifetime_seconds", "lifetime_seconds must be from 1 to 10 years")
+        guard (1...Self.maxLifetimeSeconds).contains(seconds) else {
+            throw .invalid(
+                "lifetime_seconds", "lifetime_seconds must be between 1 second and 10 years")
         }
         return UInt32(seconds)
     }
 
-    private static func role(_ document: FilesDocument) throws(Problem) -> DriveRole? {
+    private static func role(_ document: JSONBody) throws(Refusal) -> DriveRole? {
         let role = try document.role("role")
         guard role != .manager else {
-            throw .invalid("role", "A link can be for a viewer, an uploader or an editor")
+            throw .invalid("role", "A link's role must be viewer, uploader or editor")
         }
         return role
     }
 
-    private static func maxDownloads(_ document: FilesDocument) throws(Problem) -> UInt32? {
-        guard let most = try document.number("max_downloads") else { return nil }
-        guard (1...UInt64(CatalogLimits.downloadsPerLink)).contains(most) else {
+    private static func maxDownloads(_ document: JSONBody) throws(Refusal) -> UInt32? {
+        guard let limit = try document.number("max_downloads") else { return nil }
+        guard (1...UInt64(CatalogLimits.downloadsPerLink)).contains(limit) else {
             throw .invalid(
                 "max_downloads",
                 "max_downloads must be from 1 to \(CatalogLimits.downloadsPerLink)")
         }
-        return UInt32(most)
+        return UInt32(limit)
     }
 }

@@ -1,36 +1,21 @@
 import Catalog
-import Formats
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
 import Primitives
 
-/// What others share with a user, and what the user shares.
+/// Lists what is shared with a user and by a user.
 enum ShareOperations {
-    /// What is shared with the user or one of their teams now, hidden items included.
-    static func shares(_ request: FilesRequest) async throws(Problem) -> [Share] {
+    /// Returns the current shares with the user and their teams, including hidden ones.
+    static func shares(_ request: FilesRequest) async throws(Refusal) -> [Share] {
         let subject = try request.subject
         return try await mappingErrors { () throws(DriveError) in
-            var shares: [Share] = []
-            for recipient in [subject.user] + subject.teams.map(\.team) {
-                var last: DriveItem?
-                while true {
-                    let page = try await request.drives.ask(
-                        SharesQuery(with: recipient, after: last),
-                        deadline: request.exchange.deadline)
-                    // Users may share with their own teams.
-                    shares += page.filter {
-                        $0.ended == nil && $0.notice.sharedBy != subject.user
-                    }
-                    last = page.last?.notice.item
-                    if page.count < CatalogLimits.listPage { break }
-                }
-            }
-            return shares
+            try await request.drives.shares(with: subject, deadline: request.deadline)
         }
     }
 
-    static func withMe(_ request: FilesRequest) async throws(Problem) {
+    static func withMe(_ request: FilesRequest) async throws(Refusal) {
         let subject = try request.subject
         var entries: [JSONValue] = []
         for share in try await self.shares(request) {
@@ -39,13 +24,14 @@ enum ShareOperations {
             do throws(DriveError) {
                 let place = try await request.drives.find(
                     ItemPath(from: notice.item.number), in: notice.item.drive, for: subject,
-                    deadline: request.exchange.deadline
+                    deadline: request.deadline
                 ).place
                 guard place.isPresent else { continue }
                 file = FileDocument.make(place, in: notice.item.drive)
             } catch {
-                guard case .refused = error else { throw Problem(error) }
-                // It was deleted, or the right has just ended. An uploader sees nothing but the name.
+                guard case .refused = error else { throw Refusal(of: error) }
+                // The item was deleted or access was just revoked, unless the user is an uploader,
+                // who sees only its name.
                 guard notice.role == .uploader else { continue }
                 file = FileDocument.make(notice)
             }
@@ -63,8 +49,8 @@ enum ShareOperations {
     }
 
     /// Hides an item from the list, or shows it again.
-    static func hide(_ request: FilesRequest) async throws(Problem) {
-        let file = try FileReference(id: request.captures[0], field: "id")
+    static func hide(_ request: FilesRequest) async throws(Refusal) {
+        let file = try request.file
         let subject = try request.subject
         guard let isHidden = try await request.document().choice("hidden") else {
             throw .invalid("hidden", "hidden must be true or false")
@@ -72,33 +58,33 @@ enum ShareOperations {
         let hide = HideShare(
             DriveItem(file.path.start, in: file.drive), of: subject.user, isHidden: isHidden)
         let outcome = try await mappingErrors { () throws(DriveError) in
-            try await request.drives.submit(hide, deadline: request.exchange.deadline)
+            try await request.drives.submit(hide, deadline: request.deadline)
         }
         guard outcome == .shareRecorded else {
-            throw Problem(.notFound, "no-such-share", "This is not shared with you")
+            throw Refusal(.notFound, code: "no-such-share", "This is not shared with you")
         }
         await request.respond(.noContent)
     }
 
-    /// The roles and links that others have in the drives of the user. Deleted files are left out.
-    static func byMe(_ request: FilesRequest) async throws(Problem) {
+    /// Lists the grants and links in the user's drives, except those on deleted items.
+    static func byMe(_ request: FilesRequest) async throws(Refusal) {
         let subject = try request.subject
-        // Drives that the user has from others are among what is shared with them.
+        // Drives that were transferred to the user appear among their shares.
         let others = try await self.shares(request).map(\.notice.item).filter { $0.number == .root }
         var grants: [JSONValue] = []
         var links: [JSONValue] = []
         for drive in [subject.user.drive] + others.map(\.drive) {
             do throws(DriveError) {
-                let given = try await request.drives.ask(
+                let given = try await request.drives.query(
                     GrantsQuery(on: nil, in: drive, for: subject),
-                    deadline: request.exchange.deadline)
+                    deadline: request.deadline)
                 grants += given.filter { self.isShared($0.place, by: subject) }
                     .map { GrantOperations.describe($0, in: drive) }
                 links += try await self.links(into: drive, request, subject)
             } catch {
-                // It belongs to somebody else.
+                // Skip drives that belong to other users.
                 guard case .refused = error, drive != subject.user.drive else {
-                    throw Problem(error)
+                    throw Refusal(of: error)
                 }
             }
         }
@@ -113,8 +99,8 @@ enum ShareOperations {
     private static func links(
         into drive: BucketName, _ request: FilesRequest, _ subject: Subject
     ) async throws(DriveError) -> [JSONValue] {
-        let deadline = request.exchange.deadline
-        let links = try await request.drives.ask(
+        let deadline = request.deadline
+        let links = try await request.drives.query(
             AllDriveLinksQuery(in: drive, for: subject), deadline: deadline)
         let places = try await request.drives.places(
             of: links.map(\.item), for: subject, deadline: deadline)

@@ -1,4 +1,5 @@
-/// What an administrator has changed of an account. The audit log has it after the account's name, which has no colon.
+/// An administrator's change to an account. The audit log stores it after the account's name and a
+/// colon.
 ///
 /// Raw values never change.
 enum AccountChange: String {
@@ -16,7 +17,7 @@ enum AccountChange: String {
         return account + ":" + changes.map(\.rawValue).joined(separator: ",")
     }
 
-    /// The account, and what was changed, from such a text.
+    /// Splits the output of `text(_:of:)` into the account and its changes.
     static func parse(_ text: String) -> (account: String, changes: [AccountChange]) {
         let parts = text.split(separator: ":", maxSplits: 1)
         guard parts.count == 2 else { return (text, []) }

@@ -1,21 +1,20 @@
 import Catalog
 import ChunkProtocol
 import ClusterClient
-import Formats
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
 import IORuntime
 import Primitives
 
-/// What administrators see of the cluster itself. Operators change it on the command line.
+/// The read-only view of the cluster for administrators. Changes are made on the command line.
 enum ClusterOperations {
     private static let timeout: Duration = .seconds(2)
 
-    static func get(_ request: FilesRequest) async throws(Problem) {
+    static func get(_ request: FilesRequest) async throws(Refusal) {
         try UserOperations.requireAdministrator(request)
-        let overview = await request.accounts.overview(
-            by: request.exchange.loop.now + Self.timeout)
+        let overview = await request.accounts.overview(by: request.exchange.loop.now + Self.timeout)
         let repairs = overview.repairs
         await request.respond(
             .ok,
@@ -28,16 +27,16 @@ enum ClusterOperations {
                 Member(
                     "repairs",
                     .object([
-                        Member("missing_copies", .size(repairs.copiesOwed)),
-                        Member("missing_bytes", .size(repairs.bytesOwed)),
+                        Member("missing_copies", .size(repairs.copiesPending)),
+                        Member("missing_bytes", .size(repairs.bytesPending)),
                         Member("chunks_with_one_copy", .size(repairs.chunksWithOneCopy)),
                         Member("chunks_without_copy", .size(repairs.chunksWithoutCopy)),
                         Member("chunks_unchecked", .size(repairs.chunksUnplaced)),
                         Member("copies_made", .size(overview.copiesMade)),
                         Member(
                             "missing_since",
-                            overview.lackingSince.map { .text(ISOTime.text($0)) } ?? .null),
-                        Member("silent_groups", .size(UInt64(max(0, overview.silentGroups)))),
+                            overview.underReplicatedSince.map { .text(ISOTime.text($0)) } ?? .null),
+                        Member("unreachable_groups", .size(UInt64(max(0, overview.silentGroups)))),
                     ])),
             ]))
     }

@@ -9,7 +9,7 @@ import Primitives
 enum SessionOperations {
     private static let passwordLimitBytes = 1_024
 
-    static func create(_ request: FilesRequest) async throws(Problem) {
+    static func create(_ request: FilesRequest) async throws(Refusal) {
         let document = try await request.document()
         try document.allow(only: ["username", "password", "code", "label", "scope"])
         let name = try document.requiredText("username", limitBytes: 256)
@@ -22,37 +22,35 @@ enum SessionOperations {
         try await self.respond(signingIn: signIn, request)
     }
 
-    /// Lets the request's session take sensitive actions for ten minutes.
-    static func reauthenticate(_ request: FilesRequest) async throws(Problem) {
+    /// Confirms the password, which allows the session sensitive actions for ten minutes.
+    static func reauthenticate(_ request: FilesRequest) async throws(Refusal) {
         let document = try await request.document()
         try await self.reauthenticate(request, by: "password", in: document)
         await request.respond(.noContent)
     }
 
-    /// Checks the password in the named member of a document, and its `code`.
+    /// Verifies the password in the named member of a body, along with its `code`.
     static func reauthenticate(
-        _ request: FilesRequest, by member: String, in document: FilesDocument
-    ) async throws(Problem) {
+        _ request: FilesRequest, by member: String, in document: JSONBody
+    ) async throws(Refusal) {
         var signIn = UserAuthenticator.SignIn(
             name: try request.user.text,
             password: try document.requiredText(member, limitBytes: Self.passwordLimitBytes),
             label: request.signedIn?.session.label ?? "", address: request.address)
         signIn.code = try document.text("code", limitBytes: 64)
         signIn.existingToken = UserAuthenticator.token(of: request.exchange)
-        _ = try await self.signIn(signIn, request)
+        _ = try await request.users.signIn(signIn, deadline: request.deadline)
     }
 
-    /// What the client calls itself, unless it names the session.
-    static func label(
-        _ document: FilesDocument, _ request: FilesRequest
-    ) throws(Problem) -> String {
+    /// Returns the session label in the body, or else the user agent.
+    static func label(_ document: JSONBody, _ request: FilesRequest) throws(Refusal) -> String {
         let agent = request.exchange.head.headers.text("user-agent") ?? "unknown"
         return try document.text("label", limitBytes: CatalogLimits.userLabelBytes)
             ?? agent.prefix(bytes: CatalogLimits.userLabelBytes)
     }
 
-    /// `{"scope": {"role": "viewer", "folder": "ada:1k9x"}}`: the session can do no more than this.
-    private static func scope(_ document: FilesDocument) throws(Problem) -> AccessScope? {
+    /// Parses a scope such as `{"scope": {"role": "viewer", "folder": "ada:1k9x"}}`.
+    private static func scope(_ document: JSONBody) throws(Refusal) -> AccessScope? {
         guard let scope = try document.document("scope") else { return nil }
         try scope.allow(only: ["role", "folder"])
         var item: DriveItem?
@@ -63,22 +61,11 @@ enum SessionOperations {
         return AccessScope(try scope.role("role") ?? .manager, on: item)
     }
 
-    private static func signIn(
-        _ signIn: UserAuthenticator.SignIn, _ request: FilesRequest
-    ) async throws(Problem) -> UserAuthenticator.NewSession {
-        do throws(Refusal) {
-            return try await request.users.signIn(signIn, deadline: request.exchange.deadline)
-        } catch {
-            guard error == UserAuthenticator.codeNeeded else { throw Problem(error) }
-            throw Problem(.unauthorized, "code-needed", error.message, field: "code")
-        }
-    }
-
-    /// Signs somebody in, and answers with the session.
+    /// Signs a user in, and responds with the new session.
     static func respond(
         signingIn signIn: UserAuthenticator.SignIn, _ request: FilesRequest
-    ) async throws(Problem) {
-        let session = try await self.signIn(signIn, request)
+    ) async throws(Refusal) {
+        let session = try await request.users.signIn(signIn, deadline: request.deadline)
         await request.respond(
             .created,
             .object([
@@ -86,10 +73,10 @@ enum SessionOperations {
                 Member("user", .object([Member("username", .text(signIn.name))])),
             ])
         ) { headers in
-            // Such a session is for an app. The browser that asks for it keeps its own.
+            // A scoped session is for an app. The browser that requests it keeps its own.
             guard signIn.scope == nil else { return }
-            // A page of another origin could sign its visitor in to the author's account. Browsers
-            // send `Origin` with its requests, and don't let it set `X-Requested-With`.
+            // Prevent login CSRF. Browsers send `Origin` with cross-origin requests, and don't let
+            // them set `X-Requested-With`.
             let sent = request.exchange.head.headers
             guard !sent.contains("origin") || sent.contains("x-requested-with") else {
                 return
@@ -99,11 +86,9 @@ enum SessionOperations {
         }
     }
 
-    static func list(_ request: FilesRequest) async throws(Problem) {
+    static func list(_ request: FilesRequest) async throws(Refusal) {
         let user = try request.user
-        let sessions = try await mappingErrors { () throws(Refusal) in
-            try await request.users.sessions(of: user, deadline: request.exchange.deadline)
-        }
+        let sessions = try await request.users.sessions(of: user, deadline: request.deadline)
         let current = request.signedIn?.session.token
         await request.respond(
             .ok,
@@ -116,7 +101,7 @@ enum SessionOperations {
                                 Member("id", .text(session.token.id)),
                                 Member("label", .text(session.label)),
                                 Member("created_at", .text(ISOTime.text(session.created))),
-                                Member("ends_at", .text(ISOTime.text(session.ends))),
+                                Member("expires_at", .text(ISOTime.text(session.expires))),
                                 Member(
                                     "last_used_at",
                                     .text(ISOTime.text(session.lastUsed ?? session.created))),
@@ -137,15 +122,13 @@ enum SessionOperations {
         ])
     }
 
-    /// Ends one session, or with `current` the one of the request.
-    static func end(_ request: FilesRequest) async throws(Problem) {
+    /// Revokes a session. The ID `current` stands for the request's own.
+    static func revoke(_ request: FilesRequest) async throws(Refusal) {
         let user = try request.user
         let id = request.captures[0]
-        let sessions = try await mappingErrors { () throws(Refusal) in
-            try await request.users.sessions(of: user, deadline: request.exchange.deadline)
-        }
+        let sessions = try await request.users.sessions(of: user, deadline: request.deadline)
         let current = request.signedIn?.session.token
-        // Such a session can end only itself.
+        // A scoped session can revoke only itself.
         let isOther = id != "current" && request.signedIn?.session.mayManageAccount != true
         let session =
             isOther
@@ -154,17 +137,14 @@ enum SessionOperations {
                 id == "current" ? $0.token == current : $0.token.id == id
             }
         guard let session else {
-            throw Problem(.notFound, "no-such-session", "You have no such session")
+            throw Refusal(.notFound, code: "no-such-session", "You have no such session")
         }
-        _ = try await mappingErrors { () throws(Refusal) in
-            try await request.users.end(
-                session.token, of: user, deadline: request.exchange.deadline)
-        }
+        _ = try await request.users.revoke(session.token, of: user, deadline: request.deadline)
         await request.respond(.noContent)
     }
 }
 
-extension SessionToken {
-    /// Names a session or a link in the API. It opens nothing.
+extension TokenHash {
+    /// The public ID of a session or link. It can't be used as a credential.
     var id: String { Hex.encode(self.sha256.prefix(12)) }
 }

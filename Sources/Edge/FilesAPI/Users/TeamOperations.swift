@@ -1,23 +1,23 @@
 import Catalog
-import Formats
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
 import Primitives
 
-/// Teams: administrators make them, and their managers choose the members.
+/// Teams. Administrators create them, and their managers choose the members.
 enum TeamOperations {
-    private static func name(_ request: FilesRequest) throws(Problem) -> UserName {
+    private static func name(_ request: FilesRequest) throws(Refusal) -> UserName {
         guard let name = UserName(request.captures[0]) else {
-            throw Problem(.notFound, "no-such-team", "This is no name of a team")
+            throw Refusal(.notFound, code: "no-such-team", "Invalid team name")
         }
         return name
     }
 
-    /// The teams of the user; all teams for administrators.
-    static func list(_ request: FilesRequest) async throws(Problem) {
+    /// Lists the user's teams, or all teams for administrators.
+    static func list(_ request: FilesRequest) async throws(Refusal) {
         guard let user = request.signedIn?.user else { throw .notSignedIn }
-        let deadline = request.exchange.deadline
+        let deadline = request.deadline
         let teams = try await mappingErrors { () throws(AccountError) in
             guard !user.isAdministrator else {
                 return try await request.accounts.teams(deadline: deadline)
@@ -33,30 +33,28 @@ enum TeamOperations {
         await request.respond(.ok, .object([Member("teams", .array(documents))]))
     }
 
-    static func get(_ request: FilesRequest) async throws(Problem) {
+    static func get(_ request: FilesRequest) async throws(Refusal) {
         let name = try self.name(request)
         guard let user = request.signedIn?.user else { throw .notSignedIn }
         guard user.isAdministrator || user.teams.contains(where: { $0.team == name }) else {
-            throw Problem(AccountError.noSuchTeam(name))
+            throw Refusal(of: AccountError.noSuchTeam(name))
         }
         let team = try await mappingErrors { () throws(AccountError) in
-            try await request.accounts.team(name, deadline: request.exchange.deadline)
+            try await request.accounts.team(name, deadline: request.deadline)
         }
         let names = await self.displayNames(in: [team], request)
         await request.respond(.ok, self.describe(team, displayNames: names))
     }
 
-    /// Members of a team know each other, and what they want to be called.
+    /// Returns the members' display names, which are visible within a team.
     private static func displayNames(
         in teams: [Team], _ request: FilesRequest
     ) async -> [UserName: String] {
         await request.accounts.displayNames(
-            of: Set(teams.flatMap(\.members).map(\.user)), deadline: request.exchange.deadline)
+            of: Set(teams.flatMap(\.members).map(\.user)), deadline: request.deadline)
     }
 
-    private static func describe(
-        _ team: Team, displayNames: [UserName: String]
-    ) -> JSONValue {
+    private static func describe(_ team: Team, displayNames: [UserName: String]) -> JSONValue {
         .object([
             Member("name", .text(team.name.text)),
             Member("created_at", .text(ISOTime.text(team.created))),
@@ -73,35 +71,35 @@ enum TeamOperations {
         ])
     }
 
-    static func create(_ request: FilesRequest) async throws(Problem) {
+    static func create(_ request: FilesRequest) async throws(Refusal) {
         try UserOperations.requireAdministrator(request)
         let document = try await request.document()
         let name = try document.user("name")
         let quota = try document.number("quota_bytes")
         do throws(AccountError) {
             try await request.accounts.createTeam(
-                name, quotaBytes: quota, by: request.right, deadline: request.exchange.deadline)
+                name, quotaBytes: quota, by: request.credential, deadline: request.deadline)
         } catch {
-            var problem = Problem(error)
-            if problem.field == "username" { problem.field = "name" }
-            throw problem
+            var refusal = Refusal(of: error)
+            if refusal.field == "username" { refusal.field = "name" }
+            throw refusal
         }
         await request.respond(.created, .object([Member("name", .text(name.text))]))
     }
 
-    static func remove(_ request: FilesRequest) async throws(Problem) {
+    static func remove(_ request: FilesRequest) async throws(Refusal) {
         try UserOperations.requireAdministrator(request)
         let name = try self.name(request)
         let heir = try UserOperations.heir(request)
         try await mappingErrors { () throws(AccountError) in
             try await request.accounts.removeTeam(
-                name, heir: heir, by: request.right, deadline: request.exchange.deadline)
+                name, heir: heir, by: request.credential, deadline: request.deadline)
         }
         await request.respond(.noContent)
     }
 
-    /// Gives somebody a role in the team, or another one.
-    static func setMember(_ request: FilesRequest) async throws(Problem) {
+    /// Adds a member, or changes their role.
+    static func setMember(_ request: FilesRequest) async throws(Refusal) {
         let (team, user) = (try self.name(request), try self.member(request))
         guard let role = try await request.document().role("role") else {
             throw .invalid("role", "role is missing")
@@ -109,46 +107,45 @@ enum TeamOperations {
         try await self.set(role, of: user, in: team, request)
     }
 
-    /// Takes somebody out of the team. Everybody may leave.
-    static func removeMember(_ request: FilesRequest) async throws(Problem) {
-        try await self.set(
-            nil, of: try self.member(request), in: try self.name(request), request)
+    /// Removes a member. Any member may remove themselves.
+    static func removeMember(_ request: FilesRequest) async throws(Refusal) {
+        try await self.set(nil, of: try self.member(request), in: try self.name(request), request)
     }
 
-    private static func member(_ request: FilesRequest) throws(Problem) -> UserName {
+    private static func member(_ request: FilesRequest) throws(Refusal) -> UserName {
         guard let user = UserName(request.captures[1]) else {
-            throw Problem(.notFound, "no-such-user", "This is no name of a user")
+            throw Refusal(.notFound, code: "no-such-user", "Invalid username")
         }
         return user
     }
 
     private static func set(
         _ role: DriveRole?, of user: UserName, in team: UserName, _ request: FilesRequest
-    ) async throws(Problem) {
+    ) async throws(Refusal) {
         try await mappingErrors { () throws(AccountError) in
             try await request.accounts.setRole(
-                role, of: user, in: team, by: request.right,
-                deadline: request.exchange.deadline)
+                role, of: user, in: team, by: request.credential,
+                deadline: request.deadline)
         }
-        // Managers of the team see it in its drive, and the user in theirs.
+        // Log it in both the team's drive, for its managers, and the user's.
         if role == nil { request.audit(.memberRemoved, user, in: team.drive) }
         request.audit(.userChanged, team, in: user.drive)
         await request.respond(.noContent)
     }
 
-    /// Gives the team another drive.
-    static func createDrive(_ request: FilesRequest) async throws(Problem) {
+    /// Creates an additional drive for the team.
+    static func createDrive(_ request: FilesRequest) async throws(Refusal) {
         try UserOperations.requireAdministrator(request)
         let team = try self.name(request)
         let document = try await request.document()
         guard let drive = BucketName(try document.requiredText("name")) else {
-            throw .invalid("name", "name must be 3 to 40 of a-z, 0-9 and -")
+            throw .invalid("name", "name must be 3 to 40 characters (a-z, 0-9 and hyphens)")
         }
         let quota = try document.number("quota_bytes")
         try await mappingErrors { () throws(AccountError) in
             try await request.accounts.createDrive(
-                drive, of: team, quotaBytes: quota, by: request.right,
-                deadline: request.exchange.deadline)
+                drive, of: team, quotaBytes: quota, by: request.credential,
+                deadline: request.deadline)
         }
         await request.respond(.created, .object([Member("name", .text(drive.text))]))
     }

@@ -1,23 +1,22 @@
 import Catalog
-import Formats
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
 import Primitives
 
-/// Codes from an app, which a user needs besides the password.
+/// Two-factor authentication with an authenticator app.
 enum TwoFactorOperations {
-    static func get(_ request: FilesRequest) async throws(Problem) {
+    static func get(_ request: FilesRequest) async throws(Refusal) {
         let user = try request.user
         let isOn = try await mappingErrors { () throws(AccountError) in
-            try await request.accounts.hasTwoFactor(
-                user, deadline: request.exchange.deadline)
+            try await request.accounts.hasTwoFactor(user, deadline: request.deadline)
         }
         await request.respond(.ok, .object([Member("enabled", .bool(isOn))]))
     }
 
-    /// A secret for the app, as text and as the address that apps read from a QR code. It isn't in force yet.
-    static func propose(_ request: FilesRequest) async throws(Problem) {
+    /// Returns a new secret, as text and as a URL for a QR code. It isn't active yet.
+    static func propose(_ request: FilesRequest) async throws(Refusal) {
         let user = try request.user
         let secret = Base32.encode(request.accounts.proposeTwoFactor())
         await request.respond(
@@ -30,30 +29,30 @@ enum TwoFactorOperations {
             ]))
     }
 
-    /// Puts a secret into force whose code the user has shown.
-    static func set(_ request: FilesRequest) async throws(Problem) {
+    /// Activates a secret, given a valid code for it.
+    static func set(_ request: FilesRequest) async throws(Refusal) {
         let user = try request.user
         let document = try await request.document()
         guard let secret = Base32.decode(try document.requiredText("secret", limitBytes: 256))
         else {
-            throw .invalid("secret", "secret must be the one that POST has returned")
+            throw .invalid("secret", "secret must be the value that POST returned")
         }
         let code = try document.requiredText("code", limitBytes: 64)
         let recovery = try await mappingErrors { () throws(AccountError) in
             try await request.accounts.setTwoFactor(
-                secret, code: code, of: user, by: request.right,
-                deadline: request.exchange.deadline)
+                secret, code: code, of: user, by: request.credential,
+                deadline: request.deadline)
         }
         request.audit(.twoFactorChanged, user)
         await request.respond(
             .ok, .object([Member("recovery_codes", .array(recovery.map { .text($0) }))]))
     }
 
-    static func remove(_ request: FilesRequest) async throws(Problem) {
+    static func remove(_ request: FilesRequest) async throws(Refusal) {
         let user = try request.user
         try await mappingErrors { () throws(AccountError) in
             try await request.accounts.removeTwoFactor(
-                of: user, by: request.right, deadline: request.exchange.deadline)
+                of: user, by: request.credential, deadline: request.deadline)
         }
         request.audit(.twoFactorChanged, user)
         await request.respond(.noContent)

@@ -1,38 +1,38 @@
 import Catalog
-import Formats
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
 import Primitives
 
-/// Accounts: one's own, and those that administrators manage.
+/// The user's own account, and user management for administrators.
 enum UserOperations {
-    static func me(_ request: FilesRequest) async throws(Problem) {
+    static func me(_ request: FilesRequest) async throws(Refusal) {
         guard let signedIn = request.signedIn else { throw .notSignedIn }
         let user = signedIn.user
         let subject = try request.subject
         var drive = JSONValue.null
         do throws(DriveError) {
-            let use = try await request.drives.ask(
-                DriveQuery(user.name.drive, for: subject), deadline: request.exchange.deadline)
-            drive = DriveOperations.describe(use, user.name.drive)
+            let own = request.drives.drive(
+                user.name.drive, for: subject, deadline: request.deadline)
+            drive = DriveOperations.describe(try await own.usage(), user.name.drive)
         } catch {
-            // The session opens only a part of the drive.
-            guard case .refused = error else { throw Problem(error) }
+            // The session's scope covers only part of the drive.
+            guard case .refused = error else { throw Refusal(of: error) }
         }
         guard case .object(let members) = self.describe(user) else { return }
         await request.respond(.ok, .object(members + [Member("drive", drive)]))
     }
 
-    /// Changes how others see the user.
-    static func changeMe(_ request: FilesRequest) async throws(Problem) {
+    /// Changes the user's display name and email address.
+    static func changeMe(_ request: FilesRequest) async throws(Refusal) {
         guard let signedIn = request.signedIn else { throw .notSignedIn }
         let changes = try self.changes(try await request.document())
         var user = signedIn.user
         let name = user.name
         try await mappingErrors { () throws(AccountError) in
             try await request.accounts.change(
-                name, changes, by: request.right, deadline: request.exchange.deadline)
+                name, changes, by: request.credential, deadline: request.deadline)
         }
         request.users.forget(signedIn.session.token)
         request.audit(.userChanged, name)
@@ -41,18 +41,18 @@ enum UserOperations {
         await request.respond(.ok, self.describe(user))
     }
 
-    /// Ends all sessions, and returns a new one.
-    static func changePassword(_ request: FilesRequest) async throws(Problem) {
+    /// Changes the password, revokes all sessions, and responds with a new one.
+    static func changePassword(_ request: FilesRequest) async throws(Refusal) {
         let user = try request.user
         let document = try await request.document()
         let password = try document.requiredText("password")
         try await SessionOperations.reauthenticate(request, by: "current_password", in: document)
         try await mappingErrors { () throws(AccountError) in
             try await request.accounts.setPassword(
-                password, of: user, by: request.right, deadline: request.exchange.deadline)
+                password, of: user, by: request.credential, deadline: request.deadline)
         }
         request.audit(.passwordChanged, user)
-        // The code opens one session, so that a new one needs another.
+        // The two-factor code is now used up, so the client must sign in with the next one.
         guard try document.text("code") == nil else { return await request.respond(.noContent) }
         let signIn = UserAuthenticator.SignIn(
             name: user.text, password: password, label: request.signedIn?.session.label ?? "",
@@ -62,25 +62,25 @@ enum UserOperations {
 
     // MARK: For administrators
 
-    /// Refuses others before anything is looked up for them. The leader of the group decides in the end, because an edge
-    /// remembers a session for a second.
-    static func requireAdministrator(_ request: FilesRequest) throws(Problem) {
+    /// Rejects non-administrators before any lookup. The group's leader makes the final decision,
+    /// since an edge caches sessions for a second.
+    static func requireAdministrator(_ request: FilesRequest) throws(Refusal) {
         guard let signedIn = request.signedIn else { throw .notSignedIn }
         guard signedIn.actsAsAdministrator else {
-            throw Problem(AccountError.forbidden)
+            throw Refusal(of: AccountError.forbidden)
         }
     }
 
-    static func list(_ request: FilesRequest) async throws(Problem) {
+    static func list(_ request: FilesRequest) async throws(Refusal) {
         try self.requireAdministrator(request)
         let users = try await mappingErrors { () throws(AccountError) in
-            try await request.accounts.users(deadline: request.exchange.deadline)
+            try await request.accounts.users(deadline: request.deadline)
         }
         await request.respond(.ok, .object([Member("users", .array(users.map(self.describe)))]))
     }
 
-    /// Creates a user and invites them. With a password in the document they need no invitation.
-    static func create(_ request: FilesRequest) async throws(Problem) {
+    /// Creates a user, and an invitation unless the body has a password.
+    static func create(_ request: FilesRequest) async throws(Refusal) {
         try self.requireAdministrator(request)
         let document = try await request.document()
         var user = Accounts.NewUser(try document.user("username"))
@@ -90,16 +90,16 @@ enum UserOperations {
         var changes = try self.changes(document)
         changes.mayCreateBuckets = try document.choice("may_create_buckets")
         let new = user
-        let deadline = request.exchange.deadline
+        let deadline = request.deadline
         let secret = try await mappingErrors { () throws(AccountError) in
-            try await request.accounts.create(new, by: request.right, deadline: deadline)
+            try await request.accounts.create(new, by: request.credential, deadline: deadline)
             if changes != UserChanges() {
                 try await request.accounts.change(
-                    new.name, changes, by: request.right, deadline: deadline)
+                    new.name, changes, by: request.credential, deadline: deadline)
             }
             return new.password == nil
                 ? try await request.accounts.invite(
-                    new.name, isReset: false, by: request.right, deadline: deadline)
+                    new.name, isReset: false, by: request.credential, deadline: deadline)
                 : nil
         }
         request.audit(.userChanged, new.name, [.created])
@@ -111,17 +111,15 @@ enum UserOperations {
             ]))
     }
 
-    private static func changes(_ document: FilesDocument) throws(Problem) -> UserChanges {
+    private static func changes(_ document: JSONBody) throws(Refusal) -> UserChanges {
         var changes = UserChanges()
         changes.displayName = try self.label("display_name", document)
         changes.email = try self.label("email", document)
         return changes
     }
 
-    /// A text that others see on their screens and terminals.
-    private static func label(
-        _ name: String, _ document: FilesDocument
-    ) throws(Problem) -> String? {
+    /// Returns a string that is safe to show on other users' screens and terminals.
+    private static func label(_ name: String, _ document: JSONBody) throws(Refusal) -> String? {
         let text = try document.text(name, limitBytes: CatalogLimits.userLabelBytes)
         let isShown = text?.unicodeScalars.allSatisfy { $0.properties.generalCategory != .control }
         guard isShown ?? true else {
@@ -130,7 +128,7 @@ enum UserOperations {
         return text.map { InvisibleText.matches($0) ? "" : $0 }
     }
 
-    static func change(_ request: FilesRequest) async throws(Problem) {
+    static func change(_ request: FilesRequest) async throws(Refusal) {
         try self.requireAdministrator(request)
         let name = try self.name(request)
         let document = try await request.document()
@@ -139,15 +137,16 @@ enum UserOperations {
         changes.isDisabled = try document.choice("disabled")
         changes.mayCreateBuckets = try document.choice("may_create_buckets")
         guard name != (try request.user) || changes.isDisabled != true else {
-            throw Problem(.conflict, "is-yourself", "You can't disable yourself")
+            throw Refusal(.conflict, code: "is-yourself", "You can't disable yourself")
         }
         let quota = try document.number("quota_bytes")
-        let (final, deadline) = (changes, request.exchange.deadline)
+        let (final, deadline) = (changes, request.deadline)
         try await mappingErrors { () throws(AccountError) in
-            try await request.accounts.change(name, final, by: request.right, deadline: deadline)
+            try await request.accounts.change(
+                name, final, by: request.credential, deadline: deadline)
             if document.has("quota_bytes") {
                 try await request.accounts.setQuota(
-                    quota, of: name, by: request.right, deadline: deadline)
+                    quota, of: name, by: request.credential, deadline: deadline)
             }
         }
         request.audit(
@@ -166,48 +165,49 @@ enum UserOperations {
         return noted
     }
 
-    static func remove(_ request: FilesRequest) async throws(Problem) {
+    static func remove(_ request: FilesRequest) async throws(Refusal) {
         try self.requireAdministrator(request)
         let name = try self.name(request)
         guard name != (try request.user) else {
-            throw Problem(.conflict, "is-yourself", "You can't remove yourself")
+            throw Refusal(.conflict, code: "is-yourself", "You can't remove yourself")
         }
         let heir = try self.heir(request)
         try await mappingErrors { () throws(AccountError) in
             try await request.accounts.remove(
-                name, heir: heir, by: request.right,
-                deadline: request.exchange.deadline)
+                name, heir: heir, by: request.credential,
+                deadline: request.deadline)
         }
-        // The log of the account goes with its drive.
+        // The account's own log is deleted or transferred with its drive.
         request.audit(.userRemoved, name, in: try request.user.drive)
         await request.respond(.noContent)
     }
 
-    /// Who gets the drives of a user or team that is removed; nil: nobody.
-    static func heir(_ request: FilesRequest) throws(Problem) -> UserName? {
+    /// Returns the new owner for the drives of a removed user or team, or `nil` to delete them.
+    static func heir(_ request: FilesRequest) throws(Refusal) -> UserName? {
         guard let text = request.parameter("heir") else {
-            throw .invalid("heir", "heir says who gets the drive: the name of a user, or nobody")
+            throw .invalid(
+                "heir", "heir is missing. Name the drive's new owner, or use nobody to delete it")
         }
         let heir = UserName(text)
         guard heir != nil || text == "nobody" else {
-            throw .invalid("heir", "heir must be the name of a user, or nobody")
+            throw .invalid("heir", "heir must be the name of a user or team, or nobody")
         }
         return text == "nobody" ? nil : heir
     }
 
     // MARK: Invitations
 
-    static func invite(_ request: FilesRequest) async throws(Problem) {
+    static func invite(_ request: FilesRequest) async throws(Refusal) {
         try self.requireAdministrator(request)
         let name = try self.name(request)
         let secret = try await mappingErrors { () throws(AccountError) in
             try await request.accounts.invite(
-                name, by: request.right, deadline: request.exchange.deadline)
+                name, by: request.credential, deadline: request.deadline)
         }
         await request.respond(.created, self.describe(secret, of: name))
     }
 
-    private static func describe(_ secret: PersonalSecret, of name: UserName) -> JSONValue {
+    private static func describe(_ secret: BearerToken, of name: UserName) -> JSONValue {
         .object([
             Member("token", .text(secret.text)),
             Member("path", .text("/ui/#/invitation/\(name)/\(secret.text)")),
@@ -215,8 +215,8 @@ enum UserOperations {
         ])
     }
 
-    /// Sets the password of a user who was invited, and signs them in.
-    static func acceptInvitation(_ request: FilesRequest) async throws(Problem) {
+    /// Sets the password of an invited user, and signs them in.
+    static func acceptInvitation(_ request: FilesRequest) async throws(Refusal) {
         let document = try await request.document()
         let name = try document.user("username")
         let secret = try document.requiredText("token", limitBytes: 256)
@@ -225,7 +225,7 @@ enum UserOperations {
         try await mappingErrors { () throws(AccountError) in
             try await request.accounts.accept(
                 invitation: secret, of: name, password: password,
-                deadline: request.exchange.deadline)
+                deadline: request.deadline)
         }
         try await SessionOperations.respond(
             signingIn: UserAuthenticator.SignIn(
@@ -234,9 +234,9 @@ enum UserOperations {
             request)
     }
 
-    private static func name(_ request: FilesRequest) throws(Problem) -> UserName {
+    private static func name(_ request: FilesRequest) throws(Refusal) -> UserName {
         guard let name = UserName(request.captures[0]) else {
-            throw Problem(.notFound, "no-such-user", "This is no name of a user")
+            throw Refusal(.notFound, code: "no-such-user", "Invalid username")
         }
         return name
     }

@@ -8,36 +8,36 @@ import ObjectAccess
 import Primitives
 import Synchronization
 
-/// Remembers which sessions names and passwords have opened, so that clients that send them with each request don't have
-/// them hashed each time.
+/// Caches the sessions created from usernames and passwords, so that Basic authentication doesn't
+/// hash a password for every request.
 ///
-/// A hit tells the client that its password is right, without the leader's guess limit. So an entry
-/// serves only the address that made it, and lookups have a guess limit of their own.
+/// A cache hit confirms a password without the leader's guess limit. So an entry serves only the
+/// network that created it, and lookups have their own guess limit.
 final class PasswordSessions: Sendable {
     struct Source: Hashable, Sendable {
         let user: UserName?
         let network: ClientNetwork
     }
 
-    /// Different wrong passwords without a wait.
+    /// The number of distinct wrong passwords allowed before delays begin.
     private static let freeGuesses = 5
     private static let lifetime: Duration = .seconds(3_600)
-    /// Longer than a session is remembered, so that no request meets its end.
+    /// The session lifetime. It exceeds the cache lifetime, so a cached session never expires.
     static let sessionSeconds: UInt32 = 2 * 3_600
-    /// More than the clocks of an edge and of a group differ.
+    /// A margin larger than the clock skew between an edge and a group.
     static let expiryMargin: Duration = .seconds(300)
-    private static let most = 10_000
+    private static let maxEntries = 10_000
 
-    /// Keys are hashes with a salt of this process. Values are tokens.
+    /// Maps a hash of the credentials, salted per process, to a session token.
     let known: TTLCache<[UInt8], String, Refusal>
     private let salt: [UInt8]
-    private let delays = Mutex(GuessDelays<Source>())
+    private let delays = Mutex(GuessThrottle<Source>())
 
     init(salt: [UInt8]) {
         self.salt = salt
         self.known = TTLCache(
-            lifetime: Self.lifetime, renewalAge: Self.lifetime, maxFacts: Self.most,
-            maxAbsences: 0)
+            lifetime: Self.lifetime, refreshAge: Self.lifetime, maxEntries: Self.maxEntries,
+            maxNegativeEntries: 0)
     }
 
     func key(of password: String, from source: Source) -> [UInt8] {
@@ -66,12 +66,15 @@ final class PasswordSessions: Sendable {
 }
 
 extension UserAuthenticator {
-    /// Who sends a session's token, or their own name and password, as programs do that know nothing else. Nil if the
-    /// request has neither. Throws if the password is wrong, or if the user has a second factor.
+    /// Authenticates by HTTP Basic credentials, for clients that support nothing else, or else by a
+    /// session token.
     ///
-    /// - Parameter label: of the session that the password opens.
+    /// - Parameter label: The label of the session that a password creates.
+    /// - Returns: The user, or `nil` if the request has no valid credentials.
+    /// - Throws: 401 if the password is wrong or two-factor authentication is on, or 429 after too
+    ///   many attempts.
     package func user(
-        askingByName exchange: APIExchange, label: String
+        withBasicAuth exchange: APIExchange, label: String
     ) async throws(Refusal) -> SignedInUser? {
         guard let credentials = Self.credentials(of: exchange.head) else {
             return try await self.user(asking: exchange, deadline: exchange.deadline)
@@ -81,46 +84,46 @@ extension UserAuthenticator {
             for: exchange, deadline: exchange.deadline)
     }
 
-    /// The same for a name and password that came in another way.
+    /// Authenticates a username and password that didn't come in a header.
     ///
-    /// - Parameter password: or the token of a session.
+    /// - Parameter password: The password, or a session token.
+    /// - Throws: The same errors as for Basic credentials.
     package func user(
         named name: String, password: String, label: String, for exchange: APIExchange,
         deadline: Instant
     ) async throws(Refusal) -> SignedInUser? {
-        guard PersonalSecret(password) == nil else {
+        guard BearerToken(password) == nil else {
             return try await self.user(withToken: password, for: exchange, deadline: deadline)
         }
         let address = exchange.request.remoteAddress.host
         let found = try await self.user(
             named: name, password: password, label: label, address: address,
-            isFreshOnly: exchange.hasWaited, deadline: deadline)
+            bypassCache: exchange.hasWaited, deadline: deadline)
         guard let session = found?.session else { return nil }
         exchange.requireCredential { deadline in
-            // A transfer may take longer than the session that its password has opened.
-            guard session.ends - self.environment.wallClock > PasswordSessions.expiryMargin else {
+            // A transfer may outlast the session that its password created.
+            guard session.expires - self.environment.wallClock > PasswordSessions.expiryMargin
+            else {
                 return try await self.user(
                     named: name, password: password, label: label, address: address,
-                    isFreshOnly: false, deadline: deadline) != nil
+                    bypassCache: false, deadline: deadline) != nil
             }
-            return try await self.session(
-                session.token, in: session.user.slot, deadline: deadline)?
+            return try await self.session(session.token, in: session.user.slot, deadline: deadline)?
                 .hasTwoFactor == false
         }
         return found
     }
 
     private func user(
-        named name: String, password: String, label: String, address: String, isFreshOnly: Bool,
+        named name: String, password: String, label: String, address: String, bypassCache: Bool,
         deadline: Instant
     ) async throws(Refusal) -> SignedInUser? {
-        let source = PasswordSessions.Source(
-            user: UserName(name), network: ClientNetwork(address))
+        let source = PasswordSessions.Source(user: UserName(name), network: ClientNetwork(address))
         let key = self.byPassword.key(of: password, from: source)
         try self.byPassword.admit(key, from: source, now: self.environment.now)
-        // A remembered session may have been ended since.
+        // A cached session may have been revoked, so try twice.
         for _ in 0..<2 {
-            let token = try await self.byPassword.known.fact(
+            let token = try await self.byPassword.known.value(
                 key, in: self.environment, deadline: deadline
             ) { () async throws(Refusal) -> String? in
                 var signIn = SignIn(name: name, password: password, label: label, address: address)
@@ -130,10 +133,10 @@ extension UserAuthenticator {
                 self.byPassword.verified(key, from: source)
                 return session.token
             }
-            guard let token, let slot = PersonalSecret(token)?.slot else { return nil }
+            guard let token, let slot = BearerToken(token)?.slot else { return nil }
             let found = try await self.session(
-                SessionToken(of: token), in: slot, isFreshOnly: isFreshOnly, deadline: deadline)
-            // Once two-factor authentication is on, the password alone opens nothing.
+                TokenHash(of: token), in: slot, bypassCache: bypassCache, deadline: deadline)
+            // With two-factor authentication, the password alone isn't enough.
             if found?.hasTwoFactor == false { return found }
             self.byPassword.known.forget(key)
         }

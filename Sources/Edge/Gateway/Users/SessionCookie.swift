@@ -4,10 +4,10 @@ import HTTPTransport
 /// The cookie that holds a browser's session token.
 ///
 /// Pages in buckets are served from subdomains, and may set cookies for the parent domain. Such a
-/// cookie would sign the visitor in to the page author's account. Browsers accept a `__Host-` cookie
-/// only from the host itself, and only over HTTPS (RFC 6265bis §4.1.3.2), which may end at a proxy.
-/// So the name without that prefix is used only on hosts that can't be a cookie's parent domain: IP
-/// addresses, and names without a dot, such as `localhost`.
+/// cookie would sign the visitor in to the page author's account. Browsers accept a `__Host-`
+/// cookie only from the host itself, and only over HTTPS (RFC 6265bis §4.1.3.2), which may end at a
+/// proxy. So the name without that prefix is used only on hosts that can't be a cookie's parent
+/// domain: IP addresses, and names without a dot, such as `localhost`.
 package struct SessionCookie {
     private let isPrefixed: Bool
 
@@ -32,8 +32,8 @@ package struct SessionCookie {
             + (self.isPrefixed ? "; Secure" : "")
     }
 
-    /// Returns the token in a `Cookie` header, or `nil` unless there is exactly one. We set only one,
-    /// so a second was planted.
+    /// Returns the token in a `Cookie` header, or `nil` unless there is exactly one. We set only
+    /// one, so a second was planted.
     package func token(in header: String) -> String? {
         let prefix = Array("\(self.name)=".utf8)
         let cookies = header.utf8.split(separator: UInt8(ascii: ";"))

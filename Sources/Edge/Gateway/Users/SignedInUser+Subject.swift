@@ -2,9 +2,9 @@ import Catalog
 import HTTPTransport
 
 extension SignedInUser {
-    /// The user, as drives check their rights.
+    /// Returns the subject for permission checks in drives.
     ///
-    /// - Parameter address: the client's, for the audit log.
+    /// - Parameter address: The client's address, for the audit log.
     package func subject(at address: String) -> Subject {
         var subject = Subject(self.user.name)
         subject.teams = self.user.teams

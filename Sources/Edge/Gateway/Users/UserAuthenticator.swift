@@ -8,10 +8,10 @@ import ObjectAccess
 import Primitives
 import Signing
 
-/// Finds out who is signed in by a session's token, and signs users in with their passwords.
+/// Authenticates users by session token, and signs them in by password.
 ///
-/// Clients send the secret of their session as a bearer token, as the password of HTTP's basic authentication, or
-/// in a cookie.
+/// Clients send the token as a bearer token, as the password of Basic authentication, or in a
+/// cookie. All methods throw 503 if metadata is unavailable.
 package final class UserAuthenticator: Sendable {
     let environment: any Environment
     private let cluster: ClusterClient
@@ -19,30 +19,28 @@ package final class UserAuthenticator: Sendable {
     private let known: TTLCache<[UInt8], SignedInUser, ClusterError>
     let byPassword: PasswordSessions
 
-    /// How long an ended session may still work.
+    /// The cache lifetime, and so how long a revoked session may still work.
     private static let sessionLifetime: Duration = .seconds(1)
     private static let maxSessions = 100_000
-    private static let maxAbsences = 1_000
-    /// For somebody who finds too many others signing in.
-    private static let crowdSeconds: UInt64 = 3
-    /// A session ends after this time, whether it is used or not.
+    private static let maxNegativeEntries = 1_000
+    /// The `Retry-After` when too many passwords are waiting to be hashed.
+    private static let busyRetrySeconds: UInt64 = 3
+    /// The default lifetime of a session. Using a session doesn't extend it.
     package static let lifetimeSeconds: UInt32 = 180 * 86_400
 
-    package init(
-        environment: any Environment, cluster: ClusterClient, passwords: PasswordHashing
-    ) {
+    package init(environment: any Environment, cluster: ClusterClient, passwords: PasswordHashing) {
         self.environment = environment
         self.cluster = cluster
         self.passwords = passwords
         self.known = TTLCache(
-            lifetime: Self.sessionLifetime, maxFacts: Self.maxSessions,
-            maxAbsences: Self.maxAbsences)
+            lifetime: Self.sessionLifetime, maxEntries: Self.maxSessions,
+            maxNegativeEntries: Self.maxNegativeEntries)
         self.byPassword = PasswordSessions(salt: environment.randomBytes(16))
     }
 
-    // MARK: Who is asking
+    // MARK: Authenticating
 
-    /// Nil if the request has no valid token.
+    /// Returns the request's user, or `nil` if it has no valid session token.
     package func user(
         asking exchange: APIExchange, deadline: Instant
     ) async throws(Refusal) -> SignedInUser? {
@@ -50,36 +48,37 @@ package final class UserAuthenticator: Sendable {
         return try await self.user(withToken: text, for: exchange, deadline: deadline)
     }
 
-    /// Nil if it is no token of a session, or the session has ended.
+    /// Returns the user of a token, or `nil` if it is malformed, expired or revoked.
     package func user(
         withToken text: String, for exchange: APIExchange, deadline: Instant
     ) async throws(Refusal) -> SignedInUser? {
-        guard let secret = PersonalSecret(text), secret.kind == .session else { return nil }
+        guard let secret = BearerToken(text), secret.kind == .session else { return nil }
         return try await self.user(
-            withSession: SessionToken(of: text), in: secret.slot, for: exchange, deadline: deadline)
+            withSession: TokenHash(of: text), in: secret.slot, for: exchange, deadline: deadline)
     }
 
-    /// Authenticates a request as one of a session. The request stops if that is revoked later.
+    /// Authenticates a request by a session. The request is stopped if the session is revoked
+    /// later.
     ///
     /// - Returns: `nil` if the session is revoked, expired or suspended.
     package func user(
-        withSession token: SessionToken, in slot: Slot, for exchange: APIExchange,
+        withSession token: TokenHash, in slot: Slot, for exchange: APIExchange,
         deadline: Instant
     ) async throws(Refusal) -> SignedInUser? {
-        // A revocation may be what has woken the request, and the cache wouldn't show it yet.
+        // A revocation may be what woke the request, and the cache wouldn't show it yet.
         let found = try await self.session(
-            token, in: slot, isFreshOnly: exchange.hasWaited, deadline: deadline)
+            token, in: slot, bypassCache: exchange.hasWaited, deadline: deadline)
         guard let found else { return nil }
         exchange.requireCredential { try await self.session(token, in: slot, deadline: $0) != nil }
         return found
     }
 
     func session(
-        _ token: SessionToken, in slot: Slot, isFreshOnly: Bool = false, deadline: Instant
+        _ token: TokenHash, in slot: Slot, bypassCache: Bool = false, deadline: Instant
     ) async throws(Refusal) -> SignedInUser? {
         do throws(ClusterError) {
-            return try await self.known.fact(
-                token.sha256, in: self.environment, deadline: deadline, isFreshOnly: isFreshOnly
+            return try await self.known.value(
+                token.sha256, in: self.environment, deadline: deadline, bypassCache: bypassCache
             ) {
                 () async throws(ClusterError) -> SignedInUser? in
                 let found = try await self.cluster.query(
@@ -96,13 +95,13 @@ package final class UserAuthenticator: Sendable {
         _ session: UserSession, of exchange: APIExchange, deadline: Instant
     ) async throws(Refusal) -> Bool {
         if session.isRecentlyAuthenticated(at: self.environment.wallClock) { return true }
-        // The user may have given the password a moment ago, at any edge.
+        // The user may have just reauthenticated, at any edge.
         self.forget(session.token)
         let current = try await self.user(asking: exchange, deadline: deadline)
         return current?.session.isRecentlyAuthenticated(at: self.environment.wallClock) == true
     }
 
-    /// Lets the user see when the session was last used. Nobody waits for this, and it may fail.
+    /// Updates the session's last-used time in the background, on a best-effort basis.
     private func noteUse(of session: UserSession) {
         let last = session.lastUsed ?? session.created
         guard self.environment.wallClock - last >= CatalogLimits.sessionUseInterval else { return }
@@ -112,34 +111,34 @@ package final class UserAuthenticator: Sendable {
                     TouchUserSession(session.token, of: session.user),
                     deadline: self.environment.now + self.cluster.settings.callTimeout)
             } catch {
-                // The next use is noted instead.
+                // The next use tries again.
             }
         }
     }
 
-    /// The user who sent a request of another protocol with a session's token. Nil if the request is signed
-    /// in another way.
+    /// Authenticates an S3 request by a bearer token. Returns `nil` if it has none.
+    ///
+    /// - Throws: 403 if the session is invalid or scoped.
     package func requester(_ exchange: APIExchange) async throws(Refusal) -> Requester? {
-        guard let field = exchange.head.headers.text("authorization"),
-            field.lowercased().hasPrefix("bearer ")
+        guard let header = exchange.head.headers.text("authorization"),
+            header.lowercased().hasPrefix("bearer ")
         else { return nil }
         let signedIn = try await self.user(asking: exchange, deadline: exchange.deadline)
         guard let signedIn else {
-            throw Refusal(.forbidden, "The session has ended; sign in again")
+            throw Refusal(.forbidden, "The session has expired or was revoked; sign in again")
         }
         guard signedIn.session.mayManageAccount else {
-            throw Refusal(.forbidden, "A session with a scope opens only the files API")
+            throw Refusal(.forbidden, "A scoped session can't be used with this API")
         }
         let principal = Principal(
             signedIn.user.name.owner, teams: signedIn.user.teams, label: signedIn.session.label)
-        return Requester(
-            principal: principal, payload: .unsigned, chain: nil, isPresigned: false)
+        return Requester(principal: principal, payload: .unsigned, chain: nil, isPresigned: false)
     }
 
-    /// The token that a request carries, wherever it is.
+    /// Returns the session token in the request's `Authorization` header or cookie.
     package static func token(of exchange: APIExchange) -> String? {
-        if let field = exchange.head.headers.text("authorization") {
-            let words = field.split(separator: " ", maxSplits: 1)
+        if let header = exchange.head.headers.text("authorization") {
+            let words = header.split(separator: " ", maxSplits: 1)
             guard words.count == 2 else { return nil }
             switch words[0].lowercased() {
             case "bearer": return String(words[1])
@@ -151,10 +150,10 @@ package final class UserAuthenticator: Sendable {
             SessionCookie(for: exchange.request).token)
     }
 
-    /// The name and password of HTTP's basic authentication (RFC 7617).
+    /// Returns the credentials of HTTP Basic authentication (RFC 7617).
     static func credentials(of request: RequestHead) -> (name: String, password: String)? {
-        guard let field = request.headers.text("authorization") else { return nil }
-        let words = field.split(separator: " ", maxSplits: 1)
+        guard let header = request.headers.text("authorization") else { return nil }
+        let words = header.split(separator: " ", maxSplits: 1)
         guard words.count == 2, words[0].lowercased() == "basic",
             let plain = Base64.decode(String(words[1])),
             let colon = plain.firstIndex(of: UInt8(ascii: ":"))
@@ -162,7 +161,7 @@ package final class UserAuthenticator: Sendable {
         return (Self.text(plain[..<colon]), Self.text(plain[(colon + 1)...]))
     }
 
-    /// What Windows-1252 has at 0x80 to 0x9f, where Latin-1 has control characters.
+    /// The characters of Windows-1252 at 0x80 to 0x9f, where Latin-1 has control characters.
     private static let windowsScalars = Array(
         "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ".unicodeScalars)
 
@@ -175,7 +174,8 @@ package final class UserAuthenticator: Sendable {
         return String(String.UnicodeScalarView(scalars))
     }
 
-    /// Whether the token came in a cookie, which browsers also send for pages of other sites.
+    /// Returns whether a token could only come from a cookie, which browsers also send on
+    /// cross-site requests.
     package static func isFromCookie(_ request: RequestHead) -> Bool {
         !request.headers.contains("authorization")
     }
@@ -183,22 +183,22 @@ package final class UserAuthenticator: Sendable {
     // MARK: Signing in and out
 
     package struct NewSession: Sendable {
-        /// The only time that anybody sees it.
+        /// The secret token. Only its hash is stored, so it can't be retrieved later.
         package let token: String
-        package let name: SessionToken
+        package let name: TokenHash
     }
 
     package struct SignIn: Sendable {
         package let name: String
         package let password: String
         package let label: String
-        /// The client's.
+        /// The client's address.
         package let address: String
-        /// Of the user's second factor.
+        /// The two-factor code, or a recovery code.
         package var code: String?
-        /// Nil: the session may do everything that the user may do.
+        /// The session's scope, or `nil` for everything that the user may do.
         package var scope: AccessScope?
-        /// The session ends after this time, whether it is used or not.
+        /// The session's lifetime. Using a session doesn't extend it.
         package var lifetimeSeconds = UserAuthenticator.lifetimeSeconds
         /// The token of a session to reauthenticate, or `nil` to create a session.
         package var existingToken: String?
@@ -211,11 +211,11 @@ package final class UserAuthenticator: Sendable {
         }
     }
 
-    /// Throws unless the password is the user's.
-    package func signIn(
-        _ wanted: SignIn, deadline: Instant
-    ) async throws(Refusal) -> NewSession {
-        // Somebody who doesn't exist costs as much time as somebody who does.
+    /// Verifies a password, and creates or reauthenticates a session.
+    ///
+    /// - Throws: 401 if the password is wrong or a code is needed, or 429 after too many attempts.
+    package func signIn(_ wanted: SignIn, deadline: Instant) async throws(Refusal) -> NewSession {
+        // Hash even for unknown users, so that timing doesn't reveal which exist.
         let user = UserName(wanted.name)
         let record = try await self.passwordRecord(of: user, deadline: deadline)
         let (salt, cost) = (record?.salt ?? [], record?.costBits ?? PasswordRecord.newCostBits)
@@ -223,15 +223,15 @@ package final class UserAuthenticator: Sendable {
             let key = await self.passwords.key(
                 of: wanted.password, salt: salt, costBits: cost, from: wanted.address)
         else {
-            throw .tooManyPasswords(waitSeconds: Self.crowdSeconds)
+            throw .tooManyPasswords(waitSeconds: Self.busyRetrySeconds)
         }
-        // The group is asked for unknown users too, so that the time doesn't tell who there is.
+        // For the same reason, unknown users go to the group too. Only invalid names stop here.
         guard let user else { throw Self.wrongPassword }
-        let secret = PersonalSecret(
+        let secret = BearerToken(
             .session, in: user.slot,
-            random: self.environment.randomBytes(PersonalSecret.randomBytes))
+            random: self.environment.randomBytes(BearerToken.randomBytes))
         let token = wanted.existingToken ?? secret.text
-        let session = SessionToken(of: token)
+        let session = TokenHash(of: token)
         let outcome: ClusterClient.SignIn
         do throws(ClusterError) {
             outcome = try await self.cluster.signIn(user, deadline: deadline) { group in
@@ -254,13 +254,13 @@ package final class UserAuthenticator: Sendable {
         }
     }
 
-    /// The password was right.
-    package static let codeNeeded = Refusal(
-        .ofProtocol, status: .unauthorized,
-        "A code is needed: the one that your app shows now, or a recovery code")
+    /// The password was correct, but a valid two-factor code is missing.
+    private static let codeNeeded = Refusal(
+        .unauthorized, code: "code-needed",
+        "Enter the code from your authenticator app, or a recovery code", field: "code")
 
     private static let wrongPassword = Refusal(
-        .ofProtocol, status: .unauthorized, "The username or the password is wrong")
+        .protocolSpecific, status: .unauthorized, "Incorrect username or password")
 
     private func passwordRecord(
         of user: UserName?, deadline: Instant
@@ -272,22 +272,24 @@ package final class UserAuthenticator: Sendable {
         } catch { throw Refusal(of: error) }
     }
 
-    /// Ends a session. This edge refuses its token at once, others within a second.
-    package func end(
-        _ session: SessionToken, of user: UserName, deadline: Instant
+    /// Revokes a session, and returns whether it existed. This edge rejects its token immediately,
+    /// and the others within a second.
+    package func revoke(
+        _ session: TokenHash, of user: UserName, deadline: Instant
     ) async throws(Refusal) -> Bool {
         do throws(ClusterError) {
             let outcome = try await self.cluster.submit(
-                EndUserSession(session, of: user), deadline: deadline)
+                RevokeUserSession(session, of: user), deadline: deadline)
             self.known.forget(session.sha256)
-            return outcome == .sessionEnded
+            return outcome == .sessionRevoked
         } catch { throw Refusal(of: error) }
     }
 
-    /// Lets this edge ask who the session belongs to again, because the user has changed something. Others ask within a
-    /// second.
-    package func forget(_ session: SessionToken) { self.known.forget(session.sha256) }
+    /// Evicts a session from this edge's cache after its user has changed. Other edges refresh
+    /// within a second.
+    package func forget(_ session: TokenHash) { self.known.forget(session.sha256) }
 
+    /// Returns a user's active sessions.
     package func sessions(
         of user: UserName, deadline: Instant
     ) async throws(Refusal) -> [UserSession] {

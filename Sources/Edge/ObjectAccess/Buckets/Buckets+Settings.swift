@@ -3,10 +3,12 @@ import IORuntime
 import Primitives
 
 extension Buckets {
-    // MARK: Settings with a row of their own
+    // MARK: Generic settings
 
-    /// Returns nil if the bucket doesn't have the setting. The door that offers a setting reads and
-    /// writes its bytes.
+    /// Returns the encoded value of a setting, or `nil` if it isn't set. The API that offers the
+    /// setting defines its encoding.
+    ///
+    /// - Throws: `.noSuchBucket` if the bucket doesn't exist.
     package func setting(
         _ setting: BucketSetting, of bucket: BucketName, deadline: Instant
     ) async throws(AccessError) -> [UInt8]? {
@@ -18,7 +20,11 @@ extension Buckets {
         }
     }
 
-    /// - Parameter value: at most `CatalogLimits.bucketSettingBytes`; nil removes the setting.
+    /// Sets or removes a setting.
+    ///
+    /// - Parameter value: At most `CatalogLimits.bucketSettingBytes`, or `nil` to remove the
+    ///   setting.
+    /// - Throws: `.noSuchBucket` if the bucket doesn't exist.
     package func setSetting(
         _ setting: BucketSetting, of bucket: BucketName, to value: [UInt8]?, deadline: Instant
     ) async throws(AccessError) {
@@ -31,7 +37,9 @@ extension Buckets {
 
     // MARK: Versions
 
-    /// Sets whether the bucket keeps objects that are overwritten or deleted from now on.
+    /// Enables or suspends versioning for future overwrites and deletes.
+    ///
+    /// - Throws: `.noSuchBucket` if the bucket doesn't exist.
     package func setVersioning(
         _ versioning: Versioning, of name: BucketName, deadline: Instant
     ) async throws(AccessError) {
@@ -39,11 +47,11 @@ extension Buckets {
         switch try await self.metadata.submit(set, deadline: deadline) {
         case .versioningSet: self.known.forget(name)
         case .noSuchBucket: throw .noSuchBucket(name)
-        case .malformed: throw .broken("a bucket can't stop knowing versions")
+        case .malformed: throw .broken("versioning can be suspended, but not disabled")
         }
     }
 
-    /// Sets how long the bucket keeps versions after they were replaced; nil: without a limit.
+    /// Sets how long noncurrent versions are retained, or removes the limit if `lifetime` is `nil`.
     package func setVersionLifetime(
         _ lifetime: Duration?, of name: BucketName, deadline: Instant
     ) async throws(AccessError) {
@@ -54,10 +62,10 @@ extension Buckets {
         }
     }
 
-    // MARK: CORS rules: which pages of other origins may read the bucket's responses
+    // MARK: CORS rules
 
-    /// Replaces a bucket's rules. They apply at this edge at once, and at every other edge within a
-    /// second.
+    /// Replaces a bucket's CORS rules. They take effect immediately on this edge, and within a
+    /// second on all others.
     package func setCrossOrigin(
         _ rules: [CrossOriginRule], of bucket: BucketName, deadline: Instant
     ) async throws(AccessError) {
@@ -70,13 +78,14 @@ extension Buckets {
         }
     }
 
-    /// The rules, at most a second old, or the last ones that metadata returned. None if there is
-    /// no such bucket: browsers ask before anything is signed.
+    /// Returns a bucket's CORS rules, which are at most a second old unless metadata is
+    /// unavailable. A missing bucket has no rules and causes no error, because preflight requests
+    /// are unauthenticated.
     package func crossOriginRules(of bucket: BucketName) async -> [CrossOriginRule] {
         do throws(AccessError) {
-            let rules = try await self.crossOrigin.factOrLast(
+            let rules = try await self.crossOrigin.valueOrStale(
                 bucket, in: self.environment,
-                deadline: self.environment.now + MetadataSilence.timeout
+                deadline: self.environment.now + MetadataOutage.timeout
             ) { (deadline) async throws(AccessError) -> [CrossOriginRule]? in
                 do throws(AccessError) {
                     return try await self.bucket(bucket, deadline: deadline).crossOrigin
@@ -86,16 +95,18 @@ extension Buckets {
         } catch { return [] }
     }
 
-    // MARK: Links into the bucket
+    // MARK: Signed links
 
     package enum LinkRevocation: Equatable, Sendable {
         case revoked
-        /// The bucket's list is full. The owner can still revoke all of the bucket's links at once.
+        /// The bucket's revocation list is full. The owner can still revoke all links at once.
         case listFull
     }
 
-    /// Revokes one link: here at once, and within `bucketLifetime` at every edge that metadata
-    /// answers.
+    /// Revokes one link. This takes effect immediately on this edge, and within `bucketLifetime` on
+    /// every edge that can reach metadata.
+    ///
+    /// - Throws: `.noSuchBucket` if the bucket doesn't exist.
     package func revoke(
         _ link: RevokedLink, in bucket: BucketName, deadline: Instant
     ) async throws(AccessError) -> LinkRevocation {
@@ -109,7 +120,7 @@ extension Buckets {
         }
     }
 
-    /// Revokes every link into a bucket that was made so far, as soon as `revoke` does.
+    /// Revokes all existing links into a bucket. This takes effect as quickly as `revoke`.
     package func revokeAllLinks(
         into bucket: BucketName, deadline: Instant
     ) async throws(AccessError) {
@@ -122,7 +133,7 @@ extension Buckets {
         }
     }
 
-    /// The links that were revoked one by one; nil if there is no such bucket.
+    /// Returns the individually revoked links, or `nil` if the bucket doesn't exist.
     package func revokedLinks(
         of bucket: BucketName, deadline: Instant
     ) async throws(AccessError) -> RevokedLinks? {

@@ -4,7 +4,7 @@ import Cryptography
 import IORuntime
 import Primitives
 
-/// A bucket with its key. An edge keeps the key in memory only.
+/// A bucket and its unwrapped key, which an edge keeps only in memory.
 package final class OpenBucket: Sendable {
     package let bucket: Bucket
     let key: SymmetricKey
@@ -14,47 +14,51 @@ package final class OpenBucket: Sendable {
         self.key = key
     }
 
-    /// A proof that somebody who may have the bucket's key has seen this text.
+    /// Returns an HMAC of `text` under a key derived from the bucket's key.
     ///
-    /// - Parameter purpose: a proof for one purpose proves nothing for another.
+    /// - Parameter purpose: The key derivation label. A MAC is valid only for its own purpose.
     package func proof(of text: [UInt8], for purpose: String) -> [UInt8] {
         HMACSHA256.authenticate(text, key: self.key.derived(for: Array(purpose.utf8)).bytes)
     }
 }
 
-/// All buckets of the cluster, and what this edge remembers of them.
+/// Bucket operations, with this edge's cache of buckets and their keys.
 package final class Buckets: Sendable {
     let environment: any Environment
     let metadata: Metadata
-    /// Recently used buckets. Their keys are only for requests that a door has authorised.
+    /// Recently used buckets. Their keys may be used only for authorized requests.
     let known: TTLCache<BucketName, OpenBucket, AccessError>
-    /// CORS rules grant no access, so old ones do no harm. Without them every response would wait
-    /// for metadata. So the last answer is used without a limit.
+    /// CORS rules by bucket. They grant no access, so stale rules are harmless and are served
+    /// without a time limit. Otherwise every response would wait for metadata during an outage.
     let crossOrigin = TTLCache<BucketName, [CrossOriginRule], AccessError>(
-        lifetime: .seconds(1), lastAnswerLifetime: .seconds(Int64.max),
-        // Each has `CatalogLimits.crossOriginBytes` at most.
-        maxFacts: 512,
-        // Names that no bucket has; any client may ask for them.
-        maxAbsences: 10_000)
+        lifetime: .seconds(1), maxStaleAge: .seconds(Int64.max),
+        // Each entry has at most `CatalogLimits.crossOriginBytes`.
+        maxEntries: 512,
+        // Any client can ask for buckets that don't exist.
+        maxNegativeEntries: 10_000)
 
     init(_ settings: ObjectAccessSettings, environment: any Environment, metadata: Metadata) {
         self.environment = environment
         self.metadata = metadata
-        // Without absences: every edge must see a new bucket at once.
+        // No negative caching: every edge must see a new bucket immediately.
         self.known = TTLCache(
-            lifetime: settings.bucketLifetime, maxFacts: settings.maxBuckets, maxAbsences: 0)
+            lifetime: settings.bucketLifetime, maxEntries: settings.maxBuckets,
+            maxNegativeEntries: 0)
     }
 
-    // MARK: Known buckets
+    // MARK: Cached buckets
 
-    /// The bucket with its key, as it was known at most `bucketLifetime` ago.
+    /// Returns the bucket and its key, cached for at most `bucketLifetime`.
+    ///
+    /// - Throws: `.noSuchBucket` if the bucket doesn't exist, or `.unavailable` if metadata doesn't
+    ///   respond before the deadline.
     package func open(
-        _ name: BucketName, deadline: Instant, isFreshOnly: Bool = false
+        _ name: BucketName, deadline: Instant, bypassCache: Bool = false
     ) async throws(AccessError) -> OpenBucket {
-        let open = try await self.known.fact(
-            name, in: self.environment, deadline: deadline, isFreshOnly: isFreshOnly
+        let open = try await self.known.value(
+            name, in: self.environment, deadline: deadline, bypassCache: bypassCache
         ) { () async throws(AccessError) -> OpenBucket? in
-            let found = try await self.metadata.asking { () throws(ClusterError) in
+            let found = try await self.metadata.mappingErrors { () throws(ClusterError) in
                 try await self.metadata.cluster.bucketWithKey(name, deadline: deadline)
             }
             guard let found else { return nil }
@@ -67,43 +71,44 @@ package final class Buckets: Sendable {
         return open
     }
 
-    /// The bucket whose key sealed a version. The known bucket may be an earlier one of the same
-    /// name, and with its key every good copy of a chunk would look damaged.
+    /// Returns the bucket whose key encrypted a version. The cache may hold an earlier bucket of
+    /// the same name, whose key would make every intact copy of a chunk look corrupt.
     func open(
         _ name: BucketName, deadline: Instant, sealing version: VersionID
     ) async throws(AccessError) -> OpenBucket {
         let known = try await self.open(name, deadline: deadline)
         if known.bucket.version == version { return known }
-        let fresh = try await self.open(name, deadline: deadline, isFreshOnly: true)
+        let fresh = try await self.open(name, deadline: deadline, bypassCache: true)
         guard fresh.bucket.version == version else {
-            throw .unavailable("the bucket was deleted and made again meanwhile")
+            throw .unavailable("the bucket was deleted and recreated during the request")
         }
         return fresh
     }
 
-    /// The fault of a command that found another bucket of the same name. The key that sealed the
-    /// bytes was deleted with the earlier bucket. Forgets that one, unless a later one is known.
+    /// Returns the error for a command that found the bucket deleted and recreated, so that the key
+    /// that encrypted its data no longer exists. Evicts the old bucket from the cache.
     package func bucketReplaced(_ open: OpenBucket) -> AccessError {
         self.known.forget(open.bucket.name) { $0.bucket.version == open.bucket.version }
-        return .unavailable("the bucket was deleted and made again meanwhile")
+        return .unavailable("the bucket was deleted and recreated during the request")
     }
 
-    /// The user who is this owner, or `nil` if the owner is no user. The answer is not cached.
+    /// Returns the user with this owner ID, or `nil` if the owner is not a user. Bypasses the
+    /// cache.
     package func user(_ owner: OwnerID, deadline: Instant) async throws(AccessError) -> User? {
-        try await self.metadata.asking { () throws(ClusterError) in
+        try await self.metadata.mappingErrors { () throws(ClusterError) in
             try await self.metadata.cluster.user(owner, deadline: deadline)
         }
     }
 
-    /// The bucket's owner, as known at most `bucketLifetime` ago. Doors authorise requests by it.
+    /// Returns the bucket's owner, cached for at most `bucketLifetime`. Authorization relies on it.
     package func owner(
         of name: BucketName, deadline: Instant
     ) async throws(AccessError) -> OwnerID {
-        try await self.knownBucket(name, deadline: deadline).owner
+        try await self.cachedBucket(name, deadline: deadline).owner
     }
 
-    /// The bucket, as it was known at most `bucketLifetime` ago.
-    package func knownBucket(
+    /// Returns the bucket, cached for at most `bucketLifetime`.
+    package func cachedBucket(
         _ name: BucketName, deadline: Instant
     ) async throws(AccessError) -> Bucket {
         try await self.open(name, deadline: deadline).bucket
@@ -111,35 +116,40 @@ package final class Buckets: Sendable {
 
     // MARK: Current buckets
 
-    /// The bucket as it is now. The answer is known to later callers of `knownBucket`, too.
+    /// Reads the bucket from its group and updates the cache.
     package func currentBucket(
         _ name: BucketName, deadline: Instant
     ) async throws(AccessError) -> Bucket {
-        try await self.open(name, deadline: deadline, isFreshOnly: true).bucket
+        try await self.open(name, deadline: deadline, bypassCache: true).bucket
     }
 
     package enum BucketCreation: Equatable, Sendable {
         case created
-        /// The same owner has it already.
+        /// The bucket already exists and has the same owner.
         case alreadyOwned
     }
 
-    /// What the owner's quota leaves for a bucket. See `BucketUsage.limitBytes`.
+    /// Returns the share of the owner's quota that is available to a bucket, or `nil` if there is
+    /// no limit. See `BucketUsage.limitBytes`.
     package func limitBytes(
         for name: BucketName, ownedBy owner: OwnerID, deadline: Instant
     ) async throws(AccessError) -> UInt64? {
         guard let user = UserName(owner.text) else { return nil }
-        return try await self.metadata.asking { () throws(ClusterError) in
+        return try await self.metadata.mappingErrors { () throws(ClusterError) in
             try await self.metadata.cluster.ownDrive(of: user, deadline: deadline)
         }?.limitBytes(for: name)
     }
 
+    /// Creates a bucket with a new key.
+    ///
+    /// - Throws: `.bucketTaken` if another owner has the name, or `.unavailable` if the group has
+    ///   reached its bucket limit.
     package func createBucket(
         _ name: BucketName, owner: OwnerID, limitBytes: UInt64? = nil, deadline: Instant
     ) async throws(AccessError) -> BucketCreation {
         for _ in 0..<Self.bucketKeyAttempts {
-            let wrapped = try await self.metadata.asking { () throws(ClusterError) in
-                try await self.metadata.cluster.makeBucketKey(for: name, deadline: deadline)
+            let wrapped = try await self.metadata.mappingErrors { () throws(ClusterError) in
+                try await self.metadata.cluster.generateBucketKey(for: name, deadline: deadline)
             }
             let create = CreateBucket(
                 name: name, owner: owner, wrappedKey: wrapped.bytes, limitBytes: limitBytes)
@@ -147,17 +157,20 @@ package final class Buckets: Sendable {
             case .bucketCreated: return .created
             case .bucketAlreadyOwned: return .alreadyOwned
             case .bucketTaken: throw .bucketTaken
-            case .limitReached: throw .unavailable("the group holds as many buckets as it may")
-            // The master key was replaced in between.
+            case .limitReached: throw .unavailable("the group has reached its bucket limit")
+            // The master key was rotated after the bucket key was wrapped.
             case .wrongMasterKey: continue
             }
         }
-        throw .unavailable("the master key was replaced again and again")
+        throw .unavailable("the master key changed during every attempt")
     }
 
-    /// How many keys are made for a new bucket, if the master key is replaced each time.
+    /// The maximum number of attempts to create a bucket during master key rotations.
     private static let bucketKeyAttempts = 3
 
+    /// Deletes an empty bucket.
+    ///
+    /// - Throws: `.bucketNotEmpty` or `.noSuchBucket`.
     package func deleteBucket(
         _ name: BucketName, deadline: Instant
     ) async throws(AccessError) {
@@ -168,7 +181,7 @@ package final class Buckets: Sendable {
         }
     }
 
-    /// The bucket as it is now.
+    /// Reads the bucket from its group, without using or updating the cache.
     package func bucket(
         _ name: BucketName, deadline: Instant
     ) async throws(AccessError) -> Bucket {
@@ -178,11 +191,11 @@ package final class Buckets: Sendable {
         }
     }
 
-    /// Every bucket of an owner, in the order of their names.
+    /// Returns all buckets of an owner, sorted by name.
     package func listBuckets(
         of owner: OwnerID, deadline: Instant
     ) async throws(AccessError) -> [Bucket] {
-        try await self.metadata.asking { () throws(ClusterError) in
+        try await self.metadata.mappingErrors { () throws(ClusterError) in
             try await self.metadata.cluster.buckets(of: owner, deadline: deadline)
         }
     }

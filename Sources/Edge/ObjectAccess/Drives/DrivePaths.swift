@@ -2,18 +2,18 @@ import Catalog
 import IORuntime
 import Primitives
 
-/// The files of one drive as objects, whose keys are their paths.
+/// Presents the files of one drive as objects whose keys are their paths.
 ///
-/// Files have numbers, not keys. So BUCKET/KEY from outside names a path in a drive, and every
-/// call by key comes here if the bucket is one. Doors authorise requests before. The drive's group decides again what the
-/// subject may do.
+/// Files are identified by number, so every operation by key is routed here if the bucket is a
+/// drive. The APIs authorize requests first, and the drive's group checks the subject's permissions
+/// again.
 struct DrivePaths {
     private let drive: BucketName
     private let metadata: Metadata
     private let subject: Subject
 
-    /// How often a delete is tried if the file changes each time.
-    private static let maxDeletions = 8
+    /// The maximum number of attempts to delete a file that keeps changing.
+    private static let maxDeleteAttempts = 8
 
     init(_ drive: BucketName, _ metadata: Metadata, for subject: Subject) {
         self.drive = drive
@@ -30,7 +30,7 @@ struct DrivePaths {
 
     // MARK: Reading
 
-    /// - Parameter withBytes: whether the answer has the manifest.
+    /// Returns the file at `key`, with its manifest if `withBytes` is set.
     func find(
         _ key: ObjectKey, withBytes: Bool, deadline: Instant
     ) async throws(AccessError) -> FoundObject {
@@ -39,7 +39,8 @@ struct DrivePaths {
             try Self.path(key), in: self.drive, for: self.subject, withManifest: withBytes)
         switch try await self.metadata.query(query, deadline: deadline) {
         case .found(let found):
-            // A client that finds a file by another key takes it for a second one, and deletes the first.
+            // The spelling must match. A client that finds a file under a second key takes it for
+            // another file, and deletes the first.
             guard found.place.isPresent, found.place.isSpelled(as: try Self.path(key)),
                 let file = found.item.file
             else { throw .noSuchKey }
@@ -51,7 +52,7 @@ struct DrivePaths {
         }
     }
 
-    /// An empty folder, as the empty object that clients of S3 make for one.
+    /// Returns an empty folder as the zero-length marker object that S3 clients expect.
     func findFolder(
         _ key: ObjectKey, sealedFor bucket: VersionID, deadline: Instant
     ) async throws(AccessError) -> ObjectHead {
@@ -62,7 +63,7 @@ struct DrivePaths {
         return ObjectHead(
             version: place.item.revision, manifest: ManifestID(rawValue: 0), isInline: true,
             sealedFor: bucket, size: 0, modified: place.item.updated,
-            etag: try ObjectAccess.emptyTag, sha256: nil, checksums: [],
+            etag: try ObjectAccess.emptyETag, sha256: nil, checksums: [],
             attributes: ObjectAttributes())
     }
 
@@ -74,52 +75,52 @@ struct DrivePaths {
         }
     }
 
-    // MARK: Changing
+    // MARK: Writing
 
-    /// Where a file with this key goes. Throws if a drive can't have it.
+    /// Returns the path for a new file, or throws `.unusablePath` if the key is invalid in a drive.
     func place(for key: ObjectKey) throws(AccessError) -> ItemPath {
         guard !Self.isFolder(key), let path = ItemPath(key: key) else {
             throw .unusablePath(
-                "a drive has files and folders: no part of a path may be empty, . or .., or have "
-                    + "a control character or more than 255 bytes")
+                "path components must not be empty, . or .., contain control characters, "
+                    + "or be longer than 255 bytes")
         }
         return path
     }
 
-    /// The command that stores a file, with the folders of its path.
+    /// Returns the command that stores a file and creates its parent folders.
     func put(
         _ file: NewFile, _ content: FileContent, to path: ItemPath,
         _ precondition: ObjectPrecondition
     ) -> PutFile {
         PutFile(
             file.withStatedDetails, content, to: path, in: self.drive, by: self.subject,
-            missingFolders: .madeForPath,
+            missingFolders: .implicit,
             precondition: precondition == .none ? .none : .content(precondition))
     }
 
-    /// Gives a file the bytes of another one.
+    /// Copies a version of a file within the drive.
     func copy(
         _ source: ObjectKey, version: VersionID, to key: ObjectKey,
         _ attributes: ObjectAttributes?, _ precondition: ObjectPrecondition, deadline: Instant
     ) async throws(AccessError) -> ObjectHead {
         let command = CopyFile(
             try Self.path(source), version: version, to: try self.place(for: key), in: self.drive,
-            by: self.subject, missingFolders: .madeForPath, attributes: attributes,
+            by: self.subject, missingFolders: .implicit, attributes: attributes,
             precondition: precondition == .none ? .none : .content(precondition))
         let place = try self.place(
             storedBy: try await self.metadata.submit(command, deadline: deadline))
         return try await self.head(of: place, named: key, deadline: deadline)
     }
 
-    /// Deletes a file, with folders that S3 made for it alone. An empty folder has a key as well.
+    /// Deletes a file or an empty folder, and any implicit parent folders that become empty.
     ///
-    /// The key must be the path letter by letter. A client that changed only the case of a name deletes the old
-    /// key next, and the file must stay.
+    /// The key must match the path byte for byte. A client that changes only the case of a name
+    /// deletes the old key next, and that must not delete the file.
     func delete(
         _ key: ObjectKey, _ precondition: ObjectPrecondition, deadline: Instant
     ) async throws(AccessError) {
         guard let path = ItemPath(key: key) else { return }
-        for _ in 0..<Self.maxDeletions {
+        for _ in 0..<Self.maxDeleteAttempts {
             let query = ItemQuery(path, in: self.drive, for: self.subject)
             let found = try await self.metadata.query(query, deadline: deadline).found
             guard let place = found?.place, place.isPresent, place.isSpelled(as: path),
@@ -127,52 +128,55 @@ struct DrivePaths {
             else { return }
             let command = DeleteItem(
                 ItemPath(from: place.item.number), in: self.drive, by: self.subject,
-                takesFolders: true, expected: Self.isFolder(key) ? .emptyFolder : .file,
+                prunesImplicitParents: true, expected: Self.isFolder(key) ? .emptyFolder : .file,
                 precondition: precondition == .none
                     ? .revision(place.item.revision) : .content(precondition))
             switch try await self.metadata.submit(command, deadline: deadline) {
             case .itemChanged, .driveRefused(.noSuchItem): return
             case .driveRefused(.changed) where precondition == .none: continue
             case .driveRefused(let refusal): throw self.error(of: refusal)
-            case .bucketReplaced, .chunkCondemned: throw .broken("a delete names no bytes")
+            case .bucketReplaced, .chunkMarkedForDeletion:
+                throw .broken("unexpected outcome for a delete, which references no chunks")
             }
         }
-        throw .unavailable("the file goes on changing")
+        throw .unavailable("the file changed during every attempt to delete it")
     }
 
-    /// Makes an empty folder.
-    func makeFolder(_ key: ObjectKey, deadline: Instant) async throws(AccessError) -> Item {
+    /// Creates an empty folder.
+    func createFolder(_ key: ObjectKey, deadline: Instant) async throws(AccessError) -> Item {
         let command = CreateFolder(
-            try Self.path(key), in: self.drive, by: self.subject, makesFolders: true)
+            try Self.path(key), in: self.drive, by: self.subject, createsParents: true)
         let place = try self.place(
             storedBy: try await self.metadata.submit(command, deadline: deadline))
-        try await self.spell(place, as: key, deadline: deadline)
+        try await self.matchSpelling(place, as: key, deadline: deadline)
         return place.item
     }
 
-    /// What a command stored, or why it stored nothing.
+    /// Returns the item that a command stored, or throws the error for its refusal.
     func place(storedBy outcome: DriveOutcome) throws(AccessError) -> LocatedItem {
         switch outcome {
         case .itemChanged(let place): return place
         case .driveRefused(let refusal): throw self.error(of: refusal)
-        case .bucketReplaced, .chunkCondemned: throw .unavailable("the body came too slowly")
+        case .bucketReplaced, .chunkMarkedForDeletion:
+            throw .unavailable("the upload took too long to commit")
         }
     }
 
-    /// The head of a file that was stored, once it has this key.
+    /// Returns the head of a stored file, after making its path match the spelling of `key`.
     func head(
         of place: LocatedItem, named key: ObjectKey, deadline: Instant
     ) async throws(AccessError) -> ObjectHead {
-        guard let file = place.item.file else { throw .broken("a folder was stored as a file") }
-        try await self.spell(place, as: key, deadline: deadline)
+        guard let file = place.item.file else { throw .broken("storing a file produced a folder") }
+        try await self.matchSpelling(place, as: key, deadline: deadline)
         return file.head
     }
 
-    /// Gives a file and its folders the letters of a key.
+    /// Renames a file and its folders to match the spelling of `key`.
     ///
-    /// Names that differ only in case or in the form of accents are one name in a drive, and two in S3. There the
-    /// last writer decides, so that the client finds its key in the next listing.
-    private func spell(
+    /// Names that differ only in case or Unicode normalization are equal in a drive, but distinct
+    /// in S3. The last writer's spelling wins, so that the client finds its key in the next
+    /// listing.
+    private func matchSpelling(
         _ place: LocatedItem, as key: ObjectKey, deadline: Instant
     ) async throws(AccessError) {
         let path = try Self.path(key)
@@ -197,43 +201,38 @@ struct DrivePaths {
         case .forbidden: .forbidden
         case .changed: .preconditionFailed
         case .noSuchUpload: .noSuchUpload
-        case .quotaExceeded: .unusablePath("its quota has no room for this; delete something")
-        case .trashFull:
-            .unusablePath("its trash and older versions are full, so delete some of them for good")
-        case .wrongKind, .nameTaken:
-            .unusablePath(
-                "a file is where the path needs a folder, or a folder where it needs a file")
-        case .tooDeep:
-            .unusablePath("folders can be at most \(CatalogLimits.itemDepth) levels deep")
+        case .quotaExceeded, .trashFull, .wrongKind, .nameTaken, .tooDeep:
+            .unusablePath(refusal.description)
         case .insideItself, .isRoot, .notDeleted, .isOwner, .limitReached:
-            .broken("a drive refused a file: \(refusal)")
+            .broken("unexpected refusal from the drive: \(refusal)")
         }
     }
 }
 
 extension LocatedItem {
-    /// The folders and the item, from the root's child down.
+    /// The ancestors and the item itself, from the top down, without the root.
     fileprivate var steps: [(number: ItemNumber, name: ItemName)] {
         self.folders.map { ($0.number, $0.name) } + [(self.item.number, self.item.name)]
     }
 
-    /// Whether its path ends with these names, letter by letter.
+    /// Returns whether the item's path ends with these names, byte for byte.
     ///
-    /// A client may know a file by a name that somebody has changed only in upper and lower case since. If it deletes
-    /// the old name, it has the file under the new one, and the file must stay.
+    /// A client may know a file by a name whose case has changed since. If it deletes the old name,
+    /// it has the file under the new one, so the file must not be deleted.
     package func isSpelled(as path: ItemPath) -> Bool {
         self.steps.suffix(path.names.count).map(\.name.utf8) == path.names.map(\.utf8)
     }
 
-    /// The same, but two forms of one letter with an accent are equal (Unicode Standard Annex #15).
+    /// Like `isSpelled(as:)`, but treats canonically equivalent names as equal (Unicode Standard
+    /// Annex #15).
     package func isNamed(as path: ItemPath) -> Bool {
         self.steps.suffix(path.names.count).map(\.name.description) == path.names.map(\.description)
     }
 }
 
 extension Item {
-    /// Whether S3 knows the item by its path, with a slash at the end or without. Folders with something in them
-    /// have no key.
+    /// Returns whether the item has an S3 key with (`isFolder`) or without a trailing slash.
+    /// Non-empty folders have no key.
     fileprivate func hasKey(ofFolder isFolder: Bool) -> Bool {
         guard let sums = self.sums else { return !isFolder }
         return isFolder && sums.files == 0 && sums.folders == 0

@@ -2,11 +2,11 @@ import Catalog
 import IORuntime
 import Primitives
 
-/// What a drive knows of a file and S3 has no field for. Clients find it in the file's metadata, and may state it there.
+/// Maps file attributes that S3 lacks to and from user metadata (`x-amz-meta-*`).
 extension FileDetails {
-    /// When the file was modified, in seconds since 1970. rclone and others keep it in `x-amz-meta-mtime`.
+    /// The modification time in seconds since the Unix epoch, as used by rclone and others.
     private static let time = "mtime"
-    /// `true`, or missing. Our own client reads it.
+    /// Either `true` or absent. The `holdfast` client reads it.
     private static let executable = "executable"
 
     fileprivate var headers: [ObjectHeader] {
@@ -18,13 +18,13 @@ extension FileDetails {
     }
 
     fileprivate mutating func read(_ headers: [ObjectHeader]) {
-        for field in headers {
-            switch field.name {
+        for header in headers {
+            switch header.name {
             case Self.time:
-                if let time = Timestamp.nanoseconds(ofDecimalSeconds: field.value) {
+                if let time = Timestamp.nanoseconds(ofDecimalSeconds: header.value) {
                     self.modifiedNanoseconds = time
                 }
-            case Self.executable: self.isExecutable = field.value == "true"
+            case Self.executable: self.isExecutable = header.value == "true"
             default: continue
             }
         }
@@ -32,7 +32,7 @@ extension FileDetails {
 }
 
 extension ObjectAttributes {
-    /// Whether a value of `Content-Encoding` says that the bytes are encoded.
+    /// Returns whether a `Content-Encoding` value names an encoding other than `identity`.
     package static func isEncoding(_ value: String) -> Bool {
         !value.isEmpty && value.lowercased() != "identity"
     }
@@ -40,20 +40,20 @@ extension ObjectAttributes {
 
 extension ObjectAccess {
     /// Throws `.encodedContent` if the attributes have a content coding and the bucket is a drive.
-    /// Sync clients and archives would take the encoded bytes for the file.
+    /// Sync clients and archives would mistake the encoded bytes for the file.
     package func checkEncoding(
         of attributes: ObjectAttributes?, in bucket: BucketName, deadline: Instant
     ) async throws(AccessError) {
         guard let header = attributes?.headers.first(where: { $0.name == "content-encoding" }),
             ObjectAttributes.isEncoding(header.value),
-            try await self.buckets.knownBucket(bucket, deadline: deadline).isDrive
+            try await self.buckets.cachedBucket(bucket, deadline: deadline).isDrive
         else { return }
         throw .encodedContent
     }
 }
 
 extension NewFile {
-    /// The file with the details that its client states in its metadata.
+    /// A copy of the file with its details updated from its user metadata.
     var withStatedDetails: NewFile {
         var details = self.details
         details.read(self.attributes.metadata)
@@ -64,7 +64,7 @@ extension NewFile {
 }
 
 extension ObjectHead {
-    /// The head with the details of the file, unless the file's own metadata has them.
+    /// Returns the head with the file's details added to its user metadata. Existing entries win.
     package func with(_ details: FileDetails) -> ObjectHead {
         var attributes = self.attributes
         let known = Set(attributes.metadata.map(\.name))
@@ -72,7 +72,7 @@ extension ObjectHead {
         return self.with(attributes)
     }
 
-    /// The head with the media type of a file of this name.
+    /// Returns the head with the media type for a file of this name.
     package func named(_ name: ItemName) -> ObjectHead {
         var attributes = self.attributes
         attributes.contentType = name.mediaType(with: attributes)
@@ -89,9 +89,9 @@ extension ObjectHead {
 }
 
 extension ItemName {
-    /// The media type of a file that has this name now.
+    /// Returns the media type for a file of this name.
     ///
-    /// - Parameter attributes: What its uploader stated, which counts if the name says nothing.
+    /// - Parameter attributes: The uploader's attributes, used if the name implies no type.
     package func mediaType(with attributes: ObjectAttributes?) -> String {
         MediaTypes.system.type(ofFileNamed: self.description, stated: attributes?.contentType)
             ?? MediaTypes.unknown
@@ -99,7 +99,7 @@ extension ItemName {
 }
 
 extension Item {
-    /// The media type of a file by its current name, or `nil` for a folder.
+    /// The media type for the file's current name, or `nil` for a folder.
     package var mediaType: String? {
         self.file.map { self.name.mediaType(with: $0.head.attributes) }
     }

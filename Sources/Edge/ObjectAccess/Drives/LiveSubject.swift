@@ -3,8 +3,8 @@ import IORuntime
 import Primitives
 import Synchronization
 
-/// Who asks, for work that goes on for longer than an answer takes. Who is disabled or leaves a team loses within a second
-/// what they could do before.
+/// A subject that stays up to date during long-running work. A user who is disabled or leaves a
+/// team loses access within a second.
 package final class LiveSubject: Sendable {
     private struct State: Sendable {
         var subject: Subject
@@ -23,7 +23,10 @@ package final class LiveSubject: Sendable {
         self.state = Mutex(State(subject: subject, read: objects.environment.now))
     }
 
-    /// Throws `.forbidden` if the user has been disabled.
+    /// Returns the subject with its current teams.
+    ///
+    /// - Throws: `.forbidden` if the user has been disabled, or was a team member and has been
+    ///   removed.
     package func latest(deadline: Instant) async throws(AccessError) -> Subject {
         let now = self.environment.now
         var (subject, read) = self.state.withLock { ($0.subject, $0.read) }
@@ -33,7 +36,7 @@ package final class LiveSubject: Sendable {
             guard !user.isDisabled else { throw .forbidden }
             subject.teams = user.teams
         } else if !subject.teams.isEmpty {
-            // Owners of access keys need not be users. Members of teams are.
+            // The owner of an access key need not be a user, but a team member must be.
             throw .forbidden
         }
         self.state.withLock { $0 = State(subject: subject, read: now) }

@@ -4,27 +4,27 @@ import Primitives
 /// The current version of a key.
 enum CurrentObject: Sendable {
     case absent
-    /// Indirect, because a copy of a head would have to retain many objects.
+    /// Indirect, because copying a head would retain many references.
     indirect case present(ObjectHead, Content)
 
-    /// What this edge knows of the version's bytes.
+    /// The cached form of the version's content.
     enum Content: Sendable {
         case unknown
-        /// The place of the bytes.
+        /// The location of the content.
         case manifest(Manifest)
-        /// The decrypted bytes of a small object.
+        /// The decrypted content of a small object.
         case plain([UInt8])
     }
 
-    /// Whether a reader of the bytes needs no more.
-    var tellsContent: Bool {
+    /// Whether this value is enough to serve a read of the content.
+    var hasContent: Bool {
         switch self {
         case .absent, .present(_, .manifest), .present(_, .plain): true
         case .present(_, .unknown): false
         }
     }
 
-    /// The approximate memory that it takes, without its name.
+    /// The approximate memory footprint, excluding the name.
     var sizeBytes: Int {
         switch self {
         case .absent: Self.entryBytes
@@ -33,7 +33,7 @@ enum CurrentObject: Sendable {
         }
     }
 
-    /// The memory of a cache entry and its places in the tables.
+    /// The overhead of a cache entry and its hash table slots.
     private static let entryBytes = 256
     private static let stringBytes = 32
 
@@ -55,11 +55,11 @@ enum CurrentObject: Sendable {
     }
 }
 
-/// How old an answer may be.
+/// The staleness that a read tolerates.
 package enum ReadAge: Sendable {
-    /// The answer includes every write that was acknowledged before the read began.
+    /// The result includes every write that was acknowledged before the read began.
     case current
-    /// The answer includes every write that was acknowledged more than some seconds ago
-    /// (`ObjectAccessSettings.boundedAge`).
+    /// The result includes every write that was acknowledged more than
+    /// `ObjectAccessSettings.boundedAge` ago.
     case bounded
 }

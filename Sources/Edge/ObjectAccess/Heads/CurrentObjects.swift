@@ -4,12 +4,12 @@ import IORuntime
 import Primitives
 import Telemetry
 
-/// Finds the current versions of objects. Answers from what this edge remembers, where the group's
-/// read index proves that it is still true.
+/// Looks up the current versions of objects. Uses the cache when the group's read index confirms
+/// that the cached version is still current.
 final class CurrentObjects: Sendable {
     private let metadata: Metadata
     private let buckets: Buckets
-    let heads: ObjectHeads
+    let heads: HeadCache
     private let counters: ObjectAccessCounters
 
     init(
@@ -18,26 +18,26 @@ final class CurrentObjects: Sendable {
     ) {
         self.metadata = buckets.metadata
         self.buckets = buckets
-        self.heads = ObjectHeads(
+        self.heads = HeadCache(
             settings, environment: environment, cluster: buckets.metadata.cluster,
             counters: counters.heads)
         self.counters = counters
     }
 
-    /// The current version of a key.
+    /// Returns the current version of a key.
     ///
-    /// - Parameter withContent: whether the caller will read its bytes.
+    /// - Parameter withContent: Whether the caller will read the content.
     func find(
         _ object: HashedObject, withContent: Bool, age: ReadAge, deadline: Instant
     ) async throws(AccessError) -> CurrentObject {
         while true {
-            let group = try await self.metadata.asking { () throws(ClusterError) in
+            let group = try await self.metadata.mappingErrors { () throws(ClusterError) in
                 try await self.metadata.cluster.owner(
                     of: object.name.bucket.slot, deadline: deadline)
             }
             switch age {
             case .bounded:
-                if let known = self.heads.foundLately(object, in: group, withContent: withContent) {
+                if let known = self.heads.findRecent(object, in: group, withContent: withContent) {
                     return known
                 }
             case .current: break
@@ -45,16 +45,16 @@ final class CurrentObjects: Sendable {
             let current = try await self.find(
                 object, in: group, withContent: withContent, deadline: deadline)
             if let current { return current }
-            try await self.metadata.asking { () throws(ClusterError) in
+            try await self.metadata.mappingErrors { () throws(ClusterError) in
                 try await self.metadata.cluster.slotMoved(deadline: deadline)
             }
         }
     }
 
-    /// Returns nil if the group does not own the bucket's slot.
+    /// Returns `nil` if the group does not own the bucket's slot.
     ///
-    /// If this edge or the replica on its node knows the object, the leader only has to send its
-    /// read index, and callers share that question. Otherwise the leader sends the object.
+    /// If the cache or the local replica has the object, only a read index is needed from the
+    /// leader, and concurrent callers share that request. Otherwise the leader sends the object.
     private func find(
         _ object: HashedObject, in group: GroupID, withContent: Bool, deadline: Instant
     ) async throws(AccessError) -> CurrentObject? {
@@ -63,14 +63,14 @@ final class CurrentObjects: Sendable {
         if await self.hasCandidate(
             object, in: group, query, withContent: withContent, deadline: deadline)
         {
-            let index = try await self.metadata.asking { () throws(ClusterError) in
+            let index = try await self.metadata.mappingErrors { () throws(ClusterError) in
                 try await self.heads.readIndex(of: group, deadline: deadline)
             }
             let known = await self.heads.find(
                 object, in: group, through: index, withContent: withContent)
             if let known { return known }
         }
-        let (answer, applied) = try await self.metadata.asking { () throws(ClusterError) in
+        let (answer, applied) = try await self.metadata.mappingErrors { () throws(ClusterError) in
             try await self.metadata.cluster.queryLeader(query, in: group, deadline: deadline)
         }
         if case .slotNotOwned = answer { return nil }
@@ -80,21 +80,22 @@ final class CurrentObjects: Sendable {
             current = try await self.open(found, in: object.name.bucket, deadline: deadline)
         case .absent: current = .absent
         case .noSuchBucket: throw .noSuchBucket(object.name.bucket)
-        case nil: throw .broken("asking for an object gave \(answer)")
+        case nil: throw .broken("unexpected answer to an object query")
         }
         self.heads.admit(current, of: object, in: group, readAt: applied)
         return current
     }
 
-    /// Whether this edge has a version that a read index can prove current. The replica on this
-    /// node may lag, so its answer proves nothing about slots and buckets.
+    /// Returns whether the cache now has a version that a read index can confirm. The local replica
+    /// may lag, so its answers about missing slots and buckets are ignored.
     private func hasCandidate(
         _ object: HashedObject, in group: GroupID, _ query: AnyQuery, withContent: Bool,
         deadline: Instant
     ) async -> Bool {
         if self.heads.knows(object, in: group, withContent: withContent) { return true }
         self.counters.heads.misses.add()
-        guard let (answer, applied) = self.metadata.cluster.ownReplicaNow(query, in: group) else {
+        guard let (answer, applied) = self.metadata.cluster.queryLocalReplica(query, in: group)
+        else {
             return false
         }
         do throws(AccessError) {
@@ -105,16 +106,16 @@ final class CurrentObjects: Sendable {
             case .absent: current = .absent
             case .noSuchBucket, nil: return false
             }
-            self.counters.heads.foundInOwnReplica.add()
+            self.counters.heads.foundInLocalReplica.add()
             return self.heads.admit(current, of: object, in: group, readAt: applied)
         } catch {
-            // The bucket may be gone. The leader knows.
+            // The bucket may have been deleted. The leader decides.
             return false
         }
     }
 
-    /// Decrypts the bytes of a small object, once for all who will read them. Leaves the manifest
-    /// of a larger one as it is.
+    /// Decrypts an inline object, once for all of its readers. Other manifests are returned
+    /// unchanged.
     func open(
         _ object: FoundObject, in bucket: BucketName, deadline: Instant
     ) async throws(AccessError) -> CurrentObject {
@@ -129,7 +130,7 @@ final class CurrentObjects: Sendable {
                 let plain = codec.openWhole(sealed, plainBytes: plainBytes)
             else {
                 self.counters.stores.framesRefused.add()
-                throw .unreadable("the inline bytes of version \(head.version) do not open")
+                throw .unreadable("could not decrypt inline version \(head.version)")
             }
             return .present(head, .plain(plain))
         case .chunks(let chunks): return .present(head, .manifest(.chunks(chunks)))

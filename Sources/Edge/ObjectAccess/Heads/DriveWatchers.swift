@@ -5,32 +5,34 @@ import IORuntime
 import Primitives
 import Synchronization
 
-/// Requests that wait for changes of drives. The groups send this edge the names of changed drives, and it wakes the
-/// requests that wait for them. So no request has to poll.
+/// The requests that are waiting for drives to change. They are woken by the groups' invalidation
+/// streams, so no request has to poll.
 package final class DriveWatchers: Sendable {
     private struct State: Sendable {
         var watches: [NameHash: [ObjectIdentifier: DriveWatch]] = [:]
-        /// Those that had the drives when the last sweep looked.
+        /// The groups that own, or recently owned, the watched drives.
         var groups: Set<GroupID> = []
         var isSweeping = false
     }
 
-    /// How late a wait may end.
+    /// The interval between sweeps, which bounds how late a wait can time out.
     private static let sweepPeriod: Duration = .seconds(1)
-    /// How often the sweep looks which groups have the drives now.
-    private static let sweepsPerLook = 5
+    /// The number of sweeps between lookups of the drives' groups.
+    private static let sweepsPerRefresh = 5
 
     private let cluster: ClusterClient
-    private let heads: ObjectHeads
+    private let heads: HeadCache
     private let state = Mutex(State())
 
-    init(_ cluster: ClusterClient, _ heads: ObjectHeads) {
+    init(_ cluster: ClusterClient, _ heads: HeadCache) {
         self.cluster = cluster
         self.heads = heads
-        heads.watch { [weak self] news in self?.heard(news) }
+        heads.watch { [weak self] update in self?.heard(update) }
     }
 
-    /// Begins to watch drives. Whatever changes from now on is noticed, until the caller ends the watch.
+    /// Starts watching drives. Every later change is reported until the caller calls `end`.
+    ///
+    /// - Throws: `ClusterError` if a drive's group can't be determined before the deadline.
     package func watch(
         _ drives: [BucketName], deadline: Instant
     ) async throws(ClusterError) -> DriveWatch {
@@ -53,6 +55,7 @@ package final class DriveWatchers: Sendable {
         return watch
     }
 
+    /// Stops a watch.
     package func end(_ watch: DriveWatch) {
         self.state.withLock { state in
             for hash in watch.drives.keys {
@@ -62,10 +65,10 @@ package final class DriveWatchers: Sendable {
         }
     }
 
-    private func heard(_ news: InvalidationNews) {
+    private func heard(_ update: InvalidationUpdate) {
         let due = self.state.withLock { state -> [(DriveWatch, BucketName?)] in
             guard !state.watches.isEmpty else { return [] }
-            guard case .names(let names, _, _) = news,
+            guard case .names(let names, _, _) = update,
                 !names.contains(where: { $0.hash == .everything })
             else { return state.watches.values.flatMap { $0.values.map { ($0, nil) } } }
             return names.flatMap { name in
@@ -75,14 +78,14 @@ package final class DriveWatchers: Sendable {
         for (watch, drive) in due { watch.changed(drive) }
     }
 
-    /// Ends waits whose time is over, and goes on following the groups.
+    /// Times out expired waits and keeps following the groups, until no watches remain.
     private func sweep() async {
         for round in 1... {
             do { try await self.cluster.loop.sleep(for: Self.sweepPeriod) } catch { break }
             let watches = self.state.withLock { $0.watches.values.flatMap(\.values) }
             let now = self.cluster.loop.now
             for watch in watches { watch.expire(at: now) }
-            if round.isMultiple(of: Self.sweepsPerLook) { await self.look(watches) }
+            if round.isMultiple(of: Self.sweepsPerRefresh) { await self.refreshGroups(watches) }
             for group in self.state.withLock({ $0.groups }) { self.heads.follow(group) }
             let isOver = self.state.withLock { state in
                 if state.watches.isEmpty { (state.isSweeping, state.groups) = (false, []) }
@@ -93,8 +96,8 @@ package final class DriveWatchers: Sendable {
         self.state.withLock { $0.isSweeping = false }
     }
 
-    /// Finds the groups that have the drives now: slots may have moved.
-    private func look(_ watches: [DriveWatch]) async {
+    /// Looks up the drives' groups again, since slots may have moved.
+    private func refreshGroups(_ watches: [DriveWatch]) async {
         var groups: Set<GroupID> = []
         for slot in Set(watches.flatMap { $0.drives.values.map(\.slot) }) {
             do throws(ClusterError) {
@@ -102,21 +105,21 @@ package final class DriveWatchers: Sendable {
                     try await self.cluster.owner(
                         of: slot, deadline: self.cluster.loop.now + Self.sweepPeriod))
             } catch {
-                // The next look finds it.
+                // The next refresh retries.
             }
         }
         self.state.withLock { $0.groups.formUnion(groups) }
     }
 }
 
-/// What one request waits for.
+/// One request's subscription to changes of drives.
 package final class DriveWatch: Sendable {
     private struct State: Sendable {
-        /// Drives that may have changed since the last wait.
+        /// The drives that may have changed since the last call to `next`.
         var due: Set<BucketName> = []
         var waiter: UnsafeContinuation<Void, Never>?
         var until = Instant(nanoseconds: 0)
-        var act: (@Sendable () -> Void)?
+        var action: (@Sendable () -> Void)?
     }
 
     let drives: [NameHash: BucketName]
@@ -124,7 +127,8 @@ package final class DriveWatch: Sendable {
 
     init(_ drives: [NameHash: BucketName]) { self.drives = drives }
 
-    /// The drives that may have changed since the last call. Waits for one until about `deadline`.
+    /// Returns the drives that may have changed since the last call. If there are none, waits for a
+    /// change until about `deadline`.
     package func next(until deadline: Instant) async -> Set<BucketName> {
         await withUnsafeContinuation { (waiter: UnsafeContinuation<Void, Never>) in
             let isDue = self.state.withLock { state in
@@ -141,27 +145,28 @@ package final class DriveWatch: Sendable {
         }
     }
 
-    /// Has something done after the next change, or at once if there was one since the last call of `next`.
-    package func whenChanged(_ act: @escaping @Sendable () -> Void) {
+    /// Calls `action` after the next change, or immediately if there has been one since the last
+    /// call to `next`.
+    package func onChange(_ action: @escaping @Sendable () -> Void) {
         let isDue = self.state.withLock { state in
-            if state.due.isEmpty { state.act = act }
+            if state.due.isEmpty { state.action = action }
             return !state.due.isEmpty
         }
-        if isDue { act() }
+        if isDue { action() }
     }
 
-    /// - Parameter drive: nil: any of them.
+    /// Records a change to `drive`, or to all drives if it is `nil`.
     func changed(_ drive: BucketName?) {
-        let (waiter, act) = self.state.withLock { state in
+        let (waiter, action) = self.state.withLock { state in
             if let drive {
                 state.due.insert(drive)
             } else {
                 state.due.formUnion(self.drives.values)
             }
-            return (state.waiter.take(), state.act.take())
+            return (state.waiter.take(), state.action.take())
         }
         waiter?.resume()
-        act?()
+        action?()
     }
 
     func expire(at now: Instant) {

@@ -2,8 +2,8 @@ import CachePolicy
 import Catalog
 import ClusterClient
 
-/// The name of an object and the hashes that its invalidations have. To compute them takes a pass
-/// over the name, so a caller that needs the same object often keeps this value.
+/// An object name with its precomputed invalidation hashes. Callers that look up the same object
+/// repeatedly keep this value to avoid rehashing the name.
 package struct HashedObject: Sendable {
     package let name: ObjectName
     let hashes: HashedName

@@ -1,38 +1,35 @@
 import Telemetry
 
-/// How often this edge knew the current versions that it was asked for.
+/// Metrics for the cache of current versions.
 package struct HeadCounters: Sendable {
     package let hits: Counter
     package let absenceHits: Counter
     package let misses: Counter
-    /// Misses that the replica on this node had in memory.
-    package let foundInOwnReplica: Counter
-    /// Heads that were not remembered, because they may have been out of date on arrival.
+    package let foundInLocalReplica: Counter
     package let fillsRefused: Counter
-    /// Times that the edge dropped all names of a group, because it had missed invalidations.
     package let streamResets: Counter
-    /// Times that a reader needed a later invalidation than the stream had delivered.
     package let streamsLagging: Counter
 
     package init(_ registry: MetricsRegistry) {
         self.hits = registry.counter(
-            "holdfast_access_head_hits_total", help: "Current versions known at the edge.")
+            "holdfast_access_head_hits_total", help: "Lookups served from the metadata cache.")
         self.absenceHits = registry.counter(
-            "holdfast_access_absence_hits_total", help: "Absent keys known at the edge.")
+            "holdfast_access_absence_hits_total",
+            help: "Missing keys served from the metadata cache.")
         self.misses = registry.counter(
             "holdfast_access_head_misses_total",
-            help: "Keys that the edge did not know, or no longer.")
-        self.foundInOwnReplica = registry.counter(
-            "holdfast_access_heads_from_own_replica_total",
-            help: "Keys that the edge did not know, and its own node's replica had in memory.")
+            help: "Lookups that missed the metadata cache.")
+        self.foundInLocalReplica = registry.counter(
+            "holdfast_access_heads_from_local_replica_total",
+            help: "Metadata cache misses served from the memory of the local replica.")
         self.fillsRefused = registry.counter(
             "holdfast_fills_refused_total",
-            help: "Heads not remembered because they may have been invalidated on their way.")
+            help: "Heads not cached because they may have been invalidated in transit.")
         self.streamResets = registry.counter(
             "holdfast_stream_resets_total",
-            help: "Times the edge was too far behind a group and dropped its names.")
+            help: "Times the edge missed invalidations and dropped a group's cached heads.")
         self.streamsLagging = registry.counter(
             "holdfast_access_streams_lagging_total",
-            help: "Times a reader found the invalidation stream behind its read index.")
+            help: "Times the invalidation stream lagged behind a reader's read index.")
     }
 }

@@ -1,18 +1,19 @@
 import Catalog
 import Primitives
 
-/// The outcome of a delete that names no version.
+/// The result of a delete that doesn't specify a version.
 package enum Deletion: Equatable, Sendable {
-    /// Nothing is left.
+    /// The object was removed.
     case gone
-    /// The bucket keeps the versions; this delete marker hides them.
+    /// The bucket is versioned, and this delete marker now hides the object.
     case hidden(by: VersionID)
 }
 
-/// Versions of objects by their names.
 extension ObjectAccess {
-    /// Deletes a version or delete marker for good; succeeds if there is none of the name. Returns
-    /// whether it was a delete marker.
+    /// Permanently deletes a version or a delete marker. Succeeds if it doesn't exist.
+    ///
+    /// - Returns: Whether it was a delete marker.
+    /// - Throws: `.noSuchBucket` if the bucket doesn't exist.
     package func delete(
         _ version: VersionName, of key: ObjectKey, in bucket: BucketName, deadline: Instant
     ) async throws(AccessError) -> Bool {
@@ -23,7 +24,9 @@ extension ObjectAccess {
         }
     }
 
-    /// One page of a listing. A page shows every write that was acknowledged before the call.
+    /// Returns one page of versions, which reflects every write acknowledged before the call.
+    ///
+    /// - Throws: `.noSuchBucket` if the bucket doesn't exist.
     package func list(
         _ list: ListVersions, deadline: Instant
     ) async throws(AccessError) -> VersionPage {
@@ -33,7 +36,7 @@ extension ObjectAccess {
         }
     }
 
-    /// The delete marker that hides a key's versions; nil if none does.
+    /// Returns the key's latest version if it is a delete marker, and `nil` otherwise.
     package func deleteMarker(
         hiding key: ObjectKey, in bucket: BucketName, deadline: Instant
     ) async throws(AccessError) -> VersionID? {

@@ -2,43 +2,43 @@ import IORuntime
 import Primitives
 import Synchronization
 
-/// Answers of metadata, each used for a bounded time.
+/// A read-through cache of metadata whose entries expire after a fixed time.
 ///
-/// Callers that need the same fact share one question. From `renewalAge` on, one caller asks again
-/// while the others use the known fact, so that a busy fact never expires.
+/// Concurrent misses for a key share one load. Once an entry is older than `refreshAge`, one caller
+/// reloads it while the others use the cached value, so a hot entry never expires.
 ///
-/// Metadata may not answer. `factOrLast` then waits 500 ms and uses the last answer, up to
-/// `lastAnswerLifetime`.
+/// If metadata is unavailable, `valueOrStale` waits 500 ms and then serves a stale value, up to
+/// `maxStaleAge`.
 ///
-/// Inlinable, because links and signatures look up several facts for each request, and generic code
-/// of another module is slow unless it is specialised.
-package final class TTLCache<Key: Hashable & Sendable, Fact: Sendable, Failure: Error>: Sendable {
-    @usableFromInline typealias Outcome = Result<Fact?, Failure>
-    /// Receives nil if the caller that asked was cancelled: then a waiting caller asks.
+/// The methods are inlinable because links and signatures need several lookups per request, and
+/// generic code is slow across modules unless it is specialized.
+package final class TTLCache<Key: Hashable & Sendable, Value: Sendable, Failure: Error>: Sendable {
+    @usableFromInline typealias Outcome = Result<Value?, Failure>
+    /// Receives `nil` if the loading caller was cancelled. One of the waiters then loads.
     @usableFromInline typealias Waiter = UnsafeContinuation<Outcome?, Never>
 
-    @usableFromInline struct Known: Sendable {
-        /// Nil: metadata says that there is none.
-        @usableFromInline let fact: Fact?
-        /// The time of the question; the answer may be as old.
-        @usableFromInline let asked: Instant
-        /// The time of the last question, which metadata may have left without an answer.
-        @usableFromInline var tried: Instant
+    @usableFromInline struct Entry: Sendable {
+        /// The value, or `nil` for a negative entry.
+        @usableFromInline let value: Value?
+        /// When the load began. The value may be that old.
+        @usableFromInline let loadedAt: Instant
+        /// When the last load was attempted, even if it failed.
+        @usableFromInline var attemptedAt: Instant
 
-        @usableFromInline init(fact: Fact?, asked: Instant) {
-            self.fact = fact
-            self.asked = asked
-            self.tried = asked
+        @usableFromInline init(value: Value?, loadedAt: Instant) {
+            self.value = value
+            self.loadedAt = loadedAt
+            self.attemptedAt = loadedAt
         }
     }
 
-    /// A question that one caller asks and others wait for.
-    @usableFromInline struct Question: Sendable {
+    /// A load in progress, which one caller performs and others wait for.
+    @usableFromInline struct Load: Sendable {
         @usableFromInline let number: UInt64
-        /// When the caller that asks gives up.
+        /// When the loading caller gives up.
         @usableFromInline let deadline: Instant
         @usableFromInline var waiters: [Waiter] = []
-        /// The key was forgotten since, so the answer may be out of date.
+        /// Whether the key was invalidated during the load, so that the result may be stale.
         @usableFromInline var isOutdated = false
 
         @usableFromInline init(number: UInt64, deadline: Instant) {
@@ -48,89 +48,92 @@ package final class TTLCache<Key: Hashable & Sendable, Fact: Sendable, Failure: 
     }
 
     @usableFromInline struct State: Sendable {
-        @usableFromInline var known: [Key: Known] = [:]
-        @usableFromInline var absences = 0
-        /// Callers join the last question of a key. An earlier one has a later deadline than a
-        /// caller that came, or is about what was forgotten since.
-        @usableFromInline var asking: [Key: [Question]] = [:]
-        @usableFromInline var questions: UInt64 = 0
+        @usableFromInline var cached: [Key: Entry] = [:]
+        @usableFromInline var negativeCount = 0
+        /// The loads in progress. Callers join the last one of a key. An earlier one either has a
+        /// deadline too late for a caller that arrived, or was invalidated.
+        @usableFromInline var loading: [Key: [Load]] = [:]
+        @usableFromInline var loads: UInt64 = 0
 
         @usableFromInline init() {}
     }
 
-    @usableFromInline enum Found {
-        case known(Fact?)
-        case ask(question: UInt64)
-        case wait(question: UInt64, until: Instant)
+    @usableFromInline enum Lookup {
+        case cached(Value?)
+        case fetch(load: UInt64)
+        case wait(load: UInt64, until: Instant)
     }
 
     @usableFromInline let lifetime: Duration
-    @usableFromInline let renewalAge: Duration
-    @usableFromInline let lastAnswerLifetime: Duration
-    @usableFromInline let maxFacts: Int
-    @usableFromInline let maxAbsences: Int
+    @usableFromInline let refreshAge: Duration
+    @usableFromInline let maxStaleAge: Duration
+    @usableFromInline let maxEntries: Int
+    @usableFromInline let maxNegativeEntries: Int
     @usableFromInline let state = Mutex(State())
 
-    /// - Parameters:
-    ///   - lifetime: how long a fact is used without a question; zero: every call asks.
-    ///   - renewalAge: half of the lifetime unless given.
-    ///   - lastAnswerLifetime: how long a fact may be used while metadata does not answer.
-    ///   - maxFacts: beyond this number, all are forgotten.
-    ///   - maxAbsences: how many keys without a fact are remembered; 0 if a new fact must be seen
-    ///     at once.
-    package init(
-        lifetime: Duration, renewalAge: Duration? = nil, lastAnswerLifetime: Duration = .zero,
-        maxFacts: Int, maxAbsences: Int
-    ) {
-        self.lifetime = lifetime
-        self.renewalAge = renewalAge ?? lifetime / 2
-        self.lastAnswerLifetime = max(lifetime, lastAnswerLifetime)
-        self.maxFacts = maxFacts
-        self.maxAbsences = maxAbsences
-    }
-
-    /// Returns the known fact, or the answer of `ask`; nil if there is none.
+    /// Creates an empty cache.
     ///
     /// - Parameters:
-    ///   - deadline: when `ask` gives up.
-    ///   - isFreshOnly: asks even if the fact is known.
-    @inlinable package func fact(
-        _ key: Key, in environment: any Environment, deadline: Instant, isFreshOnly: Bool = false,
-        ask: () async throws(Failure) -> Fact?
-    ) async throws(Failure) -> Fact? {
-        // An absence that was asked for before this call began may be out of date.
+    ///   - lifetime: How long a value is served without reloading. If zero, every call loads.
+    ///   - refreshAge: The age at which one caller reloads. Defaults to half of `lifetime`.
+    ///   - maxStaleAge: The maximum age of a value that is served while metadata is unavailable.
+    ///   - maxEntries: The number of values at which the cache is cleared.
+    ///   - maxNegativeEntries: The maximum number of missing keys to cache. Use 0 if a new value
+    ///     must be visible immediately.
+    package init(
+        lifetime: Duration, refreshAge: Duration? = nil, maxStaleAge: Duration = .zero,
+        maxEntries: Int, maxNegativeEntries: Int
+    ) {
+        self.lifetime = lifetime
+        self.refreshAge = refreshAge ?? lifetime / 2
+        self.maxStaleAge = max(lifetime, maxStaleAge)
+        self.maxEntries = maxEntries
+        self.maxNegativeEntries = maxNegativeEntries
+    }
+
+    /// Returns the cached value or the result of `fetch`, which is `nil` if the key doesn't exist.
+    ///
+    /// - Parameters:
+    ///   - deadline: When `fetch` gives up.
+    ///   - bypassCache: Whether to load even if the value is cached.
+    /// - Throws: The error of `fetch`, or of the shared load that this call joined.
+    @inlinable package func value(
+        _ key: Key, in environment: any Environment, deadline: Instant, bypassCache: Bool = false,
+        fetch: () async throws(Failure) -> Value?
+    ) async throws(Failure) -> Value? {
+        // A miss from a load that began before this call may already be out of date.
         var acceptsAbsence = false
-        var mustAsk = isFreshOnly
-        var acceptsSilence = false
+        var mustLoad = bypassCache
+        var hasRetried = false
         while true {
             let now = environment.now
-            switch self.find(key, at: now, deadline: deadline, mustAsk: mustAsk) {
-            case .known(let fact): return fact
-            case .wait(let question, let end):
-                switch await self.wait(for: question, of: key) {
-                case .success(let fact)?:
-                    if fact != nil || acceptsAbsence { return fact }
+            switch self.find(key, at: now, deadline: deadline, mustLoad: mustLoad) {
+            case .cached(let value): return value
+            case .wait(let load, let end):
+                switch await self.wait(for: load, of: key) {
+                case .success(let value)?:
+                    if value != nil || acceptsAbsence { return value }
                 case .failure(let failure)?:
-                    // The other caller had less time. This one has some left, and asks once more.
+                    // The loading caller had an earlier deadline. Retry once with the time left.
                     let hasTimeLeft = environment.now >= end && environment.now < deadline
-                    guard hasTimeLeft, !acceptsSilence else { throw failure }
-                    acceptsSilence = true
+                    guard hasTimeLeft, !hasRetried else { throw failure }
+                    hasRetried = true
                     continue
                 case nil: break
                 }
                 acceptsAbsence = true
-                mustAsk = false
-            case .ask(let question):
+                mustLoad = false
+            case .fetch(let load):
                 do throws(Failure) {
-                    let fact = try await ask()
-                    self.end(question, of: key, .success(fact), askedAt: now)
-                    return fact
+                    let value = try await fetch()
+                    self.end(load, of: key, .success(value), startedAt: now)
+                    return value
                 } catch {
                     self.end(
-                        question, of: key, Task.isCancelled ? nil : .failure(error), askedAt: now)
-                    // After a renewal that failed, the known fact is valid until its lifetime ends.
-                    if !isFreshOnly, let known = self.valid(key, at: environment.now) {
-                        return known.fact
+                        load, of: key, Task.isCancelled ? nil : .failure(error), startedAt: now)
+                    // After a failed refresh, the cached value stays valid for its lifetime.
+                    if !bypassCache, let cached = self.valid(key, at: environment.now) {
+                        return cached.value
                     }
                     throw error
                 }
@@ -138,103 +141,108 @@ package final class TTLCache<Key: Hashable & Sendable, Fact: Sendable, Failure: 
         }
     }
 
-    /// Returns the fact like `fact`. If metadata does not answer within 500 ms, returns its
-    /// last answer, unless that is older than `lastAnswerLifetime`.
+    /// Like `value`, but falls back on a value no older than `maxStaleAge` if metadata doesn't
+    /// respond within 500 ms.
     ///
     /// - Parameters:
-    ///   - deadline: for the question, if there is no last answer.
-    ///   - isSilence: whether a fault means that metadata did not answer; others are thrown.
-    @inlinable package func factOrLast(
+    ///   - deadline: The deadline for the load if there is no stale value.
+    ///   - isUnavailable: Whether an error means that metadata didn't respond.
+    /// - Throws: The error of `fetch`, if it is another error or there is no stale value.
+    @inlinable package func valueOrStale(
         _ key: Key, in environment: any Environment, deadline: Instant,
-        isSilence: (Failure) -> Bool = { _ in true },
-        ask: (_ deadline: Instant) async throws(Failure) -> Fact?
-    ) async throws(Failure) -> Fact? {
+        isUnavailable: (Failure) -> Bool = { _ in true },
+        fetch: (_ deadline: Instant) async throws(Failure) -> Value?
+    ) async throws(Failure) -> Value? {
         let now = environment.now
-        if let busy = self.fresh(key, at: now) { return busy }
+        if let fresh = self.fresh(key, at: now) { return fresh }
         do throws(Failure) {
-            let timeout = now + MetadataSilence.timeout
-            let mayWait = deadline <= timeout || self.lastAnswer(key, at: now) == nil
+            let timeout = now + MetadataOutage.timeout
+            let mayWait = deadline <= timeout || self.stale(key, at: now) == nil
             let end = mayWait ? deadline : timeout
-            return try await self.fact(key, in: environment, deadline: end) {
-                () async throws(Failure) -> Fact? in try await ask(end)
+            return try await self.value(key, in: environment, deadline: end) {
+                () async throws(Failure) -> Value? in try await fetch(end)
             }
         } catch {
             let now = environment.now
-            guard isSilence(error), let last = self.lastAnswer(key, at: now) else { throw error }
-            // Until the next question, other callers need not wait.
-            self.state.withLock { $0.known[key]?.tried = now }
-            return last.fact
+            guard isUnavailable(error), let last = self.stale(key, at: now) else { throw error }
+            // Spare other callers the wait until the next refresh is due.
+            self.state.withLock { $0.cached[key]?.attemptedAt = now }
+            return last.value
         }
     }
 
-    /// Returns whether `fact` has an answer for the key without asking.
+    /// Returns whether the cache has a valid entry for the key.
     package func contains(_ key: Key, at now: Instant) -> Bool { self.valid(key, at: now) != nil }
 
-    @inlinable package func forget(_ key: Key, if isMeant: (Fact) -> Bool = { _ in true }) {
+    /// Evicts the key's value if it satisfies `matches`. Loads in progress won't be cached.
+    @inlinable package func forget(_ key: Key, if matches: (Value) -> Bool = { _ in true }) {
         self.state.withLock { state in
-            for index in (state.asking[key] ?? []).indices {
-                state.asking[key]?[index].isOutdated = true
+            for index in (state.loading[key] ?? []).indices {
+                state.loading[key]?[index].isOutdated = true
             }
-            guard let known = state.known[key], let fact = known.fact, isMeant(fact) else { return }
-            state.known[key] = nil
+            guard let cached = state.cached[key], let value = cached.value, matches(value) else {
+                return
+            }
+            state.cached[key] = nil
         }
     }
 
     @inlinable func find(
-        _ key: Key, at now: Instant, deadline: Instant, mustAsk: Bool
-    ) -> Found {
-        // No other caller can share the answer.
-        if self.lifetime == .zero { return .ask(question: 0) }
+        _ key: Key, at now: Instant, deadline: Instant, mustLoad: Bool
+    ) -> Lookup {
+        // Without a lifetime, results can't be shared.
+        if self.lifetime == .zero { return .fetch(load: 0) }
         return self.state.withLock { state in
-            let question = state.asking.isEmpty ? nil : state.asking[key]?.last
-            if !mustAsk, let known = state.known[key], self.isValid(known, at: now) {
+            let load = state.loading.isEmpty ? nil : state.loading[key]?.last
+            if !mustLoad, let cached = state.cached[key], self.isValid(cached, at: now) {
                 let isDue =
-                    known.fact != nil && now - known.tried >= self.renewalAge && question == nil
-                guard isDue else { return .known(known.fact) }
-            } else if let question, !question.isOutdated, question.deadline <= deadline {
-                return .wait(question: question.number, until: question.deadline)
+                    cached.value != nil && now - cached.attemptedAt >= self.refreshAge
+                    && load == nil
+                guard isDue else { return .cached(cached.value) }
+            } else if let load, !load.isOutdated, load.deadline <= deadline {
+                return .wait(load: load.number, until: load.deadline)
             }
-            state.questions += 1
-            state.asking[key, default: []].append(
-                Question(number: state.questions, deadline: deadline))
-            return .ask(question: state.questions)
+            state.loads += 1
+            state.loading[key, default: []].append(
+                Load(number: state.loads, deadline: deadline))
+            return .fetch(load: state.loads)
         }
     }
 
-    /// The fact, if nobody has to ask for it yet.
-    @inlinable func fresh(_ key: Key, at now: Instant) -> Fact? {
+    /// Returns the value if it isn't due for a refresh.
+    @inlinable func fresh(_ key: Key, at now: Instant) -> Value? {
         self.state.withLock { state in
-            guard let known = state.known[key], self.isValid(known, at: now),
-                now - known.tried < self.renewalAge
+            guard let cached = state.cached[key], self.isValid(cached, at: now),
+                now - cached.attemptedAt < self.refreshAge
             else { return nil }
-            return known.fact
+            return cached.value
         }
     }
 
-    @inlinable func isValid(_ known: Known, at now: Instant) -> Bool {
-        now - known.tried < self.lifetime && now - known.asked < self.lastAnswerLifetime
+    @inlinable func isValid(_ cached: Entry, at now: Instant) -> Bool {
+        now - cached.attemptedAt < self.lifetime && now - cached.loadedAt < self.maxStaleAge
     }
 
-    @inlinable func valid(_ key: Key, at now: Instant) -> Known? {
-        let known = self.state.withLock { $0.known[key] }
-        guard let known, self.isValid(known, at: now) else { return nil }
-        return known
+    @inlinable func valid(_ key: Key, at now: Instant) -> Entry? {
+        let cached = self.state.withLock { $0.cached[key] }
+        guard let cached, self.isValid(cached, at: now) else { return nil }
+        return cached
     }
 
-    @inlinable func lastAnswer(_ key: Key, at now: Instant) -> Known? {
-        let known = self.state.withLock { $0.known[key] }
-        guard let known, now - known.asked < self.lastAnswerLifetime else { return nil }
-        return known
+    @inlinable func stale(_ key: Key, at now: Instant) -> Entry? {
+        let cached = self.state.withLock { $0.cached[key] }
+        guard let cached, now - cached.loadedAt < self.maxStaleAge else { return nil }
+        return cached
     }
 
-    /// Nil if the question is over, or if the caller that asked was cancelled.
-    @inlinable func wait(for question: UInt64, of key: Key) async -> Outcome? {
+    /// Waits for a load. Returns `nil` if it has already finished or its caller was cancelled.
+    @inlinable func wait(for load: UInt64, of key: Key) async -> Outcome? {
         await withUnsafeContinuation { (waiter: Waiter) in
             let isOver = self.state.withLock { state in
                 guard
-                    let index = state.asking[key]?.firstIndex(where: { $0.number == question })
+                    let index = state.loading[key]?.firstIndex(where: { $0.number == load })
                 else { return true }
-                state.asking[key]?[index].waiters.append(waiter)
+                state.loading[key]?[index].waiters.append(waiter)
                 return false
             }
             if isOver { waiter.resume(returning: nil) }
@@ -242,52 +250,52 @@ package final class TTLCache<Key: Hashable & Sendable, Fact: Sendable, Failure: 
     }
 
     @inlinable func end(
-        _ number: UInt64, of key: Key, _ outcome: Outcome?, askedAt asked: Instant
+        _ number: UInt64, of key: Key, _ outcome: Outcome?, startedAt loadedAt: Instant
     ) {
         let waiters = self.state.withLock { state -> [Waiter] in
-            var questions = state.asking.isEmpty ? [] : state.asking[key] ?? []
-            let index = questions.firstIndex { $0.number == number }
-            let question = index.map { questions.remove(at: $0) }
-            if question != nil { state.asking[key] = questions.isEmpty ? nil : questions }
-            if case .success(let fact)? = outcome, question?.isOutdated != true,
-                state.known[key].map({ $0.asked <= asked }) ?? true
+            var loads = state.loading.isEmpty ? [] : state.loading[key] ?? []
+            let index = loads.firstIndex { $0.number == number }
+            let load = index.map { loads.remove(at: $0) }
+            if load != nil { state.loading[key] = loads.isEmpty ? nil : loads }
+            if case .success(let value)? = outcome, load?.isOutdated != true,
+                state.cached[key].map({ $0.loadedAt <= loadedAt }) ?? true
             {
-                self.remember(key, fact, asked, in: &state)
+                self.store(key, value, loadedAt, in: &state)
             }
-            return question?.waiters ?? []
+            return load?.waiters ?? []
         }
         for waiter in waiters { waiter.resume(returning: outcome) }
     }
 
-    @inlinable func remember(
-        _ key: Key, _ fact: Fact?, _ asked: Instant, in state: inout State
+    @inlinable func store(
+        _ key: Key, _ value: Value?, _ loadedAt: Instant, in state: inout State
     ) {
-        if fact != nil, let place = state.known.index(forKey: key),
-            state.known.values[place].fact != nil
+        if value != nil, let index = state.cached.index(forKey: key),
+            state.cached.values[index].value != nil
         {
-            state.known.values[place] = Known(fact: fact, asked: asked)
+            state.cached.values[index] = Entry(value: value, loadedAt: loadedAt)
             return
         }
-        if let before = state.known.removeValue(forKey: key), before.fact == nil {
-            state.absences -= 1
+        if let before = state.cached.removeValue(forKey: key), before.value == nil {
+            state.negativeCount -= 1
         }
-        if fact == nil {
-            guard self.maxAbsences > 0 else { return }
-            if state.absences >= self.maxAbsences {
-                state.known = state.known.filter { $0.value.fact != nil }
-                state.absences = 0
+        if value == nil {
+            guard self.maxNegativeEntries > 0 else { return }
+            if state.negativeCount >= self.maxNegativeEntries {
+                state.cached = state.cached.filter { $0.value.value != nil }
+                state.negativeCount = 0
             }
-            state.absences += 1
-        } else if state.known.count - state.absences >= self.maxFacts {
-            state.known.removeAll()
-            state.absences = 0
+            state.negativeCount += 1
+        } else if state.cached.count - state.negativeCount >= self.maxEntries {
+            state.cached.removeAll()
+            state.negativeCount = 0
         }
-        state.known[key] = Known(fact: fact, asked: asked)
+        state.cached[key] = Entry(value: value, loadedAt: loadedAt)
     }
 }
 
-/// What an edge does while metadata does not answer.
-package enum MetadataSilence {
-    /// How long a request waits before it uses the last answer.
+/// Limits that apply while metadata is unavailable.
+package enum MetadataOutage {
+    /// How long a request waits before it falls back on a stale value.
     package static let timeout: Duration = .milliseconds(500)
 }

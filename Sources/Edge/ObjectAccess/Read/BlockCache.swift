@@ -3,19 +3,19 @@ import Primitives
 import Synchronization
 import Telemetry
 
-/// Keeps plain blocks of chunks in memory. Chunks never change, so no block expires. Readers that
-/// need the same block share one fetch.
+/// An in-memory cache of decrypted blocks. Chunks are immutable, so blocks never expire. Concurrent
+/// readers of a block share one fetch.
 ///
-/// A block that a reader needs whole is cached at once. If a reader needs only a part, just those
-/// frames are fetched the first time, and the whole block the second time. Most small ranges are
-/// read once, and a whole block would be sixteen times as much.
+/// A block that is read in full is cached immediately. A partial read fetches only its frames the
+/// first time, and the whole block the second time. Most small ranges are read only once, and a
+/// block is sixteen times the size of a frame.
 package final class BlockCache: Sendable {
-    /// The plain size of a block: 16 frames.
+    /// The plaintext size of a block: 16 frames.
     package static let blockBytes = 1 << 20
 
     package struct Key: Hashable, Sendable {
         package let chunk: ChunkName
-        /// Counts blocks from the chunk's start.
+        /// The index of the block within its chunk.
         package let block: Int
 
         package init(chunk: ChunkName, block: Int) {
@@ -25,15 +25,15 @@ package final class BlockCache: Sendable {
     }
 
     private typealias Outcome = Result<[UInt8], AccessError>
-    /// Receives nil if the fetch was cancelled. Then one of the waiting readers fetches.
+    /// Receives `nil` if the fetch was cancelled. One of the waiters then fetches.
     private typealias Waiter = UnsafeContinuation<Outcome?, Never>
 
     private struct State {
         var blocks: SieveCache<Key, [UInt8]>
         var heldByReaders = 0
-        /// Blocks that a reader fetches, with the other readers that wait for them.
+        /// The fetches in progress, with the readers that are waiting for them.
         var fetching: [Key: [Waiter]] = [:]
-        /// Blocks of which a reader recently needed a part.
+        /// The blocks that were recently read in part.
         var touched = SieveCache<Key, Void>(capacityBytes: BlockCache.maxTouched)
     }
 
@@ -43,17 +43,17 @@ package final class BlockCache: Sendable {
         case wait
     }
 
-    /// How many blocks a reader fetches ahead at first. 0 if the cache is so small that these
+    /// The initial read-ahead window in blocks, or 0 if the cache is so small that prefetched
     /// blocks would evict each other.
     let blocksAhead: Int
-    /// How many blocks a reader may fetch ahead if it still has to wait for them.
+    /// The maximum read-ahead window in blocks.
     let maxBlocksAhead: Int
     private static let defaultBlocksAhead = 2
-    private static let largestWindow = 8
+    private static let maxWindow = 8
     private static let minBlocksToReadAhead = 8
-    /// The size of `State.touched`.
+    /// The capacity of `State.touched`, in blocks.
     private static let maxTouched = 8192
-    /// The memory of an entry besides its bytes.
+    /// The memory overhead per entry.
     private static let overheadBytes = 128
 
     private let capacityBytes: Int
@@ -69,19 +69,20 @@ package final class BlockCache: Sendable {
         self.blocksAhead = isLarge ? Self.defaultBlocksAhead : 0
         self.maxBlocksAhead =
             isLarge
-            ? max(Self.defaultBlocksAhead, min(Self.largestWindow, blocks / 8)) : 0
+            ? max(Self.defaultBlocksAhead, min(Self.maxWindow, blocks / 8)) : 0
     }
 
-    /// Readers hold `bytes` more than before, so the cache must shrink by as much; negative if they
-    /// hold less.
-    func giveWay(by bytes: Int) {
+    /// Shrinks the cache by `bytes` that readers now hold. A negative value returns the capacity.
+    func reserve(by bytes: Int) {
         self.state.withLock { state in
             state.heldByReaders += bytes
             state.blocks.capacityBytes = max(0, self.capacityBytes - state.heldByReaders)
         }
     }
 
-    /// Returns the block from the cache, from a fetch that another reader began, or from `fetch`.
+    /// Returns a block from the cache, from another reader's fetch, or by calling `fetch`.
+    ///
+    /// - Throws: The error of whichever fetch was used.
     package func block(
         _ key: Key, fetch: () async throws(AccessError) -> [UInt8]
     ) async throws(AccessError) -> [UInt8] {
@@ -107,31 +108,31 @@ package final class BlockCache: Sendable {
         }
     }
 
-    /// Returns the block if it is in the cache.
-    func blockNow(_ key: Key) -> [UInt8]? {
+    /// Returns the block if it is cached.
+    func cachedBlock(_ key: Key) -> [UInt8]? {
         guard let block = self.state.withLock({ $0.blocks.value(for: key) }) else { return nil }
         self.counters.blockHits.add()
         return block
     }
 
-    /// Whether a reader that needs a part of a block should fetch all of it: if the block is
-    /// cached, is being fetched, or was needed in part before.
-    func isWorthWhole(_ key: Key) -> Bool {
+    /// Returns whether a partial read should fetch the whole block, because the block is cached, is
+    /// being fetched, or was read in part before.
+    func shouldFetchWhole(_ key: Key) -> Bool {
         self.state.withLock { state in
             if state.blocks.contains(key) || state.fetching[key] != nil { return true }
             if state.touched.value(for: key) != nil {
                 state.touched.remove(key)
                 return true
             }
-            // One unit each: the capacity counts blocks.
+            // The capacity counts blocks, so each has size 1.
             state.touched.insert((), for: key, sizeBytes: 1)
             return false
         }
     }
 
-    /// Fetches a block that a reader will need soon, unless it is cached or being fetched. Readers
-    /// that need it meanwhile wait for this fetch.
-    package func fetchAhead(
+    /// Fetches a block that will be needed soon, unless it is cached or being fetched. Readers that
+    /// need it in the meantime join this fetch.
+    package func prefetch(
         _ key: Key, fetch: () async throws(AccessError) -> [UInt8]
     ) async {
         let isWanted = self.state.withLock { state in
@@ -149,10 +150,9 @@ package final class BlockCache: Sendable {
         }
     }
 
-    /// The result of a failed fetch for the readers that wait. If the fetching reader was
-    /// cancelled, that says nothing about the block, so another reader tries. Any other fault goes
-    /// to all of them at once. If each tried in turn, the last would wait for all the others'
-    /// timeouts.
+    /// Returns what waiters receive after a failed fetch. A cancellation says nothing about the
+    /// block, so another reader retries. Any other error goes to all waiters at once: if each
+    /// retried in turn, the last would wait through all the others' timeouts.
     private static func outcome(of error: AccessError) -> Outcome? {
         Task.isCancelled ? nil : .failure(error)
     }

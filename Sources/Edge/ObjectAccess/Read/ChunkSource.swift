@@ -3,7 +3,7 @@ import Primitives
 
 /// Consecutive chunks of one version.
 package struct ChunkRun: Sendable {
-    /// The position of the first chunk in the object.
+    /// The offset of the first chunk in the object.
     package let start: UInt64
     package let chunks: [ChunkReference]
 
@@ -13,16 +13,15 @@ package struct ChunkRun: Sendable {
     }
 }
 
-/// Lists the chunks of a version for a reader. Returns one run at a time, because an object may
-/// have fifty thousand chunks.
+/// Provides a version's chunks one run at a time, because an object may have fifty thousand.
 package protocol ChunkSource: Sendable {
-    /// Returns the run with the byte at `position`, which is less than the version's size.
+    /// Returns the run that contains the byte at `position`, which must be within the version.
     func run(
         at position: UInt64, deadline: Instant
     ) async throws(AccessError) -> ChunkRun
 }
 
-/// The chunks of a version whose manifest lists them all.
+/// The chunks of a version whose manifest lists them directly.
 struct ListedChunks: ChunkSource {
     let chunks: [ChunkReference]
 
@@ -31,14 +30,14 @@ struct ListedChunks: ChunkSource {
     }
 }
 
-/// Finds the blocks at positions of an object. Positions must ascend.
-struct BlockWalk: Sendable {
-    /// A block. The last one of a chunk may be short.
-    struct Place: Sendable {
+/// Maps ascending object offsets to blocks.
+struct BlockCursor: Sendable {
+    /// The location of a block. The last block of a chunk may be short.
+    struct Location: Sendable {
         let chunk: ChunkReference
-        /// Counts blocks from the chunk's start.
+        /// The index of the block within its chunk.
         let block: Int
-        /// Positions of the object.
+        /// The block's byte range in the object.
         let range: Range<UInt64>
 
         var key: BlockCache.Key { .init(chunk: self.chunk.name, block: self.block) }
@@ -53,8 +52,9 @@ struct BlockWalk: Sendable {
         self.start = run.start
     }
 
-    /// Returns the block at `position`; nil if it is after the run, or before an earlier position.
-    mutating func place(at position: UInt64) -> Place? {
+    /// Returns the block at `position`, or `nil` if that is past the run or before the current
+    /// chunk.
+    mutating func location(at position: UInt64) -> Location? {
         guard position >= self.start else { return nil }
         while self.index < self.run.chunks.count {
             let chunk = self.run.chunks[self.index]
@@ -63,7 +63,7 @@ struct BlockWalk: Sendable {
                 let blockBytes = UInt64(BlockCache.blockBytes)
                 let block = (position - self.start) / blockBytes
                 let blockStart = self.start + block * blockBytes
-                return Place(
+                return Location(
                     chunk: chunk, block: Int(block),
                     range: blockStart..<min(blockStart + blockBytes, end))
             }

@@ -2,88 +2,89 @@ import ChunkProtocol
 import Cryptography
 import Primitives
 
-/// Assembles the plain bytes of consecutive frames from the answers of one or several stores.
-/// Accepts only frames whose authentication tag is right.
+/// Assembles the plaintext of consecutive frames from the responses of one or more stores. Accepts
+/// only frames with a valid authentication tag.
 package struct FrameAssembly {
-    private let places: FramePlaces
+    private let targets: FrameTargets
     private var plain: [UInt8] = []
-    /// For each frame, whether it has arrived. Empty until the first answer.
-    private var isProven: [Bool] = []
+    /// Whether each frame has been received and authenticated. Empty until the first response.
+    private var isVerified: [Bool] = []
 
     package init(
         _ frames: Range<Int>, of layout: SealedLayout, name: ChunkName, bucketKey: SymmetricKey
     ) {
-        self.places = FramePlaces(
+        self.targets = FrameTargets(
             frames: frames, layout: layout, name: name,
             codec: FrameCodec(chunk: name, bucketKey: bucketKey))
     }
 
-    /// Decrypts the answer of one store, each frame into its place.
+    /// Decrypts one store's response, writing each frame to its position in the output.
     ///
     /// - Parameters:
-    ///   - asked: the frames that the store was asked for, a part of this run.
-    ///   - lengths: the sealed size of each frame; 0 if its checksum was wrong on the store's disk.
-    ///   - body: the frames with a size, in order, in pieces of any size.
-    /// - Returns: the frames of `asked` that the answer lacks, and why.
+    ///   - asked: The frames requested from the store, a subrange of this run.
+    ///   - lengths: The encrypted size of each frame, or 0 if it failed its checksum on disk.
+    ///   - body: The frames with a nonzero size, in order, split at arbitrary points.
+    /// - Returns: The requested frames that are missing or invalid, each with its error.
     package mutating func take(
         _ asked: Range<Int>, lengths: [Int], body: [[UInt8]]
     ) -> [(frame: Int, error: ChunkError)] {
         guard lengths.count == asked.count,
             lengths.reduce(0, +) == body.reduce(0, { $0 + $1.count })
-        else { return asked.map { ($0, .notAuthentic(self.places.name, frame: $0)) } }
+        else { return asked.map { ($0, .notAuthentic(self.targets.name, frame: $0)) } }
         let sent = SentFrames(frames: asked, lengths: lengths, body: body)
-        let places = self.places
-        var proven = self.isProven
+        let targets = self.targets
+        var verified = self.isVerified
         var bad: [(frame: Int, error: ChunkError)] = []
-        if proven.isEmpty {
-            proven = [Bool](repeating: false, count: places.frames.count)
-            let size = places.plainRange.count
+        if verified.isEmpty {
+            verified = [Bool](repeating: false, count: targets.frames.count)
+            let size = targets.plainRange.count
             self.plain = [UInt8](unsafeUninitializedCapacity: size) { output, count in
                 let output = UnsafeMutableRawBufferPointer(output)
-                bad = places.fill(output, with: sent, &proven)
-                // Clear the places of missing frames, which have old memory.
-                for (place, isThere) in proven.enumerated() where !isThere {
-                    places.room(for: places.frames.lowerBound + place, in: output)
+                bad = targets.fill(output, with: sent, &verified)
+                // Zero the missing frames, whose memory is uninitialized.
+                for (index, isPresent) in verified.enumerated() where !isPresent {
+                    targets.destination(for: targets.frames.lowerBound + index, in: output)
                         .initializeMemory(as: UInt8.self, repeating: 0)
                 }
                 count = size
             }
         } else {
-            self.plain.withUnsafeMutableBytes { bad = places.fill($0, with: sent, &proven) }
+            self.plain.withUnsafeMutableBytes { bad = targets.fill($0, with: sent, &verified) }
         }
-        self.isProven = proven
+        self.isVerified = verified
         return bad
     }
 
-    /// Returns all bytes. Every frame must have arrived.
+    /// Returns the plaintext. Every frame must have been verified.
     package consuming func finish() -> [UInt8] {
-        invariant(self.isProven.allSatisfy(\.self), "only proven frames are handed out")
+        invariant(
+            self.isVerified.allSatisfy(\.self), "all frames are verified before they are returned")
         return self.plain
     }
 }
 
-/// The answer of one store.
+/// The response of one store.
 private struct SentFrames {
     let frames: Range<Int>
     let lengths: [Int]
     let body: [[UInt8]]
 }
 
-/// The place of each frame in the run, and the keys to decrypt it.
-private struct FramePlaces {
+/// The position of each frame in the output, and the codec that decrypts it.
+private struct FrameTargets {
     let frames: Range<Int>
     let layout: SealedLayout
     let name: ChunkName
     let codec: FrameCodec
 
-    /// The range of the run in the chunk's plain bytes.
+    /// The run's byte range in the chunk's plaintext.
     var plainRange: Range<Int> {
         let first = self.layout.plainRange(ofFrame: self.frames.lowerBound)
         let last = self.layout.plainRange(ofFrame: self.frames.upperBound - 1)
         return first.lowerBound..<last.upperBound
     }
 
-    func room(
+    func destination(
         for frame: Int, in output: UnsafeMutableRawBufferPointer
     ) -> UnsafeMutableRawBufferPointer {
         let range = self.layout.plainRange(ofFrame: frame)
@@ -91,9 +92,9 @@ private struct FramePlaces {
         return UnsafeMutableRawBufferPointer(rebasing: output[start..<start + range.count])
     }
 
-    /// Decrypts the frames that have not arrived before into their places.
+    /// Decrypts the frames that are not yet verified into the output.
     func fill(
-        _ output: UnsafeMutableRawBufferPointer, with sent: SentFrames, _ proven: inout [Bool]
+        _ output: UnsafeMutableRawBufferPointer, with sent: SentFrames, _ verified: inout [Bool]
     ) -> [(frame: Int, error: ChunkError)] {
         var bad: [(frame: Int, error: ChunkError)] = []
         var cursor = PieceCursor(sent.body)
@@ -102,16 +103,16 @@ private struct FramePlaces {
                 bad.append((frame, .checksumMismatch(self.name, frame: frame)))
                 continue
             }
-            let place = frame - self.frames.lowerBound
-            let isThere = proven[place]
+            let index = frame - self.frames.lowerBound
+            let isPresent = verified[index]
             let isOpen = cursor.withNext(length) { sealed in
-                isThere
+                isPresent
                     || self.codec.open(
                         sealed, number: frame, isLast: frame == self.layout.frameCount - 1,
-                        into: self.room(for: frame, in: output))
+                        into: self.destination(for: frame, in: output))
             }
             if isOpen {
-                proven[place] = true
+                verified[index] = true
             } else {
                 bad.append((frame, .notAuthentic(self.name, frame: frame)))
             }
@@ -120,7 +121,7 @@ private struct FramePlaces {
     }
 }
 
-/// Reads consecutive bytes of several pieces. Copies only bytes that cross a border between two.
+/// Reads consecutive bytes from a list of buffers, copying only those that span a boundary.
 private struct PieceCursor {
     private let pieces: [[UInt8]]
     private var piece = 0
@@ -128,7 +129,7 @@ private struct PieceCursor {
 
     init(_ pieces: [[UInt8]]) { self.pieces = pieces }
 
-    /// Passes the next `count` bytes to `use`. There must be as many.
+    /// Passes the next `count` bytes to `use`. At least that many must remain.
     mutating func withNext<Value>(
         _ count: Int, _ use: (UnsafeRawBufferPointer) -> Value
     ) -> Value {

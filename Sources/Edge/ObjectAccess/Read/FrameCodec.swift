@@ -1,17 +1,16 @@
 import Cryptography
 import Primitives
 
-/// Makes sealed frames of plain bytes and back: compresses if that saves enough, then encrypts.
-/// Used for chunks, and for objects whose bytes are in their manifest.
+/// Compresses and encrypts frames, and reverses that. Used for chunks and inline objects.
 ///
-/// The size of a sealed frame says whether it is compressed. If it is the plain size and a tag, the
-/// plain bytes are encrypted as they are. If it is less, a zstd frame (RFC 8878) that states the
-/// size of its content is encrypted, and the plain size is authenticated. The reader knows the
-/// plain size of every frame, and gets exactly as many bytes or none.
+/// The size of a sealed frame tells whether it is compressed. If it equals the plaintext size plus
+/// a tag, the plaintext was encrypted as is. If it is smaller, it encrypts a zstd frame (RFC 8878)
+/// that declares its content size, and the plaintext size is authenticated. The reader knows every
+/// frame's plaintext size, and gets exactly that many bytes or none.
 package struct FrameCodec: Sendable {
-    /// The largest plain size of a frame.
+    /// The maximum plaintext size of a frame.
     package static let frameBytes = FrameSealing.frameSizeBytes
-    /// The bytes that sealing adds.
+    /// The size of the authentication tag that sealing adds.
     package static let tagBytes = FrameSealing.overheadBytes
 
     private let sealing: FrameSealing
@@ -20,10 +19,11 @@ package struct FrameCodec: Sendable {
         self.sealing = FrameSealing(bucketKey: bucketKey, chunk: chunk)
     }
 
-    /// Seals a frame into the front of `output` and returns the sealed size. `output` has room for
-    /// the plain bytes and a tag, and may begin at the plain bytes or before them.
+    /// Seals a frame into the start of `output` and returns the sealed size.
     ///
-    /// - Parameter scratch: as long as the plain bytes; overlaps neither them nor `output`.
+    /// - Parameters:
+    ///   - scratch: A buffer as long as `plain` that overlaps neither `plain` nor `output`.
+    ///   - output: A buffer that fits `plain` and a tag. It may start at or before `plain`.
     package func seal(
         _ plain: UnsafeRawBufferPointer, number: Int, isLast: Bool,
         _ compressor: inout FrameCompressor, scratch: UnsafeMutableRawBufferPointer,
@@ -37,8 +37,7 @@ package struct FrameCodec: Sendable {
                 plainBytes: plain.count, into: output)
         case .stored:
             if Self.overlap(plain, output) {
-                // The cipher works in place or on separate memory. It does not allow other
-                // overlaps.
+                // The cipher works in place or on disjoint buffers, but not on partial overlaps.
                 scratch.copyMemory(from: plain)
                 return self.sealing.seal(
                     UnsafeRawBufferPointer(rebasing: scratch[..<plain.count]), number: number,
@@ -48,7 +47,7 @@ package struct FrameCodec: Sendable {
         }
     }
 
-    /// Whether the two overlap with different beginnings.
+    /// Returns whether the buffers overlap without starting at the same address.
     private static func overlap(
         _ plain: UnsafeRawBufferPointer, _ output: UnsafeMutableRawBufferPointer
     ) -> Bool {
@@ -58,8 +57,10 @@ package struct FrameCodec: Sendable {
             && from < sealed + plain.count + Self.tagBytes
     }
 
-    /// Decrypts a frame into `plain`. Returns false if the bytes were not sealed as this frame, or
-    /// if their plain size is not that of `plain`. Then the content of `plain` is undefined.
+    /// Decrypts a frame into `plain`.
+    ///
+    /// - Returns: `false` if authentication fails or the plaintext has another size than `plain`.
+    ///   The contents of `plain` are then undefined.
     package func open(
         _ sealed: UnsafeRawBufferPointer, number: Int, isLast: Bool,
         into plain: UnsafeMutableRawBufferPointer
@@ -81,12 +82,12 @@ package struct FrameCodec: Sendable {
     }
 }
 
-/// Seals the bytes of small objects for their manifest: one frame, with a chunk name of its own.
+/// Inline objects are sealed as a single frame, under a chunk name of their own.
 extension FrameCodec {
     package func sealWhole(_ plain: [UInt8], isCompressing: Bool) -> [UInt8] {
-        var compressor = FrameCompressor(isOn: isCompressing)
-        let room = plain.count + Self.tagBytes
-        return [UInt8](unsafeUninitializedCapacity: room) { output, count in
+        var compressor = FrameCompressor(isEnabled: isCompressing)
+        let capacity = plain.count + Self.tagBytes
+        return [UInt8](unsafeUninitializedCapacity: capacity) { output, count in
             count = plain.withUnsafeBytes { plain in
                 withUnsafeTemporaryAllocation(byteCount: plain.count, alignment: 16) { scratch in
                     self.seal(
@@ -97,7 +98,7 @@ extension FrameCodec {
         }
     }
 
-    /// Returns nil if the bytes are not authentic, or their plain size is not `plainBytes`.
+    /// Returns `nil` if authentication fails or the plaintext size is not `plainBytes`.
     package func openWhole(_ sealed: [UInt8], plainBytes: Int) -> [UInt8]? {
         guard (0...Self.frameBytes).contains(plainBytes) else { return nil }
         var isOpen = false

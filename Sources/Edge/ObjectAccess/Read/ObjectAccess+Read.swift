@@ -3,11 +3,12 @@ import IORuntime
 import Primitives
 
 extension ObjectAccess {
-    /// The head of a version.
+    /// Returns the head of a version.
     ///
     /// - Parameters:
-    ///   - version: nil: the current one.
-    ///   - age: how old the current one may be.
+    ///   - version: The version, or `nil` for the current one.
+    ///   - age: How stale the current version may be.
+    /// - Throws: `.noSuchBucket`, `.noSuchKey`, `.noSuchVersion` or `.isDeleteMarker`.
     package func head(
         _ object: HashedObject, version: VersionName? = nil, age: ReadAge = .current,
         deadline: Instant
@@ -22,13 +23,13 @@ extension ObjectAccess {
         _ object: HashedObject, _ version: VersionName?, withContent: Bool, age: ReadAge,
         deadline: Instant
     ) async throws(AccessError) -> CurrentObject {
-        // Signed links don't lead into drives yet, and have their own rules for silent metadata.
+        // Signed links don't reach drives, and have their own rules for metadata outages.
         if age == .current,
             let paths = try await self.paths(in: object.name.bucket, deadline: deadline)
         {
             guard version == nil else { throw .noSuchVersion }
             if DrivePaths.isFolder(object.name.key) {
-                let bucket = try await self.buckets.knownBucket(
+                let bucket = try await self.buckets.cachedBucket(
                     object.name.bucket, deadline: deadline)
                 let head = try await paths.findFolder(
                     object.name.key, sealedFor: bucket.version, deadline: deadline)
@@ -50,9 +51,10 @@ extension ObjectAccess {
     /// Opens a version for reading.
     ///
     /// - Parameters:
-    ///   - version: nil: the current one.
-    ///   - age: how old the current one may be.
-    ///   - loop: the caller's.
+    ///   - version: The version, or `nil` for the current one.
+    ///   - age: How stale the current version may be.
+    ///   - loop: The caller's event loop.
+    /// - Throws: `.noSuchBucket`, `.noSuchKey`, `.noSuchVersion` or `.isDeleteMarker`.
     package func read(
         _ object: HashedObject, version: VersionName? = nil, age: ReadAge = .current,
         on loop: any EventLoop, deadline: Instant
@@ -62,9 +64,7 @@ extension ObjectAccess {
         return try await self.read(found, in: object.name.bucket, on: loop, deadline: deadline)
     }
 
-    /// Opens a version whose head and manifest the caller has already.
-    ///
-    /// - Parameter loop: the caller's.
+    /// Opens a version whose head and manifest the caller already has.
     package func read(
         _ version: FoundObject, in bucket: BucketName, on loop: any EventLoop, deadline: Instant
     ) async throws(AccessError) -> ObjectReader {
@@ -82,14 +82,14 @@ extension ObjectAccess {
             bucket: .init(name: bucket, key: open.key), loop: loop)
     }
 
-    /// The same for a name that the caller uses once.
+    /// Returns the head of a key's current version, without a precomputed `HashedObject`.
     package func head(
         _ key: ObjectKey, in bucket: BucketName, age: ReadAge = .current, deadline: Instant
     ) async throws(AccessError) -> ObjectHead {
         try await self.head(HashedObject(key, in: bucket), age: age, deadline: deadline)
     }
 
-    /// The same for a name that the caller uses once.
+    /// Opens a key's current version, without a precomputed `HashedObject`.
     package func read(
         _ key: ObjectKey, in bucket: BucketName, age: ReadAge = .current,
         on loop: any EventLoop, deadline: Instant
@@ -97,7 +97,7 @@ extension ObjectAccess {
         try await self.read(HashedObject(key, in: bucket), age: age, on: loop, deadline: deadline)
     }
 
-    /// A named version, always from its group: this edge remembers only current ones.
+    /// Reads a specific version from its group. Only current versions are cached.
     private func version(
         _ version: VersionName, of name: ObjectName, withContent: Bool, deadline: Instant
     ) async throws(AccessError) -> CurrentObject {

@@ -1,59 +1,61 @@
 import IORuntime
 import Primitives
 
-/// Decides how many blocks a reader fetches ahead.
+/// Sizes a reader's read-ahead window.
 ///
-/// The window grows while the reader has to wait for blocks that it fetched ahead. It closes while
-/// the client is so slow that fetching ahead saves nothing. The blocks of a thousand slow downloads
-/// would evict each other before they are sent.
+/// The window grows while the reader has to wait for prefetched blocks. It closes while the client
+/// is too slow to benefit, because the blocks of a thousand slow downloads would evict each other
+/// before they are sent.
 struct ReadAhead: ~Copyable {
-    /// If a client takes this long for a part, the time of a fetch does not matter.
+    /// A client that takes this long per part gains nothing from prefetching.
     static let slowPart = Duration.milliseconds(250)
-    /// If the reader waits longer than this for a block, it should have begun to fetch it earlier.
+    /// A wait this long means that the block should have been prefetched earlier.
     static let starvation = Duration.milliseconds(1)
 
-    private let usual: Int
-    private let most: Int
+    private let initialBlocks: Int
+    private let maxBlocks: Int
     private var blocks: Int
     private var isSlow = false
     private var handedOutAt: Instant?
-    /// The end of the last block that was fetched ahead.
+    /// The end offset of the last prefetched block.
     private var end: UInt64 = 0
     private(set) var tasks: [SpawnedTask] = []
 
-    init(blocks: Int, most: Int) {
-        self.usual = blocks
+    init(blocks: Int, maxBlocks: Int) {
+        self.initialBlocks = blocks
         self.blocks = blocks
-        self.most = most
+        self.maxBlocks = maxBlocks
     }
 
     deinit { for task in self.tasks { task.cancel() } }
 
-    /// How many blocks the reader may fetch ahead now.
+    /// The number of blocks that may be prefetched now.
     var window: Int { self.isSlow ? 0 : self.blocks }
 
-    /// The reader asks for a part, so the part before was sent.
+    /// Records a request for the next part, which means that the previous one was sent.
     mutating func asked(at now: Instant) {
         guard let before = self.handedOutAt else { return }
         self.isSlow = now - before >= Self.slowPart
-        if self.isSlow { self.blocks = self.usual }
+        if self.isSlow { self.blocks = self.initialBlocks }
     }
 
     mutating func handedOut(at now: Instant) { self.handedOutAt = now }
 
-    /// The reader has waited for a block.
+    /// Records how long the reader waited for a block.
     mutating func waited(_ span: Duration, for range: Range<UInt64>) {
-        let wasBrought = range.upperBound <= self.end
-        if wasBrought, span >= Self.starvation { self.blocks = min(self.blocks + 1, self.most) }
+        let wasPrefetched = range.upperBound <= self.end
+        if wasPrefetched, span >= Self.starvation {
+            self.blocks = min(self.blocks + 1, self.maxBlocks)
+        }
     }
 
-    /// Whether the block still has to be fetched.
+    /// Returns whether the block has not been prefetched yet.
     func isNew(_ range: Range<UInt64>) -> Bool { range.lowerBound >= self.end }
 
-    mutating func bring(_ range: Range<UInt64>, _ begin: () -> SpawnedTask) {
+    mutating func start(_ range: Range<UInt64>, _ begin: () -> SpawnedTask) {
         self.end = range.upperBound
-        // Earlier tasks are done, or the reader will wait for them before this one.
-        if self.tasks.count >= self.most { self.tasks.removeFirst() }
+        // The oldest task is either done or will be awaited before this one.
+        if self.tasks.count >= self.maxBlocks { self.tasks.removeFirst() }
         self.tasks.append(begin())
     }
 }

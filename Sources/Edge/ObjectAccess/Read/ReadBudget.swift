@@ -4,14 +4,14 @@ import Primitives
 import Synchronization
 import Telemetry
 
-/// Limits the plain bytes that readers hold: bytes that are fetched and not yet sent.
+/// Limits the plaintext that readers have fetched but not yet sent.
 ///
-/// A part of the budget is only for shares of one frame. A reader that gets no room for a block
-/// continues frame by frame. So only a limited number of stalled readers can hold a whole block
-/// each, and they do not block the others. The block cache shrinks by what readers hold, so all
-/// plain bytes together stay below the cache's capacity.
+/// Part of the budget is reserved for single frames. A reader that can't reserve a block continues
+/// one frame at a time, so only a bounded number of stalled readers can hold a whole block, and
+/// they don't block the others. The block cache shrinks by what readers hold, so the total
+/// plaintext stays within the cache's capacity.
 package final class ReadBudget: Sendable {
-    /// The part of the budget for single frames, in thirds.
+    /// The share of the budget reserved for single frames, in thirds.
     private static let thirdsForFrames = 2
 
     private struct Waiter {
@@ -22,7 +22,7 @@ package final class ReadBudget: Sendable {
 
     private struct State {
         var heldBytes = 0
-        /// In order of arrival, so that no reader starves.
+        /// In arrival order, so that no reader starves.
         var waiting: [Waiter] = []
         var lastNumber: UInt64 = 0
     }
@@ -35,7 +35,7 @@ package final class ReadBudget: Sendable {
 
     package init(totalBytes: Int, cache: BlockCache, counters: ReadCounters) {
         invariant(
-            totalBytes >= 3 * BlockCache.blockBytes, "a reader can hold at least one block")
+            totalBytes >= 3 * BlockCache.blockBytes, "the read budget fits at least one block")
         self.totalBytes = totalBytes
         self.blockBytes = totalBytes - totalBytes / 3 * Self.thirdsForFrames
         self.cache = cache
@@ -44,12 +44,12 @@ package final class ReadBudget: Sendable {
 
     package var heldBytes: Int { self.state.withLock { $0.heldBytes } }
 
-    /// Whether readers hold so much that others will soon get single frames.
-    package var isPressed: Bool { self.heldBytes > self.blockBytes / 4 * 3 }
+    /// Whether readers hold so much that others will soon be limited to single frames.
+    package var isLowOnMemory: Bool { self.heldBytes > self.blockBytes / 4 * 3 }
 
-    /// Returns a share of any size up to a block, if there is room outside the part for single
-    /// frames.
-    func takeNow(_ bytes: Int) -> ReadShare? {
+    /// Reserves up to a block without waiting, or returns `nil` if that would use the memory
+    /// reserved for single frames.
+    func tryAcquire(_ bytes: Int) -> ReadReservation? {
         let isTaken = self.state.withLock { state in
             guard state.waiting.isEmpty, state.heldBytes + bytes <= self.blockBytes else {
                 return false
@@ -58,12 +58,12 @@ package final class ReadBudget: Sendable {
             return true
         }
         guard isTaken else { return nil }
-        self.cache.giveWay(by: bytes)
-        return ReadShare(of: self, bytes)
+        self.cache.reserve(by: bytes)
+        return ReadReservation(of: self, bytes)
     }
 
-    /// Returns a share for one frame. Waits until the deadline, or until the task is cancelled.
-    func takeFrame(by deadline: Instant, on loop: any EventLoop) async -> ReadShare? {
+    /// Reserves one frame. Returns `nil` if the deadline passes or the task is cancelled first.
+    func acquireFrame(by deadline: Instant, on loop: any EventLoop) async -> ReadReservation? {
         let bytes = SealedLayout.frameBytes
         let number = self.state.withLock { state -> UInt64 in
             state.lastNumber += 1
@@ -83,8 +83,8 @@ package final class ReadBudget: Sendable {
             self.counters.readsStarved.add()
             return nil
         }
-        self.cache.giveWay(by: bytes)
-        return ReadShare(of: self, bytes)
+        self.cache.reserve(by: bytes)
+        return ReadReservation(of: self, bytes)
     }
 
     private func wait(_ waiter: Waiter, until deadline: Instant, on loop: any EventLoop) {
@@ -114,7 +114,7 @@ package final class ReadBudget: Sendable {
         waiter?.continuation.resume(returning: false)
     }
 
-    fileprivate func giveBack(_ bytes: Int) {
+    fileprivate func release(_ bytes: Int) {
         let woken = self.state.withLock { state -> [Waiter] in
             state.heldBytes -= bytes
             var woken: [Waiter] = []
@@ -126,13 +126,13 @@ package final class ReadBudget: Sendable {
             }
             return woken
         }
-        self.cache.giveWay(by: -bytes)
+        self.cache.reserve(by: -bytes)
         for waiter in woken { waiter.continuation.resume(returning: true) }
     }
 }
 
-/// A share of the budget. Releases it on deinit.
-final class ReadShare: Sendable {
+/// Memory reserved from the budget, released on deinit.
+final class ReadReservation: Sendable {
     private let budget: ReadBudget
     let bytes: Int
 
@@ -141,5 +141,5 @@ final class ReadShare: Sendable {
         self.bytes = bytes
     }
 
-    deinit { self.budget.giveBack(self.bytes) }
+    deinit { self.budget.release(self.bytes) }
 }

@@ -1,35 +1,33 @@
 import Telemetry
 
-/// What this edge has read, and how its block cache helped.
+/// Metrics for reads and the block cache.
 package struct ReadCounters: Sendable {
     package let bytesRead: Counter
     package let blockHits: Counter
     package let blockMisses: Counter
     package let blocksCoalesced: Counter
-    /// Parts of blocks that were fetched alone, because it was the first read of the block.
     package let partsFetched: Counter
-    /// Parts that were cut to one frame, because readers already held much memory.
-    package let partsPressed: Counter
-    /// Reads that failed because they got no memory in time.
+    package let partsThrottled: Counter
     package let readsStarved: Counter
 
     package init(_ registry: MetricsRegistry) {
         self.bytesRead = registry.counter(
-            "holdfast_access_bytes_read_total", help: "Bytes of objects handed out.")
+            "holdfast_access_bytes_read_total", help: "Object bytes read.")
         self.blockHits = registry.counter(
-            "holdfast_access_block_hits_total", help: "Blocks found in memory.")
+            "holdfast_access_block_hits_total", help: "Blocks served from the cache.")
         self.blockMisses = registry.counter(
             "holdfast_access_block_misses_total", help: "Blocks fetched from stores.")
         self.blocksCoalesced = registry.counter(
-            "holdfast_access_blocks_coalesced_total", help: "Blocks that another fetch brought.")
+            "holdfast_access_blocks_coalesced_total",
+            help: "Block reads that joined a fetch in progress.")
         self.partsFetched = registry.counter(
             "holdfast_access_parts_fetched_total",
-            help: "Parts of blocks fetched without the rest of their block.")
-        self.partsPressed = registry.counter(
-            "holdfast_access_parts_pressed_total",
-            help: "Parts cut to one frame because readers held much already.")
+            help: "Partial blocks fetched without caching.")
+        self.partsThrottled = registry.counter(
+            "holdfast_access_parts_throttled_total",
+            help: "Reads limited to one frame because the read budget was low.")
         self.readsStarved = registry.counter(
             "holdfast_access_reads_starved_total",
-            help: "Reads given up because no memory came free for them.")
+            help: "Reads that timed out waiting for memory.")
     }
 }

@@ -10,10 +10,10 @@ import Synchronization
 import Telemetry
 import Wire
 
-/// Fetches frames of chunks from stores, as `ChunkRead` decides.
+/// Fetches frames from stores. This is the I/O shell of the `ChunkRead` state machine.
 final class ChunkReader: Sendable {
-    /// Some frames of a chunk, and the key to decrypt them.
-    struct Wanted: Sendable {
+    /// The frames to read from a chunk, and the key that decrypts them.
+    struct Request: Sendable {
         let frames: Range<Int>
         let chunk: ChunkReference
         /// The slot of the chunk's bucket.
@@ -23,9 +23,9 @@ final class ChunkReader: Sendable {
 
     private let environment: any Environment
     private let cluster: ClusterClient
-    private let badCopies: BadCopyFiling
+    private let badCopies: BadCopyReporter
     private let counters: StoreCounters
-    /// How long each store takes to answer a read.
+    /// The read latency of each store.
     private let scores = StoreScores()
     private let hedges = Mutex(HedgeBudget())
 
@@ -34,24 +34,23 @@ final class ChunkReader: Sendable {
     ) {
         self.environment = environment
         self.cluster = cluster
-        self.badCopies = BadCopyFiling(cluster: cluster, counters: counters)
+        self.badCopies = BadCopyReporter(cluster: cluster, counters: counters)
         self.counters = counters
     }
 
     private enum Event: Sendable {
-        /// The sealed size of each requested frame, and the bytes.
+        /// The encrypted size of each requested frame, and their bytes.
         case answered(NodeID, lengths: [Int], body: [[UInt8]])
-        case failed(NodeID, ChunkError, isStoreAtFault: Bool)
-        /// The store is slower than its 95th percentile.
+        case failed(NodeID, ChunkError, isStoreFailure: Bool)
+        /// The store has exceeded its 95th percentile latency.
         case late(NodeID)
         case overdue(NodeID)
     }
 
-    /// Reads consecutive frames, each from the copy that answers first, and authenticates them. If
-    /// neither the homes nor the manifest's holders can send them, asks the nodes that the chunk's
-    /// row names.
+    /// Reads and authenticates consecutive frames, each from the first copy that responds. Tries
+    /// the chunk's homes and the manifest's holders first, and then the holders in the chunk's row.
     func read(
-        _ wanted: Wanted, on loop: any EventLoop, deadline: Instant
+        _ wanted: Request, on loop: any EventLoop, deadline: Instant
     ) async throws(AccessError) -> [UInt8] {
         let copies = self.rankedCopies(of: wanted.chunk)
         do throws(AccessError) {
@@ -67,8 +66,8 @@ final class ChunkReader: Sendable {
         }
     }
 
-    /// The nodes that have a copy by the chunk's row; none if metadata does not answer.
-    private func holders(of wanted: Wanted, deadline: Instant) async -> [NodeID] {
+    /// Returns the holders in the chunk's row, or none if metadata is unavailable.
+    private func holders(of wanted: Request, deadline: Instant) async -> [NodeID] {
         let key = ChunkKey(slot: wanted.slot, name: wanted.chunk.name)
         do throws(ClusterError) {
             guard case .present(let row) = try await self.cluster.state(of: key, deadline: deadline)
@@ -78,7 +77,7 @@ final class ChunkReader: Sendable {
     }
 
     private func read(
-        _ wanted: Wanted, from copies: [NodeID], on loop: any EventLoop, deadline: Instant
+        _ wanted: Request, from copies: [NodeID], on loop: any EventLoop, deadline: Instant
     ) async throws(AccessError) -> [UInt8] {
         let chunk = wanted.chunk
         guard let layout = SealedLayout(plainBytes: Int(chunk.plainLength)),
@@ -87,11 +86,11 @@ final class ChunkReader: Sendable {
         var read = ChunkRead(wanted.frames, copies: copies)
         var assembly = FrameAssembly(
             wanted.frames, of: layout, name: chunk.name, bucketKey: wanted.bucketKey)
-        /// Each question to a store, with its time.
-        var asked: [(ask: ChunkRead.Ask, at: Instant)] = []
+        /// Each request to a store, with the time it was sent.
+        var asked: [(ask: ChunkRead.Request, at: Instant)] = []
         self.hedges.withLock { $0.readBegan() }
         await withTaskGroup(of: Event.self) { group in
-            func ask(_ next: ChunkRead.Ask?) {
+            func ask(_ next: ChunkRead.Request?) {
                 guard let next else { return }
                 asked.append((next, self.environment.now))
                 group.addTask { await self.ask(next, of: chunk, by: deadline) }
@@ -111,10 +110,10 @@ final class ChunkReader: Sendable {
                     let bad = assembly.take(entry.ask.frames, lengths: lengths, body: body)
                     self.note(bad)
                     ask(read.answered(by: node, bad: bad))
-                case .failed(let node, let error, let isStoreAtFault):
+                case .failed(let node, let error, let isStoreFailure):
                     self.counters.copiesFailed.add()
-                    if isStoreAtFault {
-                        self.scores.disappointed(by: node, at: self.environment.now)
+                    if isStoreFailure {
+                        self.scores.markSuspect(by: node, at: self.environment.now)
                     }
                     ask(read.failed(node, error))
                 case .late(let node):
@@ -127,29 +126,28 @@ final class ChunkReader: Sendable {
                     }
                 case .overdue(let node):
                     guard read.isWaiting(for: node) else { continue }
-                    self.scores.disappointed(by: node, at: self.environment.now)
+                    self.scores.markSuspect(by: node, at: self.environment.now)
                     self.counters.copiesOverdue.add()
-                    ask(read.isOverdue(node))
+                    ask(read.markOverdue(node))
                 }
             }
             group.cancelAll()
         }
-        self.file(read.badCopies, of: ChunkKey(slot: wanted.slot, name: chunk.name), on: loop)
+        self.report(read.badCopies, of: ChunkKey(slot: wanted.slot, name: chunk.name), on: loop)
         try self.conclude(read, of: chunk.name, asked)
         return assembly.finish()
     }
 
-    private func file(_ nodes: [NodeID], of key: ChunkKey, on loop: any EventLoop) {
+    private func report(_ nodes: [NodeID], of key: ChunkKey, on loop: any EventLoop) {
         for node in nodes {
             self.counters.copiesNeedingRepair.add()
-            self.badCopies.file(.init(chunk: key, node: node), on: loop)
+            self.badCopies.report(.init(chunk: key, node: node), on: loop)
         }
     }
 
-    /// Throws unless every frame has arrived. Updates the scores of stores that have not answered
-    /// yet.
+    /// Throws unless every frame has arrived. Updates the latency of stores that haven't responded.
     private func conclude(
-        _ read: ChunkRead, of name: ChunkName, _ asked: [(ask: ChunkRead.Ask, at: Instant)]
+        _ read: ChunkRead, of name: ChunkName, _ asked: [(ask: ChunkRead.Request, at: Instant)]
     ) throws(AccessError) {
         switch read.outcome {
         case .complete:
@@ -158,25 +156,23 @@ final class ChunkReader: Sendable {
                 self.scores.outpaced(ask.node, after: now - began, at: now)
             }
         case .undecided:
-            throw .unavailable("the read of chunk \(name) was given up")
-        case .unreadable(let faults):
-            let reasons = faults.keys.sorted().map {
-                "node \($0): \(faults[$0].debugDescription)"
-            }
+            throw .unavailable("the read of chunk \(name) was cancelled")
+        case .unreadable(let errors):
+            let reasons = errors.sorted { $0.key < $1.key }.map { "node \($0): \($1)" }
             throw .unreadable(
                 "no copy of chunk \(name) can be read: " + reasons.joined(separator: "; "))
         }
     }
 
-    /// Returns the question for a second store if a store is late. Nil if no other store has a
-    /// copy, or if the budget for such questions is used up.
-    private func hedge(_ node: NodeID, _ read: inout ChunkRead) -> ChunkRead.Ask? {
+    /// Returns a hedged request for a late store, or `nil` if no other store has a copy or the
+    /// hedge budget is exhausted.
+    private func hedge(_ node: NodeID, _ read: inout ChunkRead) -> ChunkRead.Request? {
         guard read.canHedge else { return nil }
         guard self.hedges.withLock({ $0.takeHedge() }) else {
             self.counters.hedgesDenied.add()
             return nil
         }
-        guard let ask = read.isLate(node) else { return nil }
+        guard let ask = read.markLate(node) else { return nil }
         self.counters.hedgedReads.add()
         return ask
     }
@@ -187,14 +183,14 @@ final class ChunkReader: Sendable {
         for (_, error) in bad {
             switch error {
             case .notAuthentic: self.counters.framesRefused.add()
-            case .checksumMismatch: self.counters.framesRotten.add()
+            case .checksumMismatch: self.counters.framesCorrupt.add()
             case .missing, .device, .unreachable: break
             }
         }
     }
 
     private func ask(
-        _ ask: ChunkRead.Ask, of chunk: ChunkReference, by deadline: Instant
+        _ ask: ChunkRead.Request, of chunk: ChunkReference, by deadline: Instant
     ) async -> Event {
         let name = chunk.name
         let request = PeerRequest(
@@ -206,7 +202,7 @@ final class ChunkReader: Sendable {
             response = try await self.cluster.peers.call(
                 node, request, lane: .bulk, deadline: deadline)
         } catch {
-            return .failed(node, .unreachable(name, node), isStoreAtFault: !error.isOurs)
+            return .failed(node, .unreachable(name, node), isStoreFailure: !error.isLocal)
         }
         do throws(FormatError) {
             switch try ReadChunkAnswer(decoding: response.head) {
@@ -214,17 +210,18 @@ final class ChunkReader: Sendable {
                 return .answered(node, lengths: lengths.map { Int($0) }, body: response.body)
             case .found:
                 let failure = ChunkError.notAuthentic(name, frame: ask.frames.lowerBound)
-                return .failed(node, failure, isStoreAtFault: false)
-            case .missing: return .failed(node, .missing(name), isStoreAtFault: false)
+                return .failed(node, failure, isStoreFailure: false)
+            case .missing: return .failed(node, .missing(name), isStoreFailure: false)
             case .device(let reason):
-                return .failed(node, .device(name, reason: reason), isStoreAtFault: true)
+                return .failed(node, .device(name, reason: reason), isStoreFailure: true)
             }
         } catch {
-            return .failed(node, .unreachable(name, node), isStoreAtFault: true)
+            return .failed(node, .unreachable(name, node), isStoreFailure: true)
         }
     }
 
-    /// The nodes that should have a copy by the layout and the manifest, best first.
+    /// Returns the nodes that should have a copy according to the layout and the manifest, best
+    /// first.
     private func rankedCopies(of chunk: ChunkReference) -> [NodeID] {
         let homes = self.cluster.layout?.homes(of: chunk.name) ?? []
         let candidates = homes + chunk.holders.filter { !homes.contains($0) }
@@ -246,8 +243,8 @@ final class ChunkReader: Sendable {
 }
 
 extension CallError {
-    /// Whether this node ended the call. That says nothing about the store.
-    fileprivate var isOurs: Bool {
+    /// Whether the call failed on this node, which says nothing about the store.
+    fileprivate var isLocal: Bool {
         switch self {
         case .cancelled, .shuttingDown, .tooLarge: true
         case .unreachable, .deadlineExceeded, .refused, .connectionLost, .overloaded, .malformed:

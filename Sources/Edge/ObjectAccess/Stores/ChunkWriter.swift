@@ -8,14 +8,14 @@ import Primitives
 import Telemetry
 import Wire
 
-/// Sends chunks to stores, as `ChunkWrite` decides.
+/// Sends chunks to stores. This is the I/O shell of the `ChunkWrite` state machine.
 final class ChunkWriter: Sendable {
     private let environment: any Environment
     private let cluster: ClusterClient
     private let counters: StoreCounters
-    /// How long each store takes to store a chunk durably, for each class of sizes. With one common
-    /// estimate, large chunks would hide that a store is slow with small ones, and small chunks
-    /// would make every large one seem late.
+    /// The write latency of each store, per size class. With a single estimate, large chunks would
+    /// hide a store that is slow with small ones, and small chunks would make every large one seem
+    /// late.
     private let scores = SizeClass.allCases.map { _ in StoreScores() }
 
     private enum SizeClass: Int, CaseIterable {
@@ -52,20 +52,20 @@ final class ChunkWriter: Sendable {
         case late(NodeID)
     }
 
-    /// Sends a sealed chunk to as many stores as the layout demands. When this returns, each of
-    /// them has it durably. `placedBy` is the layout, or `.none` if a home has no copy yet.
+    /// Writes a chunk to as many stores as the layout requires, and returns once it is durable on
+    /// all of them. `placedBy` is the layout version, or `.none` if a home has no copy yet.
     func write(
         _ chunk: SealedChunk, slot: Slot, on loop: any EventLoop, deadline: Instant
     ) async throws(AccessError) -> (reference: ChunkReference, placedBy: LayoutVersion) {
         guard let layout = self.cluster.layout else {
-            throw .unavailable("this node does not know the layout yet")
+            throw .unavailable("this node has not loaded the layout yet")
         }
         let partition = chunk.name.partition(partitionBits: layout.partitionBits)
         let set: WriteSet
         switch layout.chooseWriteSet(for: partition, isLive: self.cluster.isLive) {
         case .write(let chosen): set = chosen
         case .refused(let live, let needed):
-            throw .unavailable("\(live) stores are reachable and \(needed) copies are promised")
+            throw .unavailable("only \(live) stores are reachable; \(needed) are required")
         }
         let homes = layout.homes(of: partition)
         let scores = self.scores(of: chunk)
@@ -91,15 +91,15 @@ final class ChunkWriter: Sendable {
                     reasons.append("node \(node): \(reason)")
                     send(to: write.failed(node))
                 case .full(let node):
-                    reasons.append("node \(node): full")
+                    reasons.append("node \(node): disk full")
                     send(to: write.refusedFull(node))
                 case .late(let node):
                     guard write.waiting.contains(node) else { continue }
-                    scores.disappointed(by: node, at: self.environment.now)
-                    send(to: write.isLate(node))
+                    scores.markSuspect(by: node, at: self.environment.now)
+                    send(to: write.markLate(node))
                 }
             }
-            // Stores that have not answered may keep a surplus copy, which does no harm.
+            // Stores that haven't responded may end up with a surplus copy, which is harmless.
             group.cancelAll()
         }
         switch write.outcome {
@@ -112,10 +112,10 @@ final class ChunkWriter: Sendable {
         case .diskFull:
             self.counters.refusedFull.add()
             throw .diskFull(
-                "too few stores have room for a chunk: " + reasons.joined(separator: "; "))
+                "too few stores have free space for a chunk: " + reasons.joined(separator: "; "))
         case .unavailable, .undecided:
             throw .unavailable(
-                "too few stores took a chunk: " + reasons.joined(separator: "; "))
+                "too few stores accepted a chunk: " + reasons.joined(separator: "; "))
         }
     }
 
@@ -138,10 +138,12 @@ final class ChunkWriter: Sendable {
             switch answer {
             case .stored: break
             case .full: return .full(node)
-            case .overloaded, .checksumMismatch, .device: return .failed(node, "\(answer)")
+            case .overloaded: return .failed(node, "overloaded")
+            case .checksumMismatch: return .failed(node, "checksum mismatch in transit")
+            case .device(let reason): return .failed(node, "device error: \(reason)")
             }
         } catch {
-            return .failed(node, "its answer cannot be read: \(error)")
+            return .failed(node, "malformed response: \(error)")
         }
         let now = self.environment.now
         self.scores(of: chunk).observe(node, now - begun, at: now)

@@ -1,54 +1,52 @@
 import Telemetry
 
-/// How stores served this edge.
+/// Metrics for an edge's calls to stores.
 package struct StoreCounters: Sendable {
-    /// Copies that were sent to stand-ins.
     package let handoffWrites: Counter
-    /// Chunks for which too few stores had room.
     package let refusedFull: Counter
     package let hedgedReads: Counter
     package let hedgesDenied: Counter
     package let copiesOverdue: Counter
     package let copiesFailed: Counter
     package let copiesNeedingRepair: Counter
-    /// Chunks whose copies had all moved since their manifest was written.
     package let chunksFoundByRow: Counter
-    /// Frames whose authentication tag was wrong.
     package let framesRefused: Counter
-    /// Frames whose checksum was wrong on the disk of a store.
-    package let framesRotten: Counter
-    package let badCopiesFiled: Counter
-    package let badCopiesNotFiled: Counter
+    package let framesCorrupt: Counter
+    package let badCopiesReported: Counter
+    package let badCopiesNotReported: Counter
 
     package init(_ registry: MetricsRegistry) {
         self.handoffWrites = registry.counter(
-            "holdfast_access_handoff_writes_total", help: "Copies sent to stand-ins for homes.")
+            "holdfast_access_handoff_writes_total",
+            help: "Copies sent to stand-ins instead of homes.")
         self.refusedFull = registry.counter(
-            "holdfast_access_refused_full_total", help: "Chunks that too few stores had room for.")
+            "holdfast_access_refused_full_total", help: "Chunks refused for lack of disk space.")
         self.hedgedReads = registry.counter(
-            "holdfast_access_hedged_reads_total", help: "Copies asked because another was late.")
+            "holdfast_access_hedged_reads_total",
+            help: "Hedged reads sent because a store was slow.")
         self.hedgesDenied = registry.counter(
             "holdfast_access_hedges_denied_total",
-            help: "Late copies beside which none was asked, because the budget was spent.")
+            help: "Hedged reads not sent because the hedge budget was exhausted.")
         self.copiesOverdue = registry.counter(
             "holdfast_access_copies_overdue_total",
-            help: "Copies so late that another was asked in their place.")
+            help: "Reads of a copy that timed out and were sent to another store.")
         self.copiesFailed = registry.counter(
             "holdfast_access_copies_failed_total", help: "Copies that could not be read.")
         self.copiesNeedingRepair = registry.counter(
-            "holdfast_access_copies_needing_repair_total", help: "Copies found missing or bad.")
+            "holdfast_access_copies_needing_repair_total", help: "Copies found missing or corrupt.")
         self.chunksFoundByRow = registry.counter(
             "holdfast_access_chunks_found_by_row_total",
-            help: "Chunks whose row had to say where their copies are.")
+            help: "Chunks looked up in the catalog because their copies had moved.")
         self.framesRefused = registry.counter(
-            "holdfast_access_frames_refused_total", help: "Frames whose tag did not hold.")
-        self.framesRotten = registry.counter(
-            "holdfast_access_frames_rotten_total",
-            help: "Frames whose checksum did not hold where they rest.")
-        self.badCopiesFiled = registry.counter(
-            "holdfast_access_bad_copies_filed_total", help: "Bad copies told to metadata.")
-        self.badCopiesNotFiled = registry.counter(
-            "holdfast_access_bad_copies_not_filed_total",
-            help: "Bad copies that metadata could not be told of.")
+            "holdfast_access_frames_refused_total",
+            help: "Frames with an invalid authentication tag.")
+        self.framesCorrupt = registry.counter(
+            "holdfast_access_frames_corrupt_total",
+            help: "Frames that failed their checksum on a store's disk.")
+        self.badCopiesReported = registry.counter(
+            "holdfast_access_bad_copies_reported_total", help: "Bad copies reported for repair.")
+        self.badCopiesNotReported = registry.counter(
+            "holdfast_access_bad_copies_not_reported_total",
+            help: "Reports of bad copies that were dropped or failed.")
     }
 }

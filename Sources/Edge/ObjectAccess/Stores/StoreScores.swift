@@ -2,7 +2,7 @@ import ChunkProtocol
 import Primitives
 import Synchronization
 
-/// How long each store recently took for one kind of work.
+/// The recent latency of every store for one kind of request.
 final class StoreScores: Sendable {
     private let latencies = Mutex<[NodeID: StoreLatency]>([:])
 
@@ -12,38 +12,38 @@ final class StoreScores: Sendable {
         }
     }
 
-    /// The caller stopped waiting for the store, because another store answered first.
+    /// Records that the caller stopped waiting because another store responded first.
     func outpaced(_ node: NodeID, after span: Duration, at now: Instant) {
         self.latencies.withLock {
             $0[node, default: StoreLatency()].outpaced(after: span.wholeMicroseconds, at: now)
         }
     }
 
-    /// The store failed or was overdue.
-    func disappointed(by node: NodeID, at now: Instant) {
-        self.latencies.withLock { $0[node, default: StoreLatency()].disappointed(at: now) }
+    /// Records that the store failed or was overdue.
+    func markSuspect(by node: NodeID, at now: Instant) {
+        self.latencies.withLock { $0[node, default: StoreLatency()].markSuspect(at: now) }
     }
 
-    /// How long a write waits for a store before it also asks another.
+    /// Returns how long a write waits for a store before it also tries another.
     func timeout(with node: NodeID, at now: Instant) -> Duration {
         self.latencies.withLock { $0[node]?.timeout(at: now) ?? StoreLatency.initialTimeout }
     }
 
-    /// How long a read waits for a store before it asks a second one, if the budget allows, and
-    /// before it treats the first as failed.
+    /// Returns how long a read waits for a store before it hedges (if the budget allows), and
+    /// before it treats the store as failed.
     func readTimeout(with node: NodeID) -> (hedge: Duration, overdue: Duration) {
         self.latencies.withLock { latencies in
             guard let latency = latencies[node] else {
                 return (StoreLatency.initialHedgeDelay, StoreLatency.initialTimeout)
             }
-            return (latency.hedgeDelay, latency.defaultTimeout)
+            return (latency.hedgeDelay, latency.baseTimeout)
         }
     }
 
-    func standings(of nodes: [NodeID], at now: Instant) -> [CopyStanding] {
+    func standings(of nodes: [NodeID], at now: Instant) -> [CopyCandidate] {
         self.latencies.withLock { latencies in
             nodes.map { node in
-                var standing = CopyStanding(node: node)
+                var standing = CopyCandidate(node: node)
                 if let latency = latencies[node] {
                     standing.isSuspect = latency.isSuspect(at: now)
                     standing.expectedMicroseconds = latency.expectedMicroseconds(at: now)

@@ -2,12 +2,12 @@ import Catalog
 import Cryptography
 import Primitives
 
-/// What a client stated of a body. All of it is verified before the body becomes visible.
+/// The size and digests that a client stated for a body. All are verified before it is committed.
 package struct StatedBody: Equatable, Sendable {
     package var sizeBytes: UInt64?
     package var sha256: [UInt8]?
     package var md5: [UInt8]?
-    /// Big-endian, as `x-amz-checksum-crc32` carries it.
+    /// Big-endian, as in `x-amz-checksum-crc32`.
     package var crc32: [UInt8]?
     package var crc32c: [UInt8]?
 
@@ -25,14 +25,15 @@ package struct StatedBody: Equatable, Sendable {
 
 /// Computes all digests of a body in one pass.
 struct BodyDigests: Sendable {
-    private var whole = TwinDigest()
+    private var whole = DualDigest()
     private var crc32: UInt32 = 0
     private var crc32c: UInt32 = 0
     private let wantsCRC32: Bool
     private let wantsCRC32C: Bool
     private(set) var sizeBytes: UInt64 = 0
 
-    /// - Parameter wantsCRC32: also if the client states none. Archives of a drive's files need it.
+    /// - Parameter wantsCRC32: Whether to compute a CRC-32 even if none was stated. ZIP archives of
+    ///   a drive's files need it.
     init(for stated: StatedBody, wantsCRC32: Bool = false) {
         self.wantsCRC32 = wantsCRC32 || stated.crc32 != nil
         self.wantsCRC32C = stated.crc32c != nil
@@ -49,7 +50,7 @@ struct BodyDigests: Sendable {
 
     struct Finished: Sendable {
         let sha256: [UInt8]
-        /// The MD5 in hexadecimal. S3 clients expect it as the entity tag of a plain PUT.
+        /// The MD5 in hexadecimal, which S3 clients expect as the ETag of a single-part upload.
         let etag: ObjectETag
         let checksums: [ObjectChecksum]
         let sizeBytes: UInt64
@@ -72,7 +73,7 @@ struct BodyDigests: Sendable {
             checksums.append(ObjectChecksum(algorithm: .crc32c, value: wanted))
         }
         guard let tag = ObjectETag(Hex.encode(md5)) else {
-            throw .broken("a digest in hexadecimal is no entity tag")
+            throw .broken("a hexadecimal digest is not a valid ETag")
         }
         return Finished(
             sha256: sha256, etag: tag, checksums: checksums, sizeBytes: self.sizeBytes)

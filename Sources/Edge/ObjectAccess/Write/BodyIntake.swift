@@ -4,26 +4,26 @@ import Primitives
 import Synchronization
 import Telemetry
 
-/// Reads one body into drafts of chunks, within the memory that all uploads share.
+/// Reads one body into chunk drafts, within the memory budget that all uploads share.
 ///
-/// An upload begins with little memory and gets more as its bytes arrive, so that a thousand slow
-/// clients need little. An upload waits for memory only between chunks. If it gets no more in the
-/// middle of a chunk, it ends the chunk early, sends it and releases its memory. While other
-/// uploads wait, a chunk that has been filling for long also ends early.
+/// An upload starts with little memory and gets more as its bytes arrive, so a thousand slow
+/// clients need little. It waits for memory only between chunks. If it can't grow in the middle of
+/// a chunk, it ends the chunk early, sends it and releases its memory. While other uploads are
+/// waiting, a chunk that is slow to fill also ends early.
 struct BodyIntake {
     private let writer: BodyWriter
     private let stated: StatedBody
     private let loop: any EventLoop
-    /// How many bytes of the body have arrived.
+    /// The number of bytes received so far.
     private var receivedBytes: UInt64 = 0
-    /// The largest size of the next chunk; 0 if the body must end.
+    /// The maximum size of the next chunk, or 0 if the body must end here.
     var chunkBytes: Int
 
-    /// The memory that a chunk begins with. A chunk that ends early has at least as many bytes.
+    /// The initial capacity of a chunk, which is also the minimum size of one that ends early.
     private static let firstBytes = 16 << 10
-    /// The most that a chunk grows by at once.
+    /// The maximum growth of a chunk in one step.
     private static let maxStepBytes = 1 << 20
-    /// If new memory takes longer than this to fill, the chunk next grows by only one frame.
+    /// If a step takes longer than this to fill, the next step is only one frame.
     private static let quickFill: Duration = .seconds(1)
 
     init(_ writer: BodyWriter, _ stated: StatedBody, on loop: any EventLoop) {
@@ -35,25 +35,25 @@ struct BodyIntake {
 
     /// The next chunk of a body.
     struct Arrived: Sendable {
-        let draft: Handover<ChunkDraft>
+        let draft: TakeOnce<ChunkDraft>
         let plainBytes: Int
-        /// The draft's share of the budget, to be released with it; nil for an empty draft.
+        /// The draft's reservation, to be released with it, or `nil` if the draft is empty.
         let ticket: ByteBudget.Ticket?
         let isLast: Bool
     }
 
-    /// Reads the next chunk. Its draft is empty if the body has ended. If the client stated no
-    /// length, the end shows only after the last chunk.
+    /// Reads the next chunk. Its draft is empty if the body has ended. Without a stated length, the
+    /// end may be detected only after the last chunk.
     ///
-    /// - Parameter deadline: until when to wait for memory.
+    /// - Parameter deadline: When to stop waiting for memory.
     mutating func nextChunk(
         from source: any BodySource, waitingUntil deadline: Instant
     ) async throws(AccessError) -> Arrived {
         var draft = ChunkDraft()
-        let first = min(Self.firstBytes, self.roomLeft(in: draft))
+        let first = min(Self.firstBytes, self.bytesLeft(in: draft))
         guard first > 0 else {
             try await self.expectEnd(of: source)
-            return Arrived(draft: Handover(draft), plainBytes: 0, ticket: nil, isLast: true)
+            return Arrived(draft: TakeOnce(draft), plainBytes: 0, ticket: nil, isLast: true)
         }
         guard
             let ticket = await self.writer.budget.take(first, on: self.loop, by: deadline)
@@ -67,7 +67,7 @@ struct BodyIntake {
             let plainBytes = draft.plainBytes
             if plainBytes == 0 { self.writer.budget.release(ticket) }
             return Arrived(
-                draft: Handover(draft), plainBytes: plainBytes,
+                draft: TakeOnce(draft), plainBytes: plainBytes,
                 ticket: plainBytes == 0 ? nil : ticket, isLast: isLast)
         } catch {
             self.writer.budget.release(ticket)
@@ -75,8 +75,8 @@ struct BodyIntake {
         }
     }
 
-    /// How many more bytes the chunk may take, as far as is known.
-    private func roomLeft(in draft: ChunkDraft) -> Int {
+    /// Returns an upper bound on the bytes that the chunk can still take.
+    private func bytesLeft(in draft: ChunkDraft) -> Int {
         let inChunk = self.chunkBytes - draft.plainBytes
         guard let stated = self.stated.sizeBytes else { return inChunk }
         return Int(min(UInt64(inChunk), stated - self.receivedBytes))
@@ -91,13 +91,13 @@ struct BodyIntake {
         var step = Self.firstBytes
         while true {
             if draft.isFull {
-                let room = self.roomLeft(in: draft)
-                if room == 0 { return try await self.hasEnded(source) }
+                let remaining = self.bytesLeft(in: draft)
+                if remaining == 0 { return try await self.hasEnded(source) }
                 let now = self.loop.now
                 let isQuick = now - stepBegun < Self.quickFill
                 step = isQuick ? min(4 * step, Self.maxStepBytes) : SealedLayout.frameBytes
                 stepBegun = now
-                let growth = draft.growth(upTo: min(step, room))
+                let growth = draft.growth(upTo: min(step, remaining))
                 guard self.writer.budget.extend(ticket, by: growth) else {
                     self.writer.counters.chunksEndedEarly.add()
                     return false
@@ -110,11 +110,11 @@ struct BodyIntake {
             }
             if count == 0 { return true }
             self.receivedBytes += UInt64(count)
-            if self.receivedBytes > self.writer.settings.largestBodyBytes {
-                throw .bodyTooLarge(limitBytes: self.writer.settings.largestBodyBytes)
+            if self.receivedBytes > self.writer.settings.maxBodyBytes {
+                throw .bodyTooLarge(limitBytes: self.writer.settings.maxBodyBytes)
             }
-            if self.writer.budget.isShort, draft.plainBytes >= Self.firstBytes,
-                self.loop.now - begun >= Self.quickFill, self.roomLeft(in: draft) > 0
+            if self.writer.budget.hasWaiters, draft.plainBytes >= Self.firstBytes,
+                self.loop.now - begun >= Self.quickFill, self.bytesLeft(in: draft) > 0
             {
                 self.writer.counters.chunksEndedEarly.add()
                 return false
@@ -122,14 +122,14 @@ struct BodyIntake {
         }
     }
 
-    /// The chunk is full. Returns whether the body has ended too, by its stated length.
+    /// Returns whether the body has reached its stated length at the end of a full chunk.
     private func hasEnded(_ source: any BodySource) async throws(AccessError) -> Bool {
         guard let stated = self.stated.sizeBytes, stated == self.receivedBytes else { return false }
         try await self.expectEnd(of: source)
         return true
     }
 
-    /// All stated bytes have arrived, so the body must end.
+    /// Throws if the body continues past its stated length.
     private func expectEnd(of source: any BodySource) async throws(AccessError) {
         let more: [UInt8]
         do throws(BodyError) { more = try await source.next(upTo: 1) } catch {
@@ -139,17 +139,17 @@ struct BodyIntake {
     }
 }
 
-/// A value that one owner passes to the next. There is never a second copy, so the next owner can
-/// change it in place.
-final class Handover<Value: Sendable>: Sendable {
+/// A box that transfers a value to one new owner. No second reference remains, so the owner can
+/// mutate it in place without a copy.
+final class TakeOnce<Value: Sendable>: Sendable {
     private let value: Mutex<Value?>
 
     init(_ value: consuming Value) { self.value = Mutex(value) }
 
-    /// - Precondition: called once.
+    /// Removes and returns the value. It must be called only once.
     func take() -> Value {
         guard let value = self.value.withLock({ $0.take() }) else {
-            brokenInvariant("a value is handed over once")
+            brokenInvariant("the value is taken only once")
         }
         return value
     }

@@ -6,48 +6,48 @@ import Placement
 import Primitives
 import Telemetry
 
-/// Stores one body: cuts it into chunks, seals each once, and sends it while the next is read.
-/// Commits the chunks of a long body row by row, so that an edge remembers at most a row of any
-/// body.
+/// Stores one body: splits it into chunks, seals each once, and sends it while the next is read. A
+/// large body is committed row by row, so the edge tracks at most one row of chunks.
 struct BodyUpload {
     private let writer: BodyWriter
-    private let purpose: BodyPurpose
+    private let destination: BodyDestination
     private let stated: StatedBody
     private let loop: any EventLoop
     private var intake: BodyIntake
     private var digests: BodyDigests
     private var chunks = StoredChunks()
     private var rows: ImplicitUpload?
-    /// Nil where the client stated no chunks.
+    /// The client's chunk list, or `nil` if it stated none.
     private var statedChunks: StatedChunks?
 
     init(
-        _ writer: BodyWriter, _ purpose: BodyPurpose, _ stated: StatedBody, on loop: any EventLoop
+        _ writer: BodyWriter, _ destination: BodyDestination, _ stated: StatedBody,
+        on loop: any EventLoop
     ) {
         self.writer = writer
-        self.purpose = purpose
+        self.destination = destination
         self.stated = stated
         self.loop = loop
         self.intake = BodyIntake(writer, stated, on: loop)
         self.digests = BodyDigests(
-            for: stated, wantsCRC32: purpose.bucket.bucket.isDrive)
+            for: stated, wantsCRC32: destination.bucket.bucket.isDrive)
     }
 
-    private var bucket: OpenBucket { self.purpose.bucket }
+    private var bucket: OpenBucket { self.destination.bucket }
 
-    /// Returns when enough stores hold the body.
+    /// Stores the body, and returns once it is durable on enough stores.
     ///
-    /// - Parameter deadline: until when to wait for memory to begin with.
+    /// - Parameter deadline: When to stop waiting for the first memory.
     mutating func run(
         _ source: any BodySource, waitingUntil deadline: Instant
     ) async throws(AccessError) -> (WrittenBody.Content, BodyDigests.Finished) {
-        if !self.purpose.chunks.isEmpty {
+        if !self.destination.chunks.isEmpty {
             self.statedChunks = try await StatedChunks(
-                self.purpose.chunks, in: self.bucket, self.writer.metadata, deadline: deadline)
+                self.destination.chunks, in: self.bucket, self.writer.metadata, deadline: deadline)
         }
         let first = try await self.nextChunk(from: source, waitingUntil: deadline)
         let isSmall = first.isLast && first.plainBytes <= self.writer.settings.inlineBytes
-        let mayBeInline = self.purpose.allowsInline && self.statedChunks == nil
+        let mayBeInline = self.destination.allowsInline && self.statedChunks == nil
         if isSmall, mayBeInline || first.plainBytes == 0 {
             defer { self.writer.budget.release(first.ticket) }
             let bytes = first.draft.take().joined
@@ -71,11 +71,11 @@ struct BodyUpload {
     private mutating func nextChunk(
         from source: any BodySource, waitingUntil deadline: Instant
     ) async throws(AccessError) -> BodyIntake.Arrived {
-        if let room = self.statedChunks?.roomBytes { self.intake.chunkBytes = room }
+        if let remaining = self.statedChunks?.remainingBytes { self.intake.chunkBytes = remaining }
         return try await self.intake.nextChunk(from: source, waitingUntil: deadline)
     }
 
-    /// The digests of the whole, if all that was stated of it holds.
+    /// Returns the body's digests, or throws if it doesn't match what the client stated.
     private mutating func finish() throws(AccessError) -> BodyDigests.Finished {
         guard self.statedChunks?.isComplete ?? true else { throw .bodyIncomplete }
         return try self.digests.finish(self.stated)
@@ -89,7 +89,7 @@ struct BodyUpload {
         _ first: BodyIntake.Arrived, _ source: any BodySource
     ) async throws(AccessError) {
         var failure: AccessError?
-        // Read and not yet sealed; it still holds its share of the budget.
+        // A chunk that is read but not yet sealed. It still holds its reservation.
         var waiting: BodyIntake.Arrived? = first
         var position = 0
         await withTaskGroup(of: Sent.self) { group in
@@ -127,7 +127,7 @@ struct BodyUpload {
                     let next = try await self.nextChunk(
                         from: source,
                         waitingUntil: self.loop.now + self.writer.settings.intakeTimeout)
-                    // A body without a stated length may end with nothing.
+                    // A body without a stated length may end with an empty chunk.
                     if next.plainBytes > 0 { waiting = next }
                 } catch { failure = failure ?? error }
             }
@@ -136,7 +136,7 @@ struct BodyUpload {
             while let sent = await group.next() { self.take(sent, &failure) }
         }
         if let failure { throw failure }
-        invariant(self.chunks.count == position, "every chunk was sent or the upload failed")
+        invariant(self.chunks.count == position, "a successful upload has stored every chunk")
     }
 
     private mutating func take(_ sent: Sent, _ failure: inout AccessError?) {
@@ -146,14 +146,14 @@ struct BodyUpload {
         }
     }
 
-    /// A chunk of the body, before any store has got it.
+    /// A chunk that has been hashed but not yet sent.
     private enum Digested {
         case sealed(SealedChunk, ChunkFingerprint?)
         case known(StoredChunk)
     }
 
-    /// Updates the digests and seals the chunk, unless the bucket has it already. Releases the
-    /// chunk's share of the budget if this fails.
+    /// Updates the digests and seals the chunk, unless the bucket already has it. Releases the
+    /// chunk's reservation on failure.
     private mutating func digest(
         _ arrived: BodyIntake.Arrived
     ) async throws(AccessError) -> Digested {
@@ -174,7 +174,7 @@ struct BodyUpload {
         }
     }
 
-    /// Checks bytes that need not be stored.
+    /// Hashes and verifies a deduplicated chunk without storing it.
     private mutating func feed(
         _ arrived: BodyIntake.Arrived, _ stated: StatedChunks.Arrival?
     ) async throws(AccessError) {
@@ -186,10 +186,10 @@ struct BodyUpload {
             digests.update(bytes)
             return (stated?.verify(bytes), digests)
         }
-        try self.went(on: digest, after, isStated: stated != nil)
+        try self.advance(on: digest, after, isStated: stated != nil)
     }
 
-    /// Seals away from the loop: a chunk takes milliseconds.
+    /// Seals a chunk off the event loop, because that takes milliseconds.
     private mutating func seal(
         _ arrived: BodyIntake.Arrived, _ stated: StatedChunks.Arrival?
     ) async throws(AccessError) -> SealedChunk {
@@ -199,7 +199,7 @@ struct BodyUpload {
         let (sealed, digest, after) = await self.writer.environment.blocking(.compute) {
             () -> (SealedChunk, SHA256Digest?, BodyDigests) in
             var plain = draft.take()
-            // A copy of the bytes, made only for clients that state hashes of chunks.
+            // This copies the bytes, but only for clients that state chunk hashes.
             let digest = stated.flatMap { $0.verify(plain.joined) }
             var digests = before
             let chunk = plain.seal(
@@ -207,11 +207,11 @@ struct BodyUpload {
             return (chunk, digest, digests)
         }
         self.writer.counters.bytesSaved.add(UInt64(sealed.savedBytes))
-        try self.went(on: digest, after, isStated: stated != nil)
+        try self.advance(on: digest, after, isStated: stated != nil)
         return sealed
     }
 
-    private mutating func went(
+    private mutating func advance(
         on chunk: SHA256Digest?, _ body: BodyDigests, isStated: Bool
     ) throws(AccessError) {
         self.digests = body
@@ -222,7 +222,7 @@ struct BodyUpload {
 
     // MARK: Rows
 
-    /// Commits a row if it is full or has waited for long. More of the body follows it.
+    /// Commits a row if it is full or has timed out. More of the body follows.
     private mutating func writeFullRow(
         before arrived: BodyIntake.Arrived
     ) async throws(AccessError) {
@@ -235,41 +235,40 @@ struct BodyUpload {
     }
 
     private mutating func write(_ row: [StoredChunk]) async throws(AccessError) {
-        try self.expectInTime(row)
+        try self.checkAge(row)
         var rows: ImplicitUpload
         if let opened = self.rows {
             rows = opened
         } else {
-            rows = try await self.writer.openImplicitUpload(for: self.purpose)
+            rows = try await self.writer.openImplicitUpload(for: self.destination)
             self.rows = rows
         }
         try await rows.write(row, of: self.bucket, through: self.writer, on: self.loop)
         self.rows = rows
     }
 
-    /// Commits the rest of a long body. All chunks are stored.
+    /// Commits the remaining rows of a large body, once all chunks are stored.
     private mutating func content() async throws(AccessError) -> WrittenBody.Content {
         if self.rows == nil, self.chunks.fitsOneRow, let row = self.chunks.takeRow() {
-            try self.expectInTime(row)
+            try self.checkAge(row)
             return .row(.chunks(row))
         }
         while let row = self.chunks.takeRow() { try await self.write(row) }
-        guard let rows = self.rows else { throw .broken("a body in chunks has no chunk") }
+        guard let rows = self.rows else { throw .broken("a chunked body has no chunks") }
         return .upload(rows)
     }
 
-    /// Stores delete chunks that no command has named for long. So a body that is this slow must
-    /// fail.
-    private func expectInTime(_ row: [StoredChunk]) throws(AccessError) {
+    /// Throws if a chunk has been uncommitted for so long that stores may delete it as an orphan.
+    private func checkAge(_ row: [StoredChunk]) throws(AccessError) {
         let bound = self.loop.now - self.writer.settings.uploadLifetime
         guard row.allSatisfy({ $0.since > bound }) else {
             self.writer.counters.uploadsOverdue.add()
-            throw .unavailable("the body came too slowly")
+            throw .unavailable("the upload took too long to commit")
         }
     }
 }
 
 extension ByteBudget {
-    /// An empty chunk has no ticket.
+    /// Releases the ticket if there is one. An empty chunk has none.
     fileprivate func release(_ ticket: Ticket?) { if let ticket { self.release(ticket) } }
 }

@@ -3,20 +3,22 @@ import IORuntime
 import Primitives
 import Telemetry
 
-/// Uploads for bodies with more chunks than one row may name.
+/// Implicit uploads, for bodies with more chunks than fit in one row.
 extension BodyWriter {
-    /// Opens an upload for the rest of a body.
-    func openImplicitUpload(for purpose: BodyPurpose) async throws(AccessError) -> ImplicitUpload {
-        let bucket = purpose.bucket.bucket
+    /// Opens an implicit upload for a body.
+    func openImplicitUpload(for destination: BodyDestination) async throws(AccessError)
+        -> ImplicitUpload
+    {
+        let bucket = destination.bucket.bucket
         let open = OpenUpload(
-            bucket: bucket.name, key: purpose.key, sealedFor: bucket.version,
-            attributes: purpose.attributes, isImplicit: true)
+            bucket: bucket.name, key: destination.key, sealedFor: bucket.version,
+            attributes: destination.attributes, isImplicit: true)
         let id = try await self.openUpload(
-            open, of: purpose.bucket, deadline: self.callDeadline)
-        return ImplicitUpload(name: UploadName(bucket: bucket.name, id: id), key: purpose.key)
+            open, of: destination.bucket, deadline: self.callDeadline)
+        return ImplicitUpload(name: UploadName(bucket: bucket.name, id: id), key: destination.key)
     }
 
-    /// Opens an upload of any kind.
+    /// Opens an implicit or a multipart upload.
     func openUpload(
         _ open: OpenUpload, of bucket: OpenBucket, deadline: Instant
     ) async throws(AccessError) -> UploadID {
@@ -27,16 +29,18 @@ extension BodyWriter {
         }
     }
 
-    /// Submits a command that makes an object or a part of a long body. If that certainly failed,
-    /// gives the body's chunks up at once, because a full disk needs their room. After an unknown
-    /// outcome they may belong to an object.
+    /// Submits a command that turns an implicit upload into an object or a part.
     ///
-    /// - Parameter read: returns what the command stored, or throws why it stored nothing.
-    package func submit<Asked: Command, Stored>(
-        _ command: Asked, naming upload: ImplicitUpload, on loop: any EventLoop, deadline: Instant,
-        read: (Asked.Outcome) throws(AccessError) -> Stored
+    /// If the command definitely failed, aborts the upload at once, because a full disk needs the
+    /// space. After an unknown outcome the upload is left alone, since its chunks may belong to an
+    /// object.
+    ///
+    /// - Parameter read: Returns what the command stored, or throws if it was refused.
+    package func submit<C: Command, Stored>(
+        _ command: C, referencing upload: ImplicitUpload, on loop: any EventLoop, deadline: Instant,
+        read: (C.Outcome) throws(AccessError) -> Stored
     ) async throws(AccessError) -> Stored {
-        let outcome: Asked.Outcome
+        let outcome: C.Outcome
         do throws(AccessError) {
             outcome = try await self.metadata.submit(command, deadline: deadline)
         } catch {
@@ -58,8 +62,8 @@ extension BodyWriter {
         }
     }
 
-    /// Ends the upload of a body that failed, without making the client wait. If this fails,
-    /// metadata removes the upload later, like any that is abandoned.
+    /// Aborts the upload of a failed body in the background. If that fails too, metadata eventually
+    /// removes it like any other abandoned upload.
     func abandon(_ upload: ImplicitUpload, on loop: any EventLoop) {
         self.counters.longBodiesAbandoned.add()
         _ = loop.spawn {

@@ -6,16 +6,16 @@ import Placement
 import Primitives
 import Telemetry
 
-/// Stores bodies, and submits the commands that name them.
+/// Stores bodies, and submits the commands that reference them.
 ///
-/// Storing a body is the same for every kind of object: `write` returns when enough stores hold it.
-/// Then the caller submits its own command through `submit`, and that makes the body visible.
+/// Every kind of object is stored the same way: `write` returns once the body is durable on enough
+/// stores. The caller then passes its own command to `submit`, which makes the body visible.
 package final class BodyWriter: Sendable {
     let environment: any Environment
     let cluster: ClusterClient
     let settings: ObjectAccessSettings
     let counters: WriteCounters
-    /// The memory for bodies on their way to stores.
+    /// The memory budget for bodies in flight.
     let budget: ByteBudget
     let buckets: Buckets
     private let chunkWriter: ChunkWriter
@@ -38,35 +38,34 @@ package final class BodyWriter: Sendable {
 
     var metadata: Metadata { self.buckets.metadata }
 
-    /// The deadline of a call that begins now.
+    /// The deadline for a call that starts now.
     var callDeadline: Instant { self.environment.now + self.cluster.settings.callTimeout }
 
-    /// The size up to which a command carries the bytes of a body.
+    /// The maximum size of a body that is stored inline.
     package var inlineBytes: Int { self.settings.inlineBytes }
 
-    /// Bytes of bodies in flight over all uploads.
+    /// The memory currently held by all uploads.
     package var heldBytes: Int { self.budget.heldBytes }
 
     // MARK: Bodies
 
-    /// Throws if the stated size is too large, so that the client learns it before it sends.
+    /// Throws `.bodyTooLarge` if the stated size exceeds the limit, so that the client is refused
+    /// before it sends the body.
     package func checkSize(_ stated: StatedBody) throws(AccessError) {
-        if let stated = stated.sizeBytes, stated > self.settings.largestBodyBytes {
-            throw .bodyTooLarge(limitBytes: self.settings.largestBodyBytes)
+        if let stated = stated.sizeBytes, stated > self.settings.maxBodyBytes {
+            throw .bodyTooLarge(limitBytes: self.settings.maxBodyBytes)
         }
     }
 
-    /// Stores a body. Returns when enough stores hold every chunk durably. The caller must then
-    /// submit a command that names the body; stores delete chunks that stay unnamed.
+    /// Stores a body, and returns once every chunk is durable on enough stores. The caller must
+    /// then submit a command that references it, or the stores delete its chunks as orphans.
     ///
-    /// - Parameters:
-    ///   - loop: the caller's.
-    ///   - deadline: until when to wait for memory to begin with.
+    /// - Parameter deadline: When to stop waiting for the first memory.
     func write(
-        _ source: any BodySource, _ stated: StatedBody, for purpose: BodyPurpose,
+        _ source: any BodySource, _ stated: StatedBody, for destination: BodyDestination,
         on loop: any EventLoop, deadline: Instant
     ) async throws(AccessError) -> WrittenBody {
-        var upload = BodyUpload(self, purpose, stated, on: loop)
+        var upload = BodyUpload(self, destination, stated, on: loop)
         let (content, digests) = try await upload.run(source, waitingUntil: deadline)
         return WrittenBody(
             content: content, sizeBytes: digests.sizeBytes, sha256: digests.sha256,
@@ -75,7 +74,7 @@ package final class BodyWriter: Sendable {
             commitDeadline: max(deadline, self.callDeadline))
     }
 
-    /// Seals bytes that a row of metadata will contain, at most `CatalogLimits.inlineBytes`.
+    /// Seals at most `CatalogLimits.inlineBytes` for storage in a metadata row.
     package func sealInline(
         _ bytes: [UInt8], for bucket: OpenBucket
     ) throws(AccessError) -> ObjectContent {
@@ -88,17 +87,17 @@ package final class BodyWriter: Sendable {
             sealedFor: bucket.bucket.version)
     }
 
-    // MARK: Commands that name a row
+    // MARK: Commits
 
-    /// Submits a command that names stored bytes. If it shares a chunk that was condemned
-    /// meanwhile, stores the chunk's bytes again and submits the command again. Those bytes still
-    /// exist for hours.
+    /// Submits a command that references a stored body. If a deduplicated chunk has since been
+    /// marked for deletion, stores a new copy of it and retries. A marked chunk stays readable for
+    /// hours.
     ///
-    /// - Parameter command: makes the command; called again for each attempt.
-    package func submit<Asked: Command>(
-        naming row: BodyRow, in bucket: OpenBucket, on loop: any EventLoop, deadline: Instant,
-        _ command: (ObjectContent) -> Asked
-    ) async throws(AccessError) -> Asked.Outcome where Asked.Outcome: ChunkNamingOutcome {
+    /// - Parameter command: Builds the command. It is called once per attempt.
+    package func submit<C: Command>(
+        referencing row: BodyRow, in bucket: OpenBucket, on loop: any EventLoop, deadline: Instant,
+        _ command: (ObjectContent) -> C
+    ) async throws(AccessError) -> C.Outcome where C.Outcome: ChunkCommitOutcome {
         var chunks: [StoredChunk]
         switch row {
         case .inline(let content):
@@ -108,31 +107,32 @@ package final class BodyWriter: Sendable {
         while true {
             let content = ObjectContent(chunks, sealedFor: bucket.bucket.version)
             let outcome = try await self.metadata.submit(command(content), deadline: deadline)
-            guard let name = outcome.condemnedChunk,
+            guard let name = outcome.markedChunk,
                 let place = chunks.firstIndex(where: {
                     $0.reference.name == name && $0.origin == .shared
                 })
             else { return outcome }
-            self.counters.sharedChunksCondemned.add()
-            chunks[place] = try await self.storeAnew(
+            self.counters.sharedChunksMarked.add()
+            chunks[place] = try await self.storeAgain(
                 chunks[place], of: bucket, on: loop, deadline: deadline)
         }
     }
 
-    /// The fault of a command that named a condemned chunk, which was not shared. Its store gave it
-    /// up as abandoned, because clocks were wrong or this edge was paused. Nothing was committed.
-    package func commitCondemned() -> AccessError {
-        self.counters.commitsCondemned.add()
-        return .unavailable("the body came too slowly")
+    /// Returns the error for a command that was refused because a newly stored chunk is marked for
+    /// deletion. Its store took it for an orphan, because of clock skew or because this edge was
+    /// suspended. Nothing was committed.
+    package func lateCommit() -> AccessError {
+        self.counters.lateCommits.add()
+        return .unavailable("the upload took too long to commit")
     }
 
-    /// Stores the bytes of a chunk as another one.
-    private func storeAnew(
+    /// Reads a chunk and stores its content under a new name.
+    private func storeAgain(
         _ chunk: StoredChunk, of bucket: OpenBucket, on loop: any EventLoop, deadline: Instant
     ) async throws(AccessError) -> StoredChunk {
         let size = Int(chunk.reference.plainLength)
         guard let layout = SealedLayout(plainBytes: size) else {
-            throw .broken("chunk \(chunk.reference.name) has no bytes")
+            throw .broken("chunk \(chunk.reference.name) is empty")
         }
         guard let ticket = await self.budget.take(size, on: loop, by: deadline) else {
             throw .overloaded

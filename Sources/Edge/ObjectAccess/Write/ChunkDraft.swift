@@ -2,28 +2,28 @@ import ChunkProtocol
 import Cryptography
 import Primitives
 
-/// The plain bytes of a chunk that is still arriving. Each frame has room for its tag after it, so
-/// the chunk is received, sealed and sent in the same memory. Nothing is copied.
+/// The plaintext of a chunk that is still arriving. Each frame is followed by space for its tag, so
+/// the chunk is received, sealed and sent in the same memory, without copying.
 package struct ChunkDraft: Sendable {
     private static let frameBytes = SealedLayout.frameBytes
     private static let strideBytes = SealedLayout.frameBytes + SealedLayout.tagBytes
 
-    /// Full pieces of whole frames.
+    /// The filled buffers, each a whole number of frames.
     private var pieces: [[UInt8]] = []
-    /// The piece that is being filled. Only its last frame may be short.
+    /// The buffer being filled. Only its last frame may be short.
     private var current: [UInt8] = []
-    /// How many plain bytes fit into `current`, and how many it has.
-    private var currentRoomBytes = 0
+    /// The plaintext capacity and length of `current`.
+    private var currentCapacityBytes = 0
     private var currentBytes = 0
 
     package private(set) var plainBytes = 0
-    /// How many plain bytes fit into the draft.
-    package private(set) var roomBytes = 0
-    package var isFull: Bool { self.plainBytes == self.roomBytes }
+    /// The draft's plaintext capacity.
+    package private(set) var capacityBytes = 0
+    package var isFull: Bool { self.plainBytes == self.capacityBytes }
 
     package init() {}
 
-    /// Makes a draft of an array.
+    /// Creates a draft with a copy of `plain`.
     package init(_ plain: [UInt8]) {
         guard !plain.isEmpty else { return }
         self.grow(by: plain.count)
@@ -35,52 +35,53 @@ package struct ChunkDraft: Sendable {
         }
     }
 
-    // MARK: Room
+    // MARK: Capacity
 
-    /// How much the draft may grow next if the caller wants `bytes`. A short frame is filled first.
+    /// Returns by how much the draft may grow next, at most `bytes`. A partial frame is completed
+    /// first.
     package func growth(upTo bytes: Int) -> Int {
-        let inFrame = self.currentRoomBytes % Self.frameBytes
+        let inFrame = self.currentCapacityBytes % Self.frameBytes
         return inFrame == 0 ? bytes : min(bytes, Self.frameBytes - inFrame)
     }
 
-    /// Makes room for `bytes` more, which must be what `growth` returned.
+    /// Adds `bytes` of capacity, which must be a value returned by `growth`.
     package mutating func grow(by bytes: Int) {
-        invariant(self.isFull, "a draft grows when it is full")
-        invariant(bytes == self.growth(upTo: bytes), "short frames are filled up first")
-        if self.currentRoomBytes % Self.frameBytes > 0 {
-            var larger = Self.memory(for: self.currentRoomBytes + bytes)
+        invariant(self.isFull, "a draft grows only when it is full")
+        invariant(bytes == self.growth(upTo: bytes), "a partial frame is completed first")
+        if self.currentCapacityBytes % Self.frameBytes > 0 {
+            var larger = Self.memory(for: self.currentCapacityBytes + bytes)
             let filled = Self.offset(of: self.currentBytes)
             larger.replaceSubrange(..<filled, with: self.current[..<filled])
             self.current = larger
-            self.currentRoomBytes += bytes
+            self.currentCapacityBytes += bytes
         } else {
             if self.currentBytes > 0 { self.pieces.append(self.current) }
             self.current = Self.memory(for: bytes)
-            self.currentRoomBytes = bytes
+            self.currentCapacityBytes = bytes
             self.currentBytes = 0
         }
-        self.roomBytes += bytes
+        self.capacityBytes += bytes
     }
 
-    /// Not cleared, because only bytes that were written are read.
+    /// Allocates an uninitialized buffer. Only bytes that were written are ever read.
     private static func memory(for plainBytes: Int) -> [UInt8] {
         let frames = (plainBytes + Self.frameBytes - 1) / Self.frameBytes
         let size = plainBytes + frames * SealedLayout.tagBytes
         return [UInt8](unsafeUninitializedCapacity: size) { _, count in count = size }
     }
 
-    /// The offset in a piece of the plain byte number `position`.
+    /// Returns the buffer offset of the plaintext byte at `position`.
     private static func offset(of position: Int) -> Int {
         position / Self.frameBytes * Self.strideBytes + position % Self.frameBytes
     }
 
     // MARK: Filling
 
-    /// The place of the next bytes: the rest of a frame.
+    /// The buffer range for the next bytes: the rest of the current frame.
     private var nextPart: Range<Int> {
         let start = Self.offset(of: self.currentBytes)
         let ofFrame = Self.frameBytes - self.currentBytes % Self.frameBytes
-        return start..<start + min(ofFrame, self.currentRoomBytes - self.currentBytes)
+        return start..<start + min(ofFrame, self.currentCapacityBytes - self.currentBytes)
     }
 
     private mutating func took(_ count: Int) {
@@ -88,17 +89,17 @@ package struct ChunkDraft: Sendable {
         self.plainBytes += count
     }
 
-    /// Reads the next bytes, at least one, and returns their number; 0 at the end of the body.
+    /// Reads at least one byte and returns the count, or 0 at the end of the body.
     ///
-    /// - Precondition: there is room.
+    /// - Precondition: The draft is not full.
     package mutating func read(from source: any BodySource) async throws(BodyError) -> Int {
-        invariant(!self.isFull, "a draft has room for what is read")
+        invariant(!self.isFull, "a draft has free capacity before a read")
         let count = try await source.read(into: &self.current, at: self.nextPart)
         self.took(count)
         return count
     }
 
-    /// All plain bytes in one piece.
+    /// A contiguous copy of the plaintext.
     package var joined: [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(self.plainBytes)
@@ -136,7 +137,7 @@ package struct ChunkDraft: Sendable {
         }
         var sealer = FrameSealer(
             codec: FrameCodec(chunk: name, bucketKey: bucketKey),
-            compressor: FrameCompressor(isOn: isCompressing), frameCount: layout.frameCount)
+            compressor: FrameCompressor(isEnabled: isCompressing), frameCount: layout.frameCount)
         for piece in self.pieces.indices {
             let plainBytes = self.pieces[piece].count / Self.strideBytes * Self.frameBytes
             sealer.seal(&self.pieces[piece], holding: plainBytes, &digests)
@@ -153,7 +154,7 @@ package struct ChunkDraft: Sendable {
     }
 }
 
-/// Seals the frames of one chunk, piece by piece.
+/// Seals the frames of one chunk, one buffer at a time.
 private struct FrameSealer {
     let codec: FrameCodec
     var compressor: FrameCompressor
@@ -167,8 +168,8 @@ private struct FrameSealer {
         self.frames.reserveCapacity(frameCount)
     }
 
-    /// Seals the frames of a piece in place. Compressed frames are shorter, so the following ones
-    /// move forward, and the piece ends after the last.
+    /// Seals a buffer's frames in place. Frames move toward the start when earlier ones compress,
+    /// and the buffer is truncated after the last.
     mutating func seal(
         _ piece: inout [UInt8], holding plainBytes: Int, _ digests: inout BodyDigests
     ) {
@@ -181,13 +182,14 @@ private struct FrameSealer {
                     let count = min(left, SealedLayout.frameBytes)
                     let plain = UnsafeRawBufferPointer(rebasing: bytes[start..<start + count])
                     digests.update(plain)
-                    let room = UnsafeMutableRawBufferPointer(
+                    let output = UnsafeMutableRawBufferPointer(
                         rebasing: bytes[end..<end + count + SealedLayout.tagBytes])
                     let size = self.codec.seal(
                         plain, number: self.frames.count,
                         isLast: self.frames.count == self.frameCount - 1, &self.compressor,
-                        scratch: scratch, into: room)
-                    self.frames.append(SealedFrame(UnsafeRawBufferPointer(rebasing: room[..<size])))
+                        scratch: scratch, into: output)
+                    self.frames.append(
+                        SealedFrame(UnsafeRawBufferPointer(rebasing: output[..<size])))
                     left -= count
                     start += count + SealedLayout.tagBytes
                     end += size

@@ -1,82 +1,80 @@
 import CZstdShim
 import Primitives
 
-/// Decides for each frame of a chunk whether to compress it.
+/// Compresses the frames of a chunk, backing off when that doesn't pay.
 ///
-/// As long as compression saves enough, every frame is tried. After a frame that saved too little,
-/// the next frame is stored without a try. This pause doubles each time, up to `longestPause`,
-/// until a frame saves enough again. So a body that cannot be compressed costs little time, and a
-/// change in the middle of a body is noticed. A frame whose bytes look random is not tried either.
+/// Every frame is tried while compression saves enough. After a frame that saves too little or
+/// looks random, the next is stored without an attempt. This pause doubles each time, up to
+/// `maxPause`, until a frame compresses again. An incompressible body therefore costs little time,
+/// and a change in the middle of a body is still noticed.
 package struct FrameCompressor: Sendable {
-    /// The level of zstd. Level 3 saves less than a tenth more and takes up to twice the time.
+    /// The zstd level. Level 3 saves under 10% more and takes up to twice as long.
     static let level: Int32 = 1
-    /// Below this size the header of zstd and the rounding of stored sizes cost more than
-    /// compression saves.
-    static let smallestBytes = 128
-    /// A frame stays compressed only if that saves an eighth of it, because every read must
-    /// decompress it.
+    /// The size below which the zstd header and the rounding of stored sizes outweigh the savings.
+    static let minBytes = 128
+    /// A frame stays compressed only if that saves 1/8 of it, since every read must decompress it.
     static let savedShare = 8
-    /// The most frames that are stored without a try: 1 MiB.
-    static let longestPause = 16
+    /// The maximum number of frames to skip: 1 MiB.
+    static let maxPause = 16
 
-    /// What the compressor did with a frame.
+    /// The result of compressing a frame.
     package enum Verdict: Equatable, Sendable {
-        /// The size of the compressed frame.
+        /// The frame was compressed to this size.
         case compressed(bytes: Int)
         case stored(Reason)
     }
 
     /// Why a frame is stored uncompressed.
     package enum Reason: Equatable, Sendable {
-        case switchedOff
+        case disabled
         case tooSmall
-        /// A sample has the distribution of random bytes.
+        /// A sample of the frame looks like random bytes.
         case looksRandom
-        /// Compression saved too little.
-        case doesNotPay
-        /// Compression saved too little in recent frames.
+        case savesTooLittle
+        /// Recent frames saved too little.
         case pausing
     }
 
-    private let isOn: Bool
-    /// How many of the next frames are stored without a try.
+    private let isEnabled: Bool
+    /// The number of frames left to skip.
     private var pausedFrames = 0
     private var nextPause = 1
 
-    package init(isOn: Bool = true) { self.isOn = isOn }
+    package init(isEnabled: Bool = true) { self.isEnabled = isEnabled }
 
-    /// Compresses a frame into the front of `output` if that saves enough.
+    /// Compresses a frame into the start of `output` if that saves enough.
     ///
-    /// - Parameter output: as long as the frame, and must not overlap it. If the verdict is
-    ///   `stored`, its content is undefined.
+    /// - Parameter output: A buffer as long as the frame that doesn't overlap it. Its contents are
+    ///   undefined if the verdict is `stored`.
     package mutating func compress(
         _ frame: UnsafeRawBufferPointer, into output: UnsafeMutableRawBufferPointer
     ) -> Verdict {
-        guard self.isOn else { return .stored(.switchedOff) }
-        guard frame.count >= Self.smallestBytes else { return .stored(.tooSmall) }
+        guard self.isEnabled else { return .stored(.disabled) }
+        guard frame.count >= Self.minBytes else { return .stored(.tooSmall) }
         if self.pausedFrames > 0 {
             self.pausedFrames -= 1
             return .stored(.pausing)
         }
         guard !ByteSpread.looksRandom(frame) else { return self.pause(.looksRandom) }
         let limit = frame.count - frame.count / Self.savedShare
-        invariant(output.count >= limit, "a compressed frame needs room")
+        invariant(output.count >= limit, "the output buffer fits the compressed frame")
         let size = holdfast_zstd_compress(
             Self.level, frame.baseAddress, frame.count, output.baseAddress, limit)
-        guard size > 0 else { return self.pause(.doesNotPay) }
+        guard size > 0 else { return self.pause(.savesTooLittle) }
         self.nextPause = 1
         return .compressed(bytes: size)
     }
 
     private mutating func pause(_ reason: Reason) -> Verdict {
         self.pausedFrames = self.nextPause
-        self.nextPause = min(self.nextPause * 2, Self.longestPause)
+        self.nextPause = min(self.nextPause * 2, Self.maxPause)
         return .stored(reason)
     }
 
-    /// Decompresses a frame whose plain size is known. Returns false unless the frame fills `plain`
-    /// exactly; then the content of `plain` is undefined. Never writes beyond `plain`, and never
-    /// allocates by a size that the compressed bytes state.
+    /// Decompresses a frame of known size. Never writes past `plain`, and never allocates based on
+    /// a size in the compressed data.
+    ///
+    /// - Returns: Whether the frame fills `plain` exactly. If not, its contents are undefined.
     package static func decompress(
         _ compressed: UnsafeRawBufferPointer, into plain: UnsafeMutableRawBufferPointer
     ) -> Bool {
@@ -85,18 +83,17 @@ package struct FrameCompressor: Sendable {
     }
 }
 
-/// Whether bytes have the distribution of random ones. Compressed and encrypted bytes do, and few
-/// others. A try with zstd would take forty times as long.
+/// A quick test for random-looking data, which is nearly always compressed or encrypted. Trying
+/// zstd would take forty times as long.
 enum ByteSpread {
-    /// The sample consists of pieces from the whole frame.
+    /// The size of the sample, which is taken in pieces from across the frame.
     static let sampleBytes = 1024
     private static let pieces = 8
 
-    /// Counts the pairs of equal bytes in a sample. Random bytes have n(n-1)/256 of them (each
-    /// unordered pair counted twice), give or take 2% in this sample. Up to an eighth more, a code
-    /// for single bytes would save less than 2.5%. Clearly fewer pairs mean that the bytes are too
-    /// even to be random, like those of a counter. Random bytes that repeat within the frame count
-    /// as random too.
+    /// Counts the pairs of equal bytes in a sample. Random data has n(n-1)/256 ordered pairs,
+    /// within about 2% at this sample size. With up to 1/8 more, a per-byte entropy code would save
+    /// less than 2.5%. Clearly fewer pairs mean that the bytes are too uniform to be random, like
+    /// those of a counter. Random bytes that repeat within the frame also count as random.
     static func looksRandom(_ frame: UnsafeRawBufferPointer) -> Bool {
         guard frame.count >= Self.sampleBytes else { return false }
         let pairs = withUnsafeTemporaryAllocation(of: UInt16.self, capacity: 256) { counts in

@@ -3,19 +3,21 @@ import IORuntime
 import Primitives
 import Telemetry
 
-/// The upload that an edge opens for a body with more chunks than one row may name. Each full row
+/// An upload that the edge opens for a body with more chunks than fit in one row. Each full row
 /// becomes a part, so that no command grows with the body.
 package struct ImplicitUpload: Sendable {
     package let name: UploadName
     package let key: ObjectKey
     package private(set) var revision: UInt64 = 0
     package private(set) var parts = PartTable()
-    private var next: PartNumber? = .least
+    private var next: PartNumber? = .min
 
-    /// The entity tag of every part. No client sees it.
+    /// The placeholder ETag of every part, which clients never see.
     private static var tag: ObjectETag {
         get throws(AccessError) {
-            guard let tag = ObjectETag("implicit") else { throw .broken("a word is no entity tag") }
+            guard let tag = ObjectETag("implicit") else {
+                throw .broken("the placeholder is not a valid ETag")
+            }
             return tag
         }
     }
@@ -37,7 +39,7 @@ package struct ImplicitUpload: Sendable {
         self.next = number.next
         let (name, tag) = (self.name, try Self.tag)
         let outcome = try await writer.submit(
-            naming: .chunks(row), in: bucket, on: loop, deadline: writer.callDeadline
+            referencing: .chunks(row), in: bucket, on: loop, deadline: writer.callDeadline
         ) { content in
             PutPart(
                 upload: name, number: number, size: size, etag: tag, source: .content(content))
@@ -46,10 +48,11 @@ package struct ImplicitUpload: Sendable {
         case .partStored(let revision, _): self.revision = revision
         case .noSuchBucket: throw .noSuchBucket(self.name.bucket)
         case .quotaExceeded: throw .quotaExceeded
-        case .chunkCondemned: throw writer.commitCondemned()
+        case .chunkMarkedForDeletion: throw writer.lateCommit()
         case .noSuchUpload, .bucketReplaced:
-            throw .unavailable("the upload of a long body was ended meanwhile")
-        case .uploadChanged, .malformed: throw .broken("a row of chunks is no part of an upload")
+            throw .unavailable("the implicit upload was aborted during the request")
+        case .uploadChanged, .malformed:
+            throw .broken("the implicit upload rejected a row of chunks")
         }
         writer.counters.rowsWritten.add()
     }

@@ -3,7 +3,7 @@ import IORuntime
 import Primitives
 import Telemetry
 
-/// An object among all buckets.
+/// A bucket and a key, which together identify an object.
 package struct ObjectName: Equatable, Hashable, Sendable {
     package let bucket: BucketName
     package let key: ObjectKey
@@ -14,10 +14,10 @@ package struct ObjectName: Equatable, Hashable, Sendable {
     }
 }
 
-/// The version that a copy is made from.
+/// The source of a copy.
 package struct CopySource: Equatable, Sendable {
     package let name: ObjectName
-    /// Nil: the current one.
+    /// The version to copy, or `nil` for the current one.
     package let version: VersionName?
 
     package init(_ name: ObjectName, version: VersionName? = nil) {
@@ -28,17 +28,17 @@ package struct CopySource: Equatable, Sendable {
     var hashed: HashedObject { HashedObject(self.name.key, in: self.name.bucket) }
 }
 
-/// The fields of a copy, and what it depends on.
+/// The attributes and precondition of a copy.
 package struct CopyOptions: Sendable {
-    /// Nil: those of the source.
+    /// The copy's attributes, or `nil` to keep those of the source.
     package var attributes: ObjectAttributes?
-    /// Of the object that the copy replaces.
+    /// The precondition on the object that the copy replaces.
     package var precondition = ObjectPrecondition.none
 
     package init() {}
 }
 
-/// The version that a copy stored.
+/// The version that a copy created.
 package struct CopiedObject: Equatable, Sendable {
     package let version: VersionID
     package let modified: Timestamp
@@ -59,17 +59,18 @@ package struct CopiedObject: Equatable, Sendable {
 }
 
 extension ObjectAccess {
-    /// How often a copy is tried if its source changes each time.
-    private static let maxCopies = 8
+    /// The maximum number of attempts to copy a source that keeps changing.
+    private static let maxCopyAttempts = 8
 
-    /// Makes an object's bytes those of another. Inside one bucket no byte moves at any
-    /// size: both objects share one manifest, and the copy keeps entity tag and checksums. Between
-    /// buckets, which have different keys, the bytes are read and stored again.
+    /// Copies an object.
     ///
-    /// - Parameters:
-    ///   - loop: the caller's.
-    ///   - check: returns why a version must not be copied; nil allows it. Called for each attempt,
-    ///     with the version that is then copied.
+    /// Within a bucket no data moves, whatever the size: both objects share a manifest, and the
+    /// copy keeps the ETag and checksums. Buckets have different keys, so a copy between them reads
+    /// and stores the data again.
+    ///
+    /// - Parameter check: Returns a refusal if the source version must not be copied, or `nil`. It
+    ///   is called once per attempt.
+    /// - Throws: The errors of `read` for the source, and those of `put` for the target.
     package func copy<Refusal: Error>(
         _ source: CopySource, to target: ObjectName, _ options: CopyOptions,
         on loop: any EventLoop, deadline: Instant, check: (ObjectHead) -> Refusal?
@@ -77,10 +78,10 @@ extension ObjectAccess {
         try await self.checkEncoding(of: options.attributes, in: target.bucket, deadline: deadline)
         let paths = try await self.paths(in: target.bucket, deadline: deadline)
         guard source.name.bucket == target.bucket else {
-            return try await self.move(
+            return try await self.copyAcrossBuckets(
                 source, to: target, options, on: loop, deadline: deadline, check: check)
         }
-        for _ in 0..<Self.maxCopies {
+        for _ in 0..<Self.maxCopyAttempts {
             let head = try await self.head(
                 source.hashed, version: source.version, deadline: deadline)
             if let refusal = check(head) { return .failure(refusal) }
@@ -111,11 +112,11 @@ extension ObjectAccess {
             case .noSuchBucket: throw .noSuchBucket(target.bucket)
             }
         }
-        throw .unavailable("the source of a copy goes on changing")
+        throw .unavailable("the source changed during every attempt to copy it")
     }
 
-    /// Copies between buckets. The bytes pass through this node, within its memory for bodies.
-    private func move<Refusal: Error>(
+    /// Copies between buckets by streaming the data through this node, within its upload budget.
+    private func copyAcrossBuckets<Refusal: Error>(
         _ source: CopySource, to target: ObjectName, _ options: CopyOptions,
         on loop: any EventLoop, deadline: Instant, check: (ObjectHead) -> Refusal?
     ) async throws(AccessError) -> Result<CopiedObject, Refusal> {
@@ -139,11 +140,10 @@ extension ObjectAccess {
         } catch { throw body.error ?? error }
     }
 
-    /// Stores bytes of an object as a part of an upload. They are read and stored again.
+    /// Copies a range of an object into a part of an upload, by reading and storing it again.
     ///
-    /// - Parameters:
-    ///   - loop: the caller's.
-    ///   - choose: chooses the bytes of the source's version, or refuses.
+    /// - Parameter choose: Returns the byte range to copy from the source version, or a refusal.
+    /// - Throws: The errors of `read` for the source, and those of `putPart` for the target.
     package func copyPart<Refusal: Error>(
         _ number: PartNumber, of id: UploadID, of target: ObjectName, from source: CopySource,
         on loop: any EventLoop, deadline: Instant,
@@ -169,12 +169,12 @@ extension ObjectAccess {
     }
 }
 
-/// The bytes of an object as the body of another.
+/// A body source that reads an existing object.
 package final class ObjectBody: BodySource {
     private let reader: ObjectReader
     private let isWhole: Bool
     private var rest: ArraySlice<UInt8> = []
-    /// Why reading failed. A `BodyError` can't say it.
+    /// The error that ended the read, which a `BodyError` can't express.
     package private(set) var error: AccessError?
 
     package init(_ reader: ObjectReader) {
@@ -194,8 +194,7 @@ package final class ObjectBody: BodySource {
         return Array(part)
     }
 
-    /// A copy of the whole object has its checksums, except those that were computed from checksums
-    /// of parts.
+    /// The source's checksums if it is copied in full, except for composite ones.
     package var verifiedChecksums: [ObjectChecksum] {
         self.isWhole ? self.reader.head.checksums.filter { $0.partCount == 0 } : []
     }

@@ -4,19 +4,19 @@ import IORuntime
 import Primitives
 import Telemetry
 
-/// What a door stores with the bytes, and what it checks.
+/// The attributes to store with an object, and the checks to apply to it.
 package struct PutOptions: Sendable {
     package var attributes = ObjectAttributes()
     package var stated = StatedBody()
     package var precondition = ObjectPrecondition.none
-    /// All chunks of the body as the client cut it, with their hashes. Those that the bucket has
-    /// already are not stored again. Empty if the client stated no chunks.
+    /// The client's division of the body into chunks, with their hashes, or empty if it stated
+    /// none. Chunks that the bucket already has are not stored again.
     package var statedChunks: [StatedChunk] = []
 
     package init() {}
 }
 
-/// The version that a put stored.
+/// The version that a put created.
 package struct StoredObject: Equatable, Sendable {
     package let version: VersionID
     package let modified: Timestamp
@@ -27,21 +27,28 @@ package struct StoredObject: Equatable, Sendable {
 }
 
 extension ObjectAccess {
-    /// Stores a body like `BodyWriter.write`, then checks that the request may still commit it.
+    /// Stores a body like `BodyWriter.write`, and then revalidates the request's lease. The caller
+    /// must commit it with `BodyWriter.submit`.
+    ///
+    /// - Throws: The errors that `put` lists for the body, or `.forbidden` if the lease was
+    ///   revoked.
     package func write(
-        _ source: any BodySource, _ stated: StatedBody, for purpose: BodyPurpose,
+        _ source: any BodySource, _ stated: StatedBody, for destination: BodyDestination,
         on loop: any EventLoop, deadline: Instant
     ) async throws(AccessError) -> WrittenBody {
         let body = try await self.bodies.write(
-            source, stated, for: purpose, on: loop, deadline: deadline)
+            source, stated, for: destination, on: loop, deadline: deadline)
         try await self.metadata.lease?.validate()
         return body
     }
 
-    /// Stores a body as the current version of an object. Returns when enough stores hold every
-    /// chunk durably and the metadata that names them is committed; before that nothing is visible.
+    /// Stores a body as the current version of an object. Returns once every chunk is durable on
+    /// enough stores and the metadata is committed. Nothing is visible before that.
     ///
-    /// - Parameter loop: the caller's.
+    /// - Parameter loop: The caller's event loop.
+    /// - Throws: `.bodyMismatch`, `.bodyIncomplete`, `.bodyTooLarge` or `.source` for a bad body;
+    ///   `.overloaded`, `.diskFull` or `.quotaExceeded` for lack of resources;
+    ///   `.preconditionFailed` or `.noSuchKey` if the precondition fails; `.noSuchBucket`.
     package func put(
         _ key: ObjectKey, in bucket: BucketName, _ source: any BodySource,
         _ options: PutOptions, on loop: any EventLoop, deadline: Instant
@@ -51,17 +58,17 @@ extension ObjectAccess {
         let open = try await self.buckets.open(bucket, deadline: deadline)
         let paths = try await self.paths(in: open.bucket, deadline: deadline)
         if let paths, key.utf8.last == UInt8(ascii: "/"), options.stated.sizeBytes == 0 {
-            let folder = try await paths.makeFolder(key, deadline: deadline)
+            let folder = try await paths.createFolder(key, deadline: deadline)
             return StoredObject(
-                version: folder.revision, modified: folder.updated, etag: try Self.emptyTag,
+                version: folder.revision, modified: folder.updated, etag: try Self.emptyETag,
                 sha256: SHA256.hash([UInt8]()), checksums: [], sizeBytes: 0)
         }
-        // Before the client sends the body.
+        // Validate the path before the client sends the body.
         _ = try paths?.place(for: key)
-        let purpose = BodyPurpose(
+        let destination = BodyDestination(
             key: key, bucket: open, attributes: options.attributes, chunks: options.statedChunks)
         let body = try await self.write(
-            source, options.stated, for: purpose, on: loop, deadline: deadline)
+            source, options.stated, for: destination, on: loop, deadline: deadline)
         let stored = try await self.commit(body, options, to: key, in: open, on: loop)
         self.counters.writes.objectsPut.add()
         self.counters.writes.bytesPut.add(body.sizeBytes)
@@ -77,14 +84,14 @@ extension ObjectAccess {
         on loop: any EventLoop
     ) async throws(AccessError) -> StoredVersion {
         let name = bucket.bucket.name
-        // Again, because the caller's rights may have changed while the body arrived.
+        // Resolve the subject again: the caller's permissions may have changed during the upload.
         if let paths = try await self.paths(in: bucket.bucket, deadline: body.commitDeadline) {
             return try await self.commit(body, options, to: key, paths, in: bucket, on: loop)
         }
         switch body.content {
         case .row(let row):
             let outcome = try await self.bodies.submit(
-                naming: row, in: bucket, on: loop, deadline: body.commitDeadline
+                referencing: row, in: bucket, on: loop, deadline: body.commitDeadline
             ) { content in
                 PutObject(
                     bucket: name, key: key, size: body.sizeBytes, etag: body.etag,
@@ -99,22 +106,22 @@ extension ObjectAccess {
                 etag: body.etag, sha256: body.sha256, checksums: body.checksums,
                 precondition: options.precondition)
             return try await self.bodies.submit(
-                complete, naming: upload, on: loop, deadline: body.commitDeadline
+                complete, referencing: upload, on: loop, deadline: body.commitDeadline
             ) { (outcome) throws(AccessError) in try self.version(storedBy: outcome, in: name) }
         }
     }
 
-    /// The MD5 of nothing.
-    static var emptyTag: ObjectETag {
+    /// The MD5 of empty content.
+    static var emptyETag: ObjectETag {
         get throws(AccessError) {
             guard let tag = ObjectETag("d41d8cd98f00b204e9800998ecf8427e") else {
-                throw .broken("a digest is no entity tag")
+                throw .broken("a hexadecimal digest is not a valid ETag")
             }
             return tag
         }
     }
 
-    /// The same for a file of a drive.
+    /// Commits a body as a file in a drive.
     private func commit(
         _ body: WrittenBody, _ options: PutOptions, to key: ObjectKey, _ paths: DrivePaths,
         in bucket: OpenBucket, on loop: any EventLoop
@@ -127,7 +134,7 @@ extension ObjectAccess {
         switch body.content {
         case .row(let row):
             let outcome = try await self.bodies.submit(
-                naming: row, in: bucket, on: loop, deadline: body.commitDeadline
+                referencing: row, in: bucket, on: loop, deadline: body.commitDeadline
             ) { content in
                 paths.put(file, .object(content), to: path, options.precondition)
             }
@@ -138,7 +145,7 @@ extension ObjectAccess {
                 file, .upload(upload.name.id, revision: upload.revision, upload.parts), to: path,
                 options.precondition)
             place = try await self.bodies.submit(
-                command, naming: upload, on: loop, deadline: body.commitDeadline
+                command, referencing: upload, on: loop, deadline: body.commitDeadline
             ) { (outcome) throws(AccessError) in try paths.place(storedBy: outcome) }
         }
         let head = try await paths.head(of: place, named: key, deadline: body.commitDeadline)
@@ -155,11 +162,11 @@ extension ObjectAccess {
         case .quotaExceeded: throw .quotaExceeded
         case .noSuchBucket: throw .noSuchBucket(bucket.bucket.name)
         case .bucketReplaced: throw self.buckets.bucketReplaced(bucket)
-        case .chunkCondemned: throw self.bodies.commitCondemned()
+        case .chunkMarkedForDeletion: throw self.bodies.lateCommit()
         }
     }
 
-    /// The version that completing an upload stored, or why it stored none.
+    /// Returns the version that completing an upload created, or throws the error for its refusal.
     func version(
         storedBy outcome: CompleteUpload.Outcome, in bucket: BucketName
     ) throws(AccessError) -> StoredVersion {
@@ -170,8 +177,8 @@ extension ObjectAccess {
         case .quotaExceeded: throw .quotaExceeded
         case .noSuchBucket: throw .noSuchBucket(bucket)
         case .noSuchUpload: throw .noSuchUpload
-        case .uploadChanged, .uploadCompletedBefore:
-            throw .broken("the upload of a long body was changed by another edge")
+        case .uploadChanged, .uploadAlreadyCompleted:
+            throw .broken("another edge modified the implicit upload")
         }
     }
 }

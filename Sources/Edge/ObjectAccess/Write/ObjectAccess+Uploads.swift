@@ -3,14 +3,14 @@ import IORuntime
 import Primitives
 import Telemetry
 
-/// The state of an upload.
+/// The state of a multipart upload.
 package enum UploadState: Equatable, Sendable {
     case open(Upload, UploadProgress)
-    /// It became an object a short time ago.
+    /// The upload was completed recently.
     case completed(CompletedUpload)
 }
 
-/// A part, as it was stored.
+/// A part that was stored.
 package struct StoredPart: Equatable, Sendable {
     package let number: PartNumber
     package let modified: Timestamp
@@ -20,17 +20,17 @@ package struct StoredPart: Equatable, Sendable {
     package let sizeBytes: UInt64
 }
 
-/// An upload and all of its parts at one revision.
+/// An upload and all of its parts, at one revision.
 package struct UploadContents: Equatable, Sendable {
     package let upload: Upload
     package let revision: UInt64
-    /// By ascending number.
+    /// The parts, in ascending order.
     package let parts: [ListedPart]
 }
 
-/// How a door makes an object of an upload's parts.
+/// The parts and attributes with which to complete an upload.
 package struct UploadCompletion: Equatable, Sendable {
-    /// Ascending. The others are deleted.
+    /// The parts to keep, in ascending order. All others are deleted.
     package var parts: [PartNumber]
     package var etag: ObjectETag
     package var checksums: [ObjectChecksum]
@@ -47,7 +47,7 @@ package struct UploadCompletion: Equatable, Sendable {
     }
 }
 
-/// The object that an upload became.
+/// The object that completing an upload created.
 package struct CompletedObject: Equatable, Sendable {
     package let version: VersionID
     package let modified: Timestamp
@@ -56,12 +56,14 @@ package struct CompletedObject: Equatable, Sendable {
     package let sizeBytes: UInt64
 }
 
-/// Uploads in parts. Every call checks that the upload belongs to the key.
+/// Multipart uploads. Every call that takes a key checks that the upload belongs to it.
 extension ObjectAccess {
-    /// How often completing is tried if a part arrives each time.
-    private static let maxCompletions = 8
+    /// The maximum number of attempts to complete an upload while parts keep arriving.
+    private static let maxCompleteAttempts = 8
 
-    /// Opens an upload. Clients may send its parts in any order, at the same time, to any edge.
+    /// Opens a multipart upload. Its parts may be sent in any order, concurrently, to any edge.
+    ///
+    /// - Throws: `.noSuchBucket`, or `.encodedContent` for encoded content in a drive.
     package func openUpload(
         of key: ObjectKey, in bucket: BucketName, attributes: ObjectAttributes,
         checksum: UploadChecksum? = nil, deadline: Instant
@@ -74,8 +76,10 @@ extension ObjectAccess {
         return try await self.bodies.openUpload(open, of: known, deadline: deadline)
     }
 
-    /// The state of an upload. Throws `.noSuchUpload` if it never existed, was aborted, or was
-    /// completed so long ago that the group has forgotten it.
+    /// Returns the state of an upload.
+    ///
+    /// - Throws: `.noSuchUpload` if it never existed, was aborted, or was completed so long ago
+    ///   that its record expired.
     package func upload(
         _ id: UploadID, of key: ObjectKey, in bucket: BucketName, deadline: Instant
     ) async throws(AccessError) -> UploadState {
@@ -90,26 +94,26 @@ extension ObjectAccess {
         }
     }
 
-    /// Stores a body as a part, and replaces the part of the same number. Returns when enough
-    /// stores hold it durably and the metadata that names it is committed.
+    /// Stores a body as a part, replacing any part with the same number. Returns once it is durable
+    /// on enough stores and the metadata is committed.
     ///
-    /// - Parameters:
-    ///   - chunks: as in `PutOptions.statedChunks`.
-    ///   - loop: the caller's.
+    /// - Parameter chunks: See `PutOptions.statedChunks`.
+    /// - Throws: `.noSuchUpload` if the upload isn't open, or the errors of `put`.
     package func putPart(
         _ number: PartNumber, of id: UploadID, of key: ObjectKey, in bucket: BucketName,
         _ source: any BodySource, stated: StatedBody, chunks: [StatedChunk] = [],
         on loop: any EventLoop, deadline: Instant
     ) async throws(AccessError) -> StoredPart {
         try self.bodies.checkSize(stated)
-        // Before the body is read, so that the client is refused at once.
+        // Check before reading the body, so that the client is refused immediately.
         guard case .open = try await self.upload(id, of: key, in: bucket, deadline: deadline) else {
             throw .noSuchUpload
         }
         let open = try await self.buckets.open(bucket, deadline: deadline)
-        let purpose = BodyPurpose(key: key, bucket: open, allowsInline: false, chunks: chunks)
+        let destination = BodyDestination(
+            key: key, bucket: open, allowsInline: false, chunks: chunks)
         let body = try await self.write(
-            source, stated, for: purpose, on: loop, deadline: deadline)
+            source, stated, for: destination, on: loop, deadline: deadline)
         func part(_ source: PartSource) -> PutPart {
             PutPart(
                 upload: UploadName(bucket: bucket, id: id), number: number, size: body.sizeBytes,
@@ -120,13 +124,13 @@ extension ObjectAccess {
         switch body.content {
         case .row(let row):
             let outcome = try await self.bodies.submit(
-                naming: row, in: open, on: loop, deadline: body.commitDeadline
+                referencing: row, in: open, on: loop, deadline: body.commitDeadline
             ) { part(.content($0)) }
             modified = try self.partTime(of: outcome, in: open)
         case .upload(let upload):
             let source = PartSource.upload(upload.name.id, revision: upload.revision, upload.parts)
             modified = try await self.bodies.submit(
-                part(source), naming: upload, on: loop, deadline: body.commitDeadline
+                part(source), referencing: upload, on: loop, deadline: body.commitDeadline
             ) { (outcome) throws(AccessError) in try self.partTime(of: outcome, in: open) }
         }
         self.counters.writes.partsPut.add()
@@ -136,7 +140,7 @@ extension ObjectAccess {
             sha256: body.sha256, checksums: body.checksums, sizeBytes: body.sizeBytes)
     }
 
-    /// When a part was stored, or why it was not.
+    /// Returns the time at which a part was stored, or throws the error for its refusal.
     private func partTime(
         of outcome: PutPart.Outcome, in bucket: OpenBucket
     ) throws(AccessError) -> Timestamp {
@@ -146,13 +150,15 @@ extension ObjectAccess {
         case .bucketReplaced: throw self.buckets.bucketReplaced(bucket)
         case .noSuchUpload: throw .noSuchUpload
         case .quotaExceeded: throw .quotaExceeded
-        case .chunkCondemned: throw self.bodies.commitCondemned()
+        case .chunkMarkedForDeletion: throw self.bodies.lateCommit()
         case .uploadChanged, .malformed:
-            throw .broken("the upload of a long part was changed by another edge")
+            throw .broken("another edge modified the implicit upload of a part")
         }
     }
 
-    /// One page of the parts after a number, at most `CatalogLimits.listPage`.
+    /// Returns a page of at most `CatalogLimits.listPage` parts that follow `last`.
+    ///
+    /// - Throws: `.noSuchUpload` or `.noSuchBucket`.
     package func listParts(
         of id: UploadID, in bucket: BucketName, after last: PartNumber? = nil,
         limit: Int = CatalogLimits.listPage, deadline: Instant
@@ -166,7 +172,7 @@ extension ObjectAccess {
         }
     }
 
-    /// One page of a bucket's uploads that are not complete.
+    /// Returns a page of a bucket's incomplete uploads.
     package func listUploads(
         _ list: ListUploads, deadline: Instant
     ) async throws(AccessError) -> UploadPage {
@@ -176,17 +182,19 @@ extension ObjectAccess {
         }
     }
 
-    /// Makes an upload the current version of its object. Writes a constant number of rows, however
-    /// many parts there are. If the upload was completed before, returns the same result again.
+    /// Makes an upload the current version of its object, writing a constant number of rows however
+    /// many parts it has. Repeating the call returns the same result.
     ///
-    /// - Parameter choose: chooses the parts, or refuses; called again if another part arrived
-    ///   before the object was made.
+    /// - Parameter choose: Returns the parts to keep, or a refusal. It is called again if another
+    ///   part arrives before the commit.
+    /// - Throws: `.noSuchUpload` or `.quotaExceeded`; `.preconditionFailed` or `.noSuchKey` if the
+    ///   precondition fails.
     package func completeUpload<Refusal: Error>(
         _ id: UploadID, of key: ObjectKey, in bucket: BucketName, deadline: Instant,
         choose: (UploadContents) -> Result<UploadCompletion, Refusal>
     ) async throws(AccessError) -> Result<CompletedObject, Refusal> {
         let open = try await self.buckets.open(bucket, deadline: deadline)
-        for _ in 0..<Self.maxCompletions {
+        for _ in 0..<Self.maxCompleteAttempts {
             let upload: Upload
             switch try await self.upload(id, of: key, in: bucket, deadline: deadline) {
             case .open(let opened, _): upload = opened
@@ -207,7 +215,7 @@ extension ObjectAccess {
             }
             let outcome = try await self.metadata.submit(complete, deadline: deadline)
             switch outcome {
-            case .uploadChanged, .uploadCompletedBefore: continue
+            case .uploadChanged, .uploadAlreadyCompleted: continue
             case .stored, .noSuchBucket, .noSuchUpload, .preconditionFailed, .noSuchKey,
                 .quotaExceeded:
                 break
@@ -220,10 +228,10 @@ extension ObjectAccess {
                     etag: completion.etag, checksums: completion.checksums,
                     sizeBytes: complete.parts.sizeBytes))
         }
-        throw .unavailable("parts of the upload go on coming")
+        throw .unavailable("parts arrived during every attempt to complete the upload")
     }
 
-    /// Makes an upload a file of a drive.
+    /// Completes an upload as a file in a drive.
     private func complete(
         _ complete: CompleteUpload, of contents: UploadContents, to key: ObjectKey,
         _ paths: DrivePaths, deadline: Instant
@@ -250,7 +258,7 @@ extension ObjectAccess {
             checksums: head.checksums, sizeBytes: head.size)
     }
 
-    /// All parts at one revision; nil if a part arrived while they were read.
+    /// Returns all parts at one revision, or `nil` if a part arrived while they were listed.
     private func contents(
         of upload: Upload, in bucket: BucketName, deadline: Instant
     ) async throws(AccessError) -> UploadContents? {
@@ -266,7 +274,9 @@ extension ObjectAccess {
         return UploadContents(upload: upload, revision: revision, parts: parts)
     }
 
-    /// Ends an upload and deletes its parts.
+    /// Aborts an upload and deletes its parts.
+    ///
+    /// - Throws: `.noSuchUpload` if the upload isn't open.
     package func abortUpload(
         _ id: UploadID, of key: ObjectKey, in bucket: BucketName, deadline: Instant
     ) async throws(AccessError) {
@@ -277,7 +287,7 @@ extension ObjectAccess {
         switch try await self.metadata.submit(abort, deadline: deadline) {
         case .uploadAborted: self.counters.writes.uploadsAborted.add()
         case .noSuchUpload: throw .noSuchUpload
-        case .uploadActive: throw .broken("only a sweeper leaves an upload alone that is active")
+        case .uploadActive: throw .broken("an unconditional abort was refused for an active upload")
         }
     }
 }
@@ -292,7 +302,7 @@ extension CompletedObject {
 }
 
 extension CompleteUpload {
-    /// - Throws: `.broken` if a door names parts that do not exist, or in the wrong order.
+    /// - Throws: `.broken` if the chosen parts don't exist or are out of order.
     fileprivate init(
         _ contents: UploadContents, _ completion: UploadCompletion, in bucket: BucketName
     ) throws(AccessError) {
@@ -310,7 +320,7 @@ extension CompleteUpload {
             }
         }
         guard chosen.isEmpty else {
-            throw .broken("part \(chosen[chosen.startIndex]) is not there, or out of order")
+            throw .broken("part \(chosen[chosen.startIndex]) is missing or out of order")
         }
         self.init(
             upload: UploadName(bucket: bucket, id: contents.upload.id), key: contents.upload.key,

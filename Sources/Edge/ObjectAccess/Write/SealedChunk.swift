@@ -2,16 +2,16 @@ import ChunkProtocol
 import Cryptography
 import Primitives
 
-/// A chunk as stores hold it. It is sealed once, and every copy and every retry has the same bytes.
+/// A chunk in its stored form. It is sealed once, so every copy and every retry is identical.
 package struct SealedChunk: Sendable {
     package let name: ChunkName
     package let plainBytes: Int
-    /// The sealed frames in order, in pieces of whole frames.
+    /// The sealed frames in order, in buffers of whole frames.
     package let sealed: [[UInt8]]
     package let frames: [SealedFrame]
     package let sealedBytes: Int
 
-    /// How many bytes compression saved.
+    /// The number of bytes saved by compression.
     package var savedBytes: Int {
         self.plainBytes + self.frames.count * SealedLayout.tagBytes - self.sealedBytes
     }
@@ -24,9 +24,9 @@ package struct SealedChunk: Sendable {
         self.sealedBytes = frames.sealedBytes
     }
 
-    /// Seals 1...16 MiB of plain bytes.
+    /// Seals between 1 byte and 16 MiB of plaintext.
     ///
-    /// - Parameter isCompressing: whether to compress frames if that saves enough.
+    /// - Parameter isCompressing: Whether to compress frames when that saves enough.
     package init(
         _ plain: [UInt8], name: ChunkName, bucketKey: SymmetricKey, isCompressing: Bool = true
     ) {

@@ -2,13 +2,13 @@ import Catalog
 import Cryptography
 import Primitives
 
-/// A piece of a body as its client cut it, with the hash that the client stated. Each piece becomes
-/// a chunk, and chunks that the bucket has already are not stored again.
+/// A chunk boundary and hash chosen by the client. Each becomes one chunk, and those that the
+/// bucket already has are not stored again.
 package struct StatedChunk: Equatable, Sendable {
     package let sizeBytes: Int
     package let sha256: [UInt8]
 
-    /// Returns nil unless the piece has 1 byte to 16 MiB and the hash 32 bytes.
+    /// Returns `nil` unless the size is between 1 byte and 16 MiB and the hash has 32 bytes.
     package init?(sizeBytes: Int, sha256: [UInt8]) {
         guard (1...Int(CatalogLimits.chunkBytes)).contains(sizeBytes), sha256.count == 32 else {
             return nil
@@ -18,20 +18,19 @@ package struct StatedChunk: Equatable, Sendable {
     }
 }
 
-/// The chunks that a client stated of a body, and how far the body has arrived.
+/// Tracks an arriving body against the chunks that its client stated.
 struct StatedChunks: Sendable {
-    /// Bytes of a stated chunk.
+    /// All or part of a stated chunk.
     struct Arrival: Sendable {
-        /// Nil if the chunk arrived in several pieces. Then it can't be shared.
+        /// The fingerprint, or `nil` if the chunk was split and so can't be deduplicated.
         let fingerprint: ChunkFingerprint?
-        /// A chunk of the bucket with the same bytes.
+        /// An existing chunk of the bucket with the same content.
         let known: ChunkReference?
         fileprivate let digest: SHA256Digest
-        /// The stated hash; nil if more of the chunk follows.
+        /// The stated hash, or `nil` if more of the chunk follows.
         fileprivate let expected: [UInt8]?
 
-        /// Updates the digest and returns the one to continue with. Returns nil if the bytes don't
-        /// have the stated hash.
+        /// Returns the digest to continue with, or `nil` if the bytes don't match the stated hash.
         func verify(_ bytes: [UInt8]) -> SHA256Digest? {
             var digest = self.digest
             bytes.withUnsafeBytes { digest.update($0) }
@@ -44,19 +43,19 @@ struct StatedChunks: Sendable {
     private let fingerprints: [ChunkFingerprint]
     private let known: [ChunkFingerprint: ChunkReference]
     private var index = 0
-    /// Bytes of the chunk at `index` that were stored early because memory was short.
+    /// The bytes of the current chunk that were stored early because memory was low.
     private var doneBytes = 0
     /// The digest of those bytes.
     var digest = SHA256Digest()
 
-    /// Looks up which of the chunks the bucket has already.
+    /// Looks up which of the chunks the bucket already has.
     init(
         _ chunks: [StatedChunk], in bucket: OpenBucket, _ metadata: Metadata, deadline: Instant
     ) async throws(AccessError) {
         var fingerprints: [ChunkFingerprint] = []
         for chunk in chunks {
             guard let fingerprint = bucket.key.fingerprint(ofChunk: chunk.sha256) else {
-                throw .broken("an HMAC is no fingerprint")
+                throw .broken("an HMAC is not a valid fingerprint")
             }
             fingerprints.append(fingerprint)
         }
@@ -68,7 +67,7 @@ struct StatedChunks: Sendable {
             let query = DeduplicatedChunksQuery(page, in: bucket.bucket.name)
             guard case .found(let found) = try await metadata.query(query, deadline: deadline),
                 found.count == page.count
-            else { throw .broken("looking for chunks gave no answer for each") }
+            else { throw .broken("the fingerprint lookup returned an incomplete answer") }
             for (fingerprint, chunk) in zip(page, found) { known[fingerprint] = chunk }
         }
         self.chunks = chunks
@@ -76,19 +75,19 @@ struct StatedChunks: Sendable {
         self.known = known
     }
 
-    /// The size of the rest of the current chunk; 0 if all chunks have arrived.
-    var roomBytes: Int {
+    /// The bytes left in the current chunk, or 0 if all chunks have arrived.
+    var remainingBytes: Int {
         self.index < self.chunks.count ? self.chunks[self.index].sizeBytes - self.doneBytes : 0
     }
 
     var isComplete: Bool { self.index == self.chunks.count }
 
-    /// The next bytes arrived, at most `roomBytes`.
+    /// Records the arrival of at most `remainingBytes` more bytes.
     mutating func arrived(_ bytes: Int) -> Arrival {
         let stated = self.chunks[self.index]
         let fingerprint = self.fingerprints[self.index]
         let isWhole = bytes == stated.sizeBytes
-        let isEnd = bytes == self.roomBytes
+        let isEnd = bytes == self.remainingBytes
         let found = self.known[fingerprint]
         let arrival = Arrival(
             fingerprint: isWhole ? fingerprint : nil,
@@ -101,8 +100,8 @@ struct StatedChunks: Sendable {
 }
 
 extension SymmetricKey {
-    /// The fingerprint by which a bucket finds a chunk: an HMAC of the chunk's SHA-256, with a key
-    /// that has no other use.
+    /// Returns the fingerprint under which a bucket indexes a chunk: an HMAC of its SHA-256, with a
+    /// dedicated key.
     package func fingerprint(ofChunk sha256: [UInt8]) -> ChunkFingerprint? {
         let key = self.derived(for: Array("holdfast fingerprint 1".utf8))
         return ChunkFingerprint(bytes: HMACSHA256.authenticate(sha256, key: key.bytes))

@@ -2,39 +2,38 @@ import Catalog
 import Placement
 import Primitives
 
-/// A chunk that enough stores hold, and that no command has named yet.
+/// A chunk that is durable on enough stores, but that no command references yet.
 package struct StoredChunk: Sendable {
     enum Origin: Sendable, Equatable {
-        /// It was stored for this body. `sealed` is a reading of the wall clock from before it was
-        /// sent to any store.
+        /// The chunk was stored for this body. `sealed` is the wall-clock time before it was first
+        /// sent to a store.
         case stored(placedBy: LayoutVersion, sealed: Timestamp)
-        /// The bucket had it already, for other objects.
+        /// The chunk was deduplicated against one that the bucket already had.
         case shared
     }
 
     let reference: ChunkReference
     let origin: Origin
-    /// Nil if the client did not state its hash.
+    /// The fingerprint, or `nil` if the client stated no hash.
     let fingerprint: ChunkFingerprint?
-    /// When it was sealed or found. It may stay unnamed for a limited time.
+    /// When the chunk was sealed or found. It may stay uncommitted only for a limited time.
     let since: Instant
 }
 
-/// Puts the chunks of a body in order. Stores finish them in any order; rows name them in the order
-/// of the body.
+/// Reorders a body's chunks, which stores acknowledge in any order, and groups them into rows.
 struct StoredChunks: Sendable {
-    /// Chunks of one row.
+    /// The maximum number of chunks per row.
     static let rowLimit = CatalogLimits.chunksPerRow
 
-    /// Chunks that were stored before an earlier one.
+    /// The chunks that were stored ahead of an earlier one, by position.
     private var early: [Int: StoredChunk] = [:]
-    /// Chunks without a gap up to `count` that no row has taken yet.
+    /// The chunks below `count` that are not in a row yet.
     private var ordered: [StoredChunk] = []
 
-    /// The number of stored chunks without a gap, from the beginning of the body.
+    /// The number of consecutive chunks stored, from the start of the body.
     private(set) var count = 0
 
-    /// A chunk is stored; `position` counts the chunks of the body.
+    /// Records that the body's chunk at index `position` is stored.
     mutating func stored(_ chunk: StoredChunk, at position: Int) {
         self.early[position] = chunk
         while let chunk = self.early.removeValue(forKey: self.count) {
@@ -43,8 +42,8 @@ struct StoredChunks: Sendable {
         }
     }
 
-    /// The next row of a body that has not ended. Returns a full row, or a shorter one if a chunk
-    /// has waited since before `bound`.
+    /// Returns the next row of an unfinished body if it is full, or if one of its chunks has been
+    /// waiting since before `bound`.
     mutating func takeRow(waitingSince bound: Instant) -> [StoredChunk]? {
         guard
             self.ordered.count >= Self.rowLimit
@@ -53,7 +52,7 @@ struct StoredChunks: Sendable {
         return self.takeRow()
     }
 
-    /// The next row of a body that has ended; nil if no chunk is left.
+    /// Returns the next row of a finished body, or `nil` if no chunks are left.
     mutating func takeRow() -> [StoredChunk]? {
         guard !self.ordered.isEmpty else { return nil }
         let row = Array(self.ordered.prefix(Self.rowLimit))
@@ -74,7 +73,7 @@ extension ObjectContent {
             switch chunk.origin {
             case .shared: deduplication.shared.append(UInt16(place))
             case .stored(let layout, let sealed):
-                // A chunk placed by an older layout makes the commit name that one.
+                // The commit carries the oldest layout that placed any of its chunks.
                 placedBy = min(placedBy ?? layout, layout)
                 oldestSealed = min(oldestSealed ?? sealed, sealed)
                 if let fingerprint = chunk.fingerprint {

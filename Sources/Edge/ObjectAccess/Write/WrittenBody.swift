@@ -1,15 +1,15 @@
 import Catalog
 import Primitives
 
-/// Where a body belongs, and in which forms it may be stored.
-package struct BodyPurpose: Sendable {
+/// The object that a body is written for, and the forms in which it may be stored.
+package struct BodyDestination: Sendable {
     package let key: ObjectKey
     package let bucket: OpenBucket
-    /// Those of the object, for the upload that a long body needs.
+    /// The object's attributes, which an implicit upload needs.
     package let attributes: ObjectAttributes
-    /// Whether the command may carry the bytes of a small body.
+    /// Whether a small body may be stored inline.
     package let allowsInline: Bool
-    /// The chunks that the client stated; empty if it stated none.
+    /// The chunks that the client stated, if any.
     package let chunks: [StatedChunk]
 
     package init(
@@ -24,12 +24,13 @@ package struct BodyPurpose: Sendable {
     }
 }
 
-/// A body that enough stores hold. It becomes visible when a command names it.
+/// A body that is durable on enough stores. It becomes visible once a command references it.
 package struct WrittenBody: Sendable {
     package enum Content: Sendable {
-        /// For `BodyWriter.submit(naming:)`.
+        /// A body that fits in one row. Commit it with `BodyWriter.submit(referencing:)`.
         case row(BodyRow)
-        /// The body has more chunks than one row may name. For `BodyWriter.submit(_:naming:)`.
+        /// A body with more chunks than fit in one row. Commit it with
+        /// `BodyWriter.submit(_:referencing:)`.
         case upload(ImplicitUpload)
     }
 
@@ -38,21 +39,22 @@ package struct WrittenBody: Sendable {
     package let sha256: [UInt8]
     /// The MD5 in hexadecimal.
     package let etag: ObjectETag
-    /// All that were verified.
+    /// The checksums that were verified.
     package let checksums: [ObjectChecksum]
-    /// For the command that names the body. A body takes as long as its sender does, so the command
-    /// has a time of its own.
+    /// The deadline for the commit. The body arrives at the client's pace, so the commit gets its
+    /// own time budget.
     package let commitDeadline: Instant
 }
 
-/// As much of a body as one command can name.
+/// The amount of content that one command can reference.
 package enum BodyRow: Sendable {
     /// The sealed bytes of a small body.
     case inline(ObjectContent)
-    /// At most `CatalogLimits.chunksPerRow`.
+    /// At most `CatalogLimits.chunksPerRow` chunks.
     case chunks([StoredChunk])
 
-    /// For a command that names several bodies. None of their chunks may be shared: nobody stores one again that was condemned.
+    /// Returns the content for a command that references several bodies. None of the chunks may be
+    /// deduplicated, because this path doesn't store one again if it is marked for deletion.
     package func content(in bucket: OpenBucket) -> ObjectContent {
         switch self {
         case .inline(let content): content

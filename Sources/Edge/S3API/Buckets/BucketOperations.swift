@@ -8,7 +8,7 @@ import Primitives
 package enum BucketOperations {
     static func list(_ request: S3Request) async throws(S3Refusal) {
         let list = try BucketListRequest(request.query)
-        let buckets = try await refusing { () throws(AccessError) in
+        let buckets = try await mappingErrors { () throws(AccessError) in
             try await request.access.buckets.listBuckets(
                 of: request.owner, deadline: request.deadline)
         }
@@ -18,24 +18,24 @@ package enum BucketOperations {
 
     static func create(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
         guard !name.isAddress else { throw S3Refusal(.invalidBucketName) }
-        try AccessListOperations.check(request.headers)
+        try ACLOperations.check(request.headers)
         if request.headers.text("x-amz-bucket-object-lock-enabled")?.lowercased() == "true" {
             throw S3Refusal(.notImplemented, "Object lock is not implemented")
         }
         if let ownership = request.headers.stated("x-amz-object-ownership"),
             ownership != "BucketOwnerEnforced"
         {
-            throw S3Refusal(.notImplemented, "Buckets have BucketOwnerEnforced, not \(ownership)")
+            throw S3Refusal(
+                .notImplemented, "Only BucketOwnerEnforced is supported, not \(ownership)")
         }
         let body = try await request.collectBody()
         if !body.isEmpty { try self.check(XMLElement.read(request: body)) }
         do throws(Refusal) {
-            try await request.authority.authoriseCreation(
+            try await request.authority.authorizeCreation(
                 of: name, by: request.requester.principal, deadline: request.deadline)
         } catch { throw S3Refusal(error) }
-        // An owner may create a bucket again, as in Amazon's first region: a client that did not
-        // receive the response repeats the request.
-        _ = try await refusing { () throws(AccessError) in
+        // As in us-east-1, the owner may create a bucket again, which makes retries safe.
+        _ = try await mappingErrors { () throws(AccessError) in
             let limit = try await request.access.buckets.limitBytes(
                 for: name, ownedBy: request.owner, deadline: request.deadline)
             return try await request.access.buckets.createBucket(
@@ -46,7 +46,8 @@ package enum BucketOperations {
         await request.exchange.respond(.ok, headers)
     }
 
-    /// Accepts every region, because a cluster is one region.
+    /// Checks a `CreateBucketConfiguration`. Any region is accepted, because a cluster has only
+    /// one.
     private static func check(_ configuration: XMLElement) throws(S3Refusal) {
         guard configuration.name == "CreateBucketConfiguration" else {
             throw S3Refusal(.malformedXML)
@@ -58,7 +59,7 @@ package enum BucketOperations {
     }
 
     static func head(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
-        _ = try await refusing { () throws(AccessError) in
+        _ = try await mappingErrors { () throws(AccessError) in
             try await request.access.buckets.bucket(name, deadline: request.deadline)
         }
         var headers = request.exchange.makeHeaders()
@@ -67,13 +68,13 @@ package enum BucketOperations {
     }
 
     static func delete(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
-        try await refusing { () throws(AccessError) in
+        try await mappingErrors { () throws(AccessError) in
             try await request.access.buckets.deleteBucket(name, deadline: request.deadline)
         }
         await request.respond(.noContent)
     }
 
-    /// Amazon's oldest region has an empty name in this document.
+    /// The region that GetBucketLocation reports as an empty string.
     private static let unnamedRegion = "us-east-1"
 
     static func getLocation(_: BucketName, _ request: S3Request) async throws(S3Refusal) {
@@ -86,13 +87,13 @@ package enum BucketOperations {
 
 /// The parameters of ListBuckets.
 package struct BucketListRequest: Equatable, Sendable {
-    /// The most buckets of one page (Amazon S3 API Reference, ListBuckets).
+    /// The maximum number of buckets per page (Amazon S3 API Reference, ListBuckets).
     package static let pageLimit = 10_000
 
     private let prefix: String?
     private let region: String?
     private let limit: Int
-    /// The name of the last bucket of the previous page.
+    /// The name of the last bucket on the previous page.
     private let last: String
 
     package init(_ query: S3Query) throws(S3Refusal) {
@@ -114,7 +115,9 @@ package struct BucketListRequest: Equatable, Sendable {
         self.last = String(decoding: last, as: UTF8.self)
     }
 
-    /// - Parameter buckets: all buckets of the owner, in the order of their names.
+    /// Returns the response for the requested page.
+    ///
+    /// - Parameter buckets: All of the owner's buckets, sorted by name.
     package func document(of buckets: [Bucket], owner: OwnerID, region: String) -> XMLWriter {
         let isHere = self.region ?? region == region
         let rest = buckets.filter {
@@ -144,8 +147,8 @@ package struct BucketListRequest: Equatable, Sendable {
 }
 
 extension XMLWriter {
-    mutating func owner(_ owner: OwnerID) {
-        self.element("Owner") { xml in
+    mutating func owner(_ owner: OwnerID, as name: StaticString = "Owner") {
+        self.element(name) { xml in
             xml.element("ID", owner.text)
             xml.element("DisplayName", owner.text)
         }

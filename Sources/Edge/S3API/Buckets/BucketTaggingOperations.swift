@@ -6,10 +6,10 @@ import ObjectAccess
 import Primitives
 import Wire
 
-/// Tags of buckets, by which users sort their buckets and their costs.
+/// GetBucketTagging, PutBucketTagging and DeleteBucketTagging.
 enum BucketTaggingOperations {
     static func get(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
-        let stored = try await refusing { () throws(AccessError) in
+        let stored = try await mappingErrors { () throws(AccessError) in
             try await request.access.buckets.setting(.tags, of: name, deadline: request.deadline)
         }
         guard let stored else { throw S3Refusal(.noSuchTagSet) }
@@ -33,7 +33,7 @@ enum BucketTaggingOperations {
     private static func set(
         _ value: [UInt8]?, of name: BucketName, _ request: S3Request
     ) async throws(S3Refusal) {
-        try await refusing { () throws(AccessError) in
+        try await mappingErrors { () throws(AccessError) in
             try await request.access.buckets.setSetting(
                 .tags, of: name, to: value, deadline: request.deadline)
         }
@@ -41,7 +41,7 @@ enum BucketTaggingOperations {
     }
 }
 
-/// Keys with a value each, in the order in which they were set.
+/// A bucket's tags, in the order in which they were set.
 package struct TagSet: Equatable, Sendable {
     package struct Tag: Equatable, Sendable {
         package let key: String
@@ -59,14 +59,16 @@ package struct TagSet: Equatable, Sendable {
 
     package init(_ tags: [Tag]) { self.tags = tags }
 
-    // MARK: The document
+    // MARK: XML
 
     // Amazon S3 User Guide, "Using cost allocation S3 bucket tags".
     package static let limit = 50
     package static let keyCharacters = 1...128
     package static let valueCharacters = 0...256
 
-    /// Throws for a document that isn't a set of tags, and for tags that S3 doesn't allow.
+    /// Parses a `Tagging` document.
+    ///
+    /// - Throws: `MalformedXML`, or `InvalidTag` for tags that S3 doesn't allow.
     package init(document: [UInt8]) throws(S3Refusal) {
         let root = try XMLElement.read(request: document)
         guard root.name == "Tagging", let set = root.first("TagSet") else {
@@ -80,7 +82,7 @@ package struct TagSet: Equatable, Sendable {
             tags.append(Tag(key.text, value.text))
         }
         guard tags.count <= Self.limit else {
-            throw S3Refusal(.invalidTag, "A bucket takes \(Self.limit) tags")
+            throw S3Refusal(.invalidTag, "A bucket can have at most \(Self.limit) tags")
         }
         var keys: Set<String> = []
         for tag in tags {
@@ -89,14 +91,14 @@ package struct TagSet: Equatable, Sendable {
             else {
                 throw S3Refusal(
                     .invalidTag,
-                    "A key has 1 to 128 characters and a value has 256 at most: \(tag.key)")
+                    "Tag keys must have 1 to 128 characters, and values at most 256: \(tag.key)")
             }
             guard !tag.key.lowercased().hasPrefix("aws:") else {
                 throw S3Refusal(
-                    .invalidTag, "Keys that begin with aws: belong to Amazon: \(tag.key)")
+                    .invalidTag, "Tag keys that begin with aws: are reserved: \(tag.key)")
             }
             guard keys.insert(tag.key).inserted else {
-                throw S3Refusal(.invalidTag, "Two tags have the key \(tag.key)")
+                throw S3Refusal(.invalidTag, "Duplicate tag key \(tag.key)")
             }
         }
         self.tags = tags
@@ -118,7 +120,7 @@ package struct TagSet: Equatable, Sendable {
     }
 }
 
-/// The bytes that the bucket's setting has.
+/// The stored form of the bucket setting.
 extension TagSet: WireMessage {
     private static let formatVersion: UInt8 = 1
 

@@ -5,10 +5,10 @@ import HTTPSyntax
 import ObjectAccess
 import Primitives
 
-/// CORS rules: which pages of other origins may read a bucket's responses.
+/// GetBucketCors, PutBucketCors and DeleteBucketCors.
 enum CORSOperations {
     static func get(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
-        let bucket = try await refusing { () throws(AccessError) in
+        let bucket = try await mappingErrors { () throws(AccessError) in
             try await request.access.buckets.bucket(name, deadline: request.deadline)
         }
         guard !bucket.crossOrigin.isEmpty else { throw S3Refusal(.noSuchCORSConfiguration) }
@@ -27,7 +27,7 @@ enum CORSOperations {
     private static func set(
         _ rules: [CrossOriginRule], of name: BucketName, _ request: S3Request, _ status: Status
     ) async throws(S3Refusal) {
-        try await refusing { () throws(AccessError) in
+        try await mappingErrors { () throws(AccessError) in
             try await request.access.buckets.setCrossOrigin(
                 rules, of: name, deadline: request.deadline)
         }
@@ -42,8 +42,10 @@ package enum CORSDocument {
 
     private static let methods: Set<String> = ["GET", "HEAD", "PUT", "POST", "DELETE"]
 
-    /// Throws for a document without rules, for a rule that no request could match, and for too
-    /// many rules.
+    /// Parses a `CORSConfiguration`.
+    ///
+    /// - Throws: `MalformedXML` if it has no rules or an incomplete one, or `InvalidRequest` for an
+    ///   invalid rule or too many rules.
     package static func read(_ body: [UInt8]) throws(S3Refusal) -> [CrossOriginRule] {
         let root = try XMLElement.read(request: body)
         guard root.name == "CORSConfiguration", !root.children.isEmpty else {
@@ -54,8 +56,8 @@ package enum CORSDocument {
         guard CrossOriginRule.areWithinLimits(rules) else {
             throw S3Refusal(
                 .invalidRequest,
-                "A bucket takes \(CatalogLimits.crossOriginRules) CORS rules, and "
-                    + "\(CatalogLimits.crossOriginBytes) bytes of them together")
+                "A bucket can have at most \(CatalogLimits.crossOriginRules) CORS rules with "
+                    + "\(CatalogLimits.crossOriginBytes) bytes in total")
         }
         return rules
     }

@@ -4,22 +4,23 @@ import Gateway
 import HTTPSyntax
 import ObjectAccess
 
-/// A setting that has the same value for every bucket or object, because no other is implemented.
-/// Clients read it, put that value, and delete it. Some stop if they receive 501.
+/// A setting for which only one value is implemented.
+///
+/// Clients can read it, put that value, and delete it. Some would abort on a 501.
 package struct FixedSetting: Sendable {
-    /// The answer to a client that reads the setting.
+    /// The response to reading the setting.
     enum Value: Sendable {
         case document(@Sendable () -> XMLWriter)
         case none(S3ErrorCode)
     }
 
-    /// Names the setting in the query.
+    /// The query parameter that selects the setting.
     let parameter: String
-    /// The part of its operations' names: `BucketPolicy`.
+    /// The setting's name within its operation names, such as `BucketPolicy`.
     package let name: String
-    var isOfObjects = false
+    var isForObjects = false
     let value: Value
-    /// Whether a document has the setting's value; nil: the setting cannot be put.
+    /// Returns whether a document has the fixed value. It is `nil` if the setting has no PUT.
     var accepts: (@Sendable (XMLElement) -> Bool)?
     var mayBeDeleted = true
 
@@ -32,18 +33,18 @@ package struct FixedSetting: Sendable {
 
     private func route(
         _ method: HTTPSyntax.Method, _ verb: String,
-        _ answer: @escaping @Sendable (S3Request) async throws(S3Refusal) -> Void
+        _ operation: @escaping @Sendable (S3Request) async throws(S3Refusal) -> Void
     ) -> S3Route {
-        guard self.isOfObjects else {
+        guard self.isForObjects else {
             return .bucket(method, self.parameter, verb + self.name) {
                 (_, request) async throws(S3Refusal) in
-                try await answer(request)
+                try await operation(request)
             }
         }
         return .object(method, self.parameter, verb + self.name, allowing: ["versionId"]) {
             (object, request) async throws(S3Refusal) in
             try await request.requireObject(object)
-            try await answer(request)
+            try await operation(request)
         }
     }
 
@@ -60,27 +61,27 @@ package struct FixedSetting: Sendable {
         await request.respond()
     }
 
-    /// Throws unless a document has the setting's value.
+    /// Throws `NotImplemented` unless a document has the fixed value.
     package func check(_ body: [UInt8]) throws(S3Refusal) {
         guard let accepts = self.accepts, accepts(try XMLElement.read(request: body)) else {
             var refusal = S3Refusal(
-                .notImplemented, "\(self.name) cannot be changed, and can be put only as it is")
+                .notImplemented, "\(self.name) cannot be changed from its default value")
             refusal.details = [.init("Parameter", self.parameter)]
             throw refusal
         }
     }
 
-    /// Changes nothing: either the setting has no value, or the value is fixed.
+    /// Succeeds without effect, since the setting is absent or fixed.
     private func delete(_ request: S3Request) async throws(S3Refusal) {
         await request.respond(.noContent)
     }
 }
 
 extension S3Request {
-    /// Throws unless the object exists, in the version that the query names.
+    /// Throws unless the object exists in the requested version.
     func requireObject(_ object: ObjectName) async throws(S3Refusal) {
         let version = try self.query.version()
-        _ = try await refusing { () throws(AccessError) in
+        _ = try await mappingErrors { () throws(AccessError) in
             try await self.access.head(
                 HashedObject(object.key, in: object.bucket), version: version,
                 deadline: self.deadline)
@@ -88,12 +89,12 @@ extension S3Request {
     }
 }
 
-// MARK: The settings
+// MARK: Settings
 
 extension FixedSetting {
-    package static let all = Self.ofBuckets + Self.ofObjects
+    package static let all = Self.bucketSettings + Self.objectSettings
 
-    private static let ofBuckets = [
+    private static let bucketSettings = [
         FixedSetting(parameter: "policy", name: "BucketPolicy", value: .none(.noSuchBucketPolicy)),
         FixedSetting(
             parameter: "policyStatus", name: "BucketPolicyStatus",
@@ -173,15 +174,15 @@ extension FixedSetting {
             value: .none(.noSuchBucketLock), mayBeDeleted: false),
     ]
 
-    private static let ofObjects = [
+    private static let objectSettings = [
         FixedSetting(
-            parameter: "tagging", name: "ObjectTagging", isOfObjects: true,
+            parameter: "tagging", name: "ObjectTagging", isForObjects: true,
             value: Self.document("Tagging") { $0.element("TagSet", "") }, accepts: Self.hasNoTags),
         FixedSetting(
-            parameter: "retention", name: "ObjectRetention", isOfObjects: true,
+            parameter: "retention", name: "ObjectRetention", isForObjects: true,
             value: .none(.noSuchObjectLock), mayBeDeleted: false),
         FixedSetting(
-            parameter: "legal-hold", name: "ObjectLegalHold", isOfObjects: true,
+            parameter: "legal-hold", name: "ObjectLegalHold", isForObjects: true,
             value: .none(.noSuchObjectLock), mayBeDeleted: false),
     ]
 

@@ -5,11 +5,11 @@ import HTTPSyntax
 import ObjectAccess
 import Primitives
 
-/// Rules that delete objects (Amazon S3, "Managing the lifecycle of objects"). Only one is
-/// implemented: how long a bucket keeps older versions.
+/// Lifecycle rules (Amazon S3, "Managing the lifecycle of objects"). Only the expiration of
+/// noncurrent versions is implemented.
 enum LifecycleOperations {
     static func get(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
-        let bucket = try await refusing { () throws(AccessError) in
+        let bucket = try await mappingErrors { () throws(AccessError) in
             try await request.access.buckets.bucket(name, deadline: request.deadline)
         }
         guard let lifetime = bucket.versionLifetime else {
@@ -30,7 +30,7 @@ enum LifecycleOperations {
     private static func set(
         _ lifetime: Duration?, of name: BucketName, _ request: S3Request, _ status: Status
     ) async throws(S3Refusal) {
-        try await refusing { () throws(AccessError) in
+        try await mappingErrors { () throws(AccessError) in
             try await request.access.buckets.setVersionLifetime(
                 lifetime, of: name, deadline: request.deadline)
         }
@@ -60,7 +60,10 @@ package enum LifecycleDocument {
         return xml
     }
 
-    /// Throws for every rule that is not implemented, so that no client relies on it.
+    /// Parses a configuration and returns the lifetime of noncurrent versions.
+    ///
+    /// - Throws: `MalformedXML`, or `NotImplemented` for any other rule, so that no client relies
+    ///   on it.
     package static func read(_ body: [UInt8]) throws(S3Refusal) -> Duration {
         let root = try XMLElement.read(request: body)
         guard root.name == "LifecycleConfiguration", let rule = root.first("Rule") else {
@@ -84,7 +87,7 @@ package enum LifecycleDocument {
 
     private static let unknownRule = S3Refusal(
         .notImplemented,
-        "One rule is implemented, for all of a bucket: NoncurrentVersionExpiration with "
+        "Only one rule is supported: a bucket-wide NoncurrentVersionExpiration with "
             + "NoncurrentDays")
 
     private static func isForAll(_ rule: XMLElement) -> Bool {

@@ -3,10 +3,10 @@ import Formats
 import Gateway
 import ObjectAccess
 
-/// Whether a bucket keeps versions (Amazon S3, "Using versioning in S3 buckets").
+/// GetBucketVersioning and PutBucketVersioning.
 enum VersioningOperations {
     static func get(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
-        let bucket = try await refusing { () throws(AccessError) in
+        let bucket = try await mappingErrors { () throws(AccessError) in
             try await request.access.buckets.bucket(name, deadline: request.deadline)
         }
         await request.respond(VersioningDocument.text(bucket.versioning))
@@ -17,7 +17,7 @@ enum VersioningOperations {
     static func put(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
         let body = try await request.collectBody(limitBytes: self.documentLimitBytes)
         let versioning = try VersioningDocument.read(body)
-        try await refusing { () throws(AccessError) in
+        try await mappingErrors { () throws(AccessError) in
             try await request.access.buckets.setVersioning(
                 versioning, of: name, deadline: request.deadline)
         }

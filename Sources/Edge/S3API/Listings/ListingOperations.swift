@@ -11,17 +11,17 @@ enum ListingOperations {
         let list = ListObjects(
             bucket: bucket, prefix: listing.prefix, delimiter: listing.delimiter,
             start: listing.start, limit: max(1, listing.maxKeys))
-        var page = try await refusing { () throws(AccessError) in
+        var page = try await mappingErrors { () throws(AccessError) in
             try await request.access.list(list, deadline: request.deadline)
         }
-        // The client only wants to know whether the bucket exists.
+        // With `max-keys=0`, the query only checks that the bucket exists.
         if listing.maxKeys == 0 { page = ObjectPage() }
         await request.respond(listing.document(of: page, in: bucket, owner: request.owner))
     }
 
     static func listVersions(_ bucket: BucketName, _ request: S3Request) async throws(S3Refusal) {
         let listing = try MemberListingRequest<VersionName>(versions: request.query)
-        var page = try await refusing { () throws(AccessError) in
+        var page = try await mappingErrors { () throws(AccessError) in
             try await request.access.list(listing.list(in: bucket), deadline: request.deadline)
         }
         if listing.limit == 0 { page = VersionPage() }
@@ -33,20 +33,20 @@ extension ListingRequest {
     package func document(
         of page: ObjectPage, in bucket: BucketName, owner: OwnerID
     ) -> XMLWriter {
-        let coded = self.coded
+        let encoded = self.encoded
         var xml = XMLWriter()
         xml.element("ListBucketResult", namespace: XMLWriter.s3Namespace) { xml in
             xml.element("Name", bucket.text)
-            xml.element("Prefix", utf8: coded(self.prefix))
+            xml.element("Prefix", utf8: encoded(self.prefix))
             switch self.version {
             case .first(let marker):
-                xml.element("Marker", utf8: coded(marker))
+                xml.element("Marker", utf8: encoded(marker))
                 // Without a delimiter, clients use the last key as the marker.
                 if let next = page.next, !self.delimiter.isEmpty {
-                    xml.element("NextMarker", utf8: coded(next.name))
+                    xml.element("NextMarker", utf8: encoded(next.name))
                 }
             case .second(let startAfter, let token):
-                if let startAfter { xml.element("StartAfter", utf8: coded(startAfter)) }
+                if let startAfter { xml.element("StartAfter", utf8: encoded(startAfter)) }
                 if let token { xml.element("ContinuationToken", token) }
                 if let next = page.next {
                     xml.element("NextContinuationToken", ContinuationToken.text(next))
@@ -55,18 +55,18 @@ extension ListingRequest {
             }
             xml.element("MaxKeys", self.maxKeys)
             if !self.delimiter.isEmpty {
-                xml.element("Delimiter", utf8: coded(self.delimiter))
+                xml.element("Delimiter", utf8: encoded(self.delimiter))
             }
             if self.encodesNames { xml.element("EncodingType", "url") }
             xml.element("IsTruncated", page.isTruncated)
             for object in page.entries {
                 xml.element("Contents") { xml in
-                    xml.element("Key", utf8: coded(object.key.utf8))
-                    xml.facts(of: object, self.fetchesOwner ? owner : nil)
+                    xml.element("Key", utf8: encoded(object.key.utf8))
+                    xml.objectDetails(of: object, self.fetchesOwner ? owner : nil)
                 }
             }
             for prefix in page.commonPrefixes {
-                xml.element("CommonPrefixes") { $0.element("Prefix", utf8: coded(prefix)) }
+                xml.element("CommonPrefixes") { $0.element("Prefix", utf8: encoded(prefix)) }
             }
         }
         return xml
@@ -74,14 +74,14 @@ extension ListingRequest {
 }
 
 extension ListingRequest {
-    /// A name as the response has it.
-    fileprivate func coded(_ name: [UInt8]) -> [UInt8] {
+    /// Applies the requested `encoding-type` to a key or prefix.
+    fileprivate func encoded(_ name: [UInt8]) -> [UInt8] {
         self.encodesNames ? PercentCoding.encode(name, keepingSlashes: true) : name
     }
 }
 
 extension ListStart {
-    /// The text of the marker.
+    /// The marker's value.
     fileprivate var name: [UInt8] {
         switch self {
         case .beginning: []
@@ -92,7 +92,7 @@ extension ListStart {
 }
 
 extension XMLWriter {
-    mutating func facts(of object: ListedObject, _ owner: OwnerID?) {
+    mutating func objectDetails(of object: ListedObject, _ owner: OwnerID?) {
         self.element("LastModified", ISOTime.text(object.modified))
         self.element("ETag", "\"\(object.etag)\"")
         for checksum in object.checksums {

@@ -3,7 +3,7 @@ import Gateway
 import HTTPSyntax
 import Primitives
 
-/// What the parameters of ListObjects and ListObjectsV2 ask for.
+/// The parameters of ListObjects and ListObjectsV2.
 package struct ListingRequest: Equatable, Sendable {
     package let prefix: [UInt8]
     package let delimiter: [UInt8]
@@ -13,7 +13,7 @@ package struct ListingRequest: Equatable, Sendable {
     package let start: ListStart
     package let version: Version
 
-    /// The forms of the request, with what each answer repeats.
+    /// The API version, with the parameters that its response echoes.
     package enum Version: Equatable, Sendable {
         case first(marker: [UInt8])
         case second(startAfter: [UInt8]?, token: String?)
@@ -29,7 +29,7 @@ package struct ListingRequest: Equatable, Sendable {
             self.version = .first(marker: marker)
             self.fetchesOwner = true
             self.start = Self.start(
-                behind: marker, prefix: self.prefix, delimiter: self.delimiter)
+                after: marker, prefix: self.prefix, delimiter: self.delimiter)
             return
         }
         self.fetchesOwner = try query.text("fetch-owner") == "true"
@@ -46,7 +46,8 @@ package struct ListingRequest: Equatable, Sendable {
         }
     }
 
-    /// A marker that is a common prefix ended the previous page, so its keys are skipped.
+    /// Returns whether a marker is a common prefix. Such a marker ended the previous page, so the
+    /// keys below it are skipped.
     static func isCommonPrefix(_ marker: [UInt8], prefix: [UInt8], delimiter: [UInt8]) -> Bool {
         let rest = marker.dropFirst(prefix.count)
         return !delimiter.isEmpty && marker.starts(with: prefix) && rest.count >= delimiter.count
@@ -54,7 +55,7 @@ package struct ListingRequest: Equatable, Sendable {
     }
 
     private static func start(
-        behind marker: [UInt8], prefix: [UInt8], delimiter: [UInt8]
+        after marker: [UInt8], prefix: [UInt8], delimiter: [UInt8]
     ) -> ListStart {
         if marker.isEmpty { return .beginning }
         let isPrefix = Self.isCommonPrefix(marker, prefix: prefix, delimiter: delimiter)
@@ -63,21 +64,21 @@ package struct ListingRequest: Equatable, Sendable {
 }
 
 extension S3Query {
-    /// A key, or what keys may begin with.
+    /// Returns a parameter that is a key or key prefix. Throws if it is too long.
     func name(_ parameter: String) throws(S3Refusal) -> [UInt8]? {
         guard let text = try self.text(parameter) else { return nil }
         guard text.utf8.count <= CatalogLimits.objectKeyBytes.upperBound else {
-            throw S3Refusal(.invalidArgument, "\(parameter) is longer than any key")
+            throw S3Refusal(.invalidArgument, "\(parameter) exceeds the maximum key length")
         }
         return Array(text.utf8)
     }
 
-    /// How much a page may hold: what is above the most that there is counts as that.
+    /// Returns a page size parameter, clamped to the maximum.
     func pageLimit(_ parameter: String) throws(S3Refusal) -> Int {
         try PageParameter.limit(self.text(parameter), of: parameter)
     }
 
-    /// Whether names are wanted percent-encoded, because XML has no place for some of them.
+    /// Returns whether keys should be percent-encoded. XML can't represent all of them otherwise.
     func encodesNames() throws(S3Refusal) -> Bool {
         switch try self.text("encoding-type") {
         case nil, "": return false
@@ -87,9 +88,9 @@ extension S3Query {
     }
 }
 
-/// Numbers that bound a page, in a query or in a header.
+/// Parses pagination values from a query or a header.
 enum PageParameter {
-    /// How much a page may hold. More than a page ever has counts as that.
+    /// Parses a page size, and clamps it to the maximum.
     static func limit(_ text: String?, of name: String) throws(S3Refusal) -> Int {
         guard let text, !text.isEmpty else { return CatalogLimits.listPage }
         guard let number = Int32(text), number >= 0 else {
@@ -99,19 +100,19 @@ enum PageParameter {
         return min(Int(number), CatalogLimits.listPage)
     }
 
-    /// The part that a page begins after; nil: it begins with the first.
+    /// Parses a part number marker. Returns `nil` to start at the first part.
     static func partNumber(_ text: String?, of name: String) throws(S3Refusal) -> PartNumber? {
         guard let text, !text.isEmpty, text != "0" else { return nil }
         guard let number = Int(text), number > 0 else {
             throw S3Refusal(.invalidArgument, "Provided \(name) is not an integer")
         }
-        return PartNumber(number) ?? .greatest
+        return PartNumber(number) ?? .max
     }
 }
 
-/// Where the next page begins, as text that clients give back unread.
+/// The opaque token that encodes where the next page starts.
 package enum ContinuationToken {
-    /// Clients keep tokens, so these values never change.
+    /// Clients store tokens, so these values must never change.
     private static let format: UInt8 = 1
     private static let afterKey: UInt8 = 1
     private static let afterPrefix: UInt8 = 2

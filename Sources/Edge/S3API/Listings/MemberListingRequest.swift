@@ -4,8 +4,8 @@ import HTTPSyntax
 import Primitives
 import Wire
 
-/// What the parameters of a listing ask for that goes over things of which a key may have several:
-/// ListMultipartUploads, ListObjectVersions.
+/// The parameters of ListMultipartUploads and ListObjectVersions, which can list several members
+/// (uploads or versions) per key.
 package struct MemberListingRequest<Member: WireMessage & Equatable & Sendable>: Equatable,
     Sendable
 {
@@ -16,10 +16,12 @@ package struct MemberListingRequest<Member: WireMessage & Equatable & Sendable>:
     package let limit: Int
     package let encodesNames: Bool
 
+    /// Parses the query.
+    ///
     /// - Parameters:
-    ///   - limit: the parameter that bounds a page; `marker`: the one that stands beside
-    ///     `key-marker`.
-    ///   - read: what that one names, if it is given and not empty; told whether there is a key.
+    ///   - limit: The name of the page size parameter.
+    ///   - marker: The name of the parameter that accompanies `key-marker`.
+    ///   - read: Parses a non-empty value of `marker`, given whether there is a key marker.
     private init(
         _ query: S3Query, limit: String, marker: String,
         _ read: (String, _ hasKey: Bool) throws(S3Refusal) -> Member?
@@ -33,8 +35,7 @@ package struct MemberListingRequest<Member: WireMessage & Equatable & Sendable>:
         self.memberMarker = text.isEmpty ? nil : try read(text, !self.keyMarker.isEmpty)
     }
 
-    /// The page to ask metadata for. One without entries is asked for as well: whether there is
-    /// such a bucket is to be said.
+    /// Returns the metadata query. Even a limit of 0 needs one, to check that the bucket exists.
     func list(in bucket: BucketName) -> ListRequest<MemberListStart<Member>> {
         ListRequest(
             bucket: bucket, prefix: self.prefix, delimiter: self.delimiter, start: self.start,
@@ -49,7 +50,7 @@ package struct MemberListingRequest<Member: WireMessage & Equatable & Sendable>:
         return isPrefix ? .afterPrefix(self.keyMarker) : .afterKey(self.keyMarker)
     }
 
-    func coded(_ name: [UInt8]) -> [UInt8] {
+    func encoded(_ name: [UInt8]) -> [UInt8] {
         self.encodesNames ? PercentCoding.encode(name, keepingSlashes: true) : name
     }
 }
@@ -58,7 +59,7 @@ extension MemberListingRequest<UploadID> {
     package init(uploads query: S3Query) throws(S3Refusal) {
         try self.init(query, limit: "max-uploads", marker: "upload-id-marker") {
             (text, hasKey) throws(S3Refusal) in
-            // Without a key the marker of an upload says nothing (Amazon S3 API Reference).
+            // The upload marker is ignored without a key marker (Amazon S3 API Reference).
             guard hasKey else { return nil }
             guard let id = UploadID(text: text) else {
                 throw S3Refusal(.invalidArgument, "Invalid uploadId marker")

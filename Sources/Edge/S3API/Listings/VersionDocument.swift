@@ -11,24 +11,24 @@ extension MemberListingRequest<VersionName> {
         var xml = XMLWriter()
         xml.element("ListVersionsResult", namespace: XMLWriter.s3Namespace) { xml in
             xml.element("Name", bucket.text)
-            xml.element("Prefix", utf8: self.coded(self.prefix))
-            xml.element("KeyMarker", utf8: self.coded(self.keyMarker))
+            xml.element("Prefix", utf8: self.encoded(self.prefix))
+            xml.element("KeyMarker", utf8: self.encoded(self.keyMarker))
             xml.element("VersionIdMarker", self.memberMarker?.text ?? "")
             if let next = page.next {
-                xml.element("NextKeyMarker", utf8: self.coded(next.key))
+                xml.element("NextKeyMarker", utf8: self.encoded(next.key))
                 if let version = next.member { xml.element("NextVersionIdMarker", version.text) }
             }
             xml.element("MaxKeys", self.limit)
             if !self.delimiter.isEmpty {
-                xml.element("Delimiter", utf8: self.coded(self.delimiter))
+                xml.element("Delimiter", utf8: self.encoded(self.delimiter))
             }
             if self.encodesNames { xml.element("EncodingType", "url") }
             xml.element("IsTruncated", page.next != nil)
             for version in page.entries {
-                xml.version(version, key: self.coded(version.key.utf8), owner)
+                xml.version(version, key: self.encoded(version.key.utf8), owner)
             }
             for prefix in page.commonPrefixes {
-                xml.element("CommonPrefixes") { $0.element("Prefix", utf8: self.coded(prefix)) }
+                xml.element("CommonPrefixes") { $0.element("Prefix", utf8: self.encoded(prefix)) }
             }
         }
         return xml
@@ -47,7 +47,7 @@ extension XMLWriter {
         case .object(let object):
             self.element("Version") { xml in
                 identify(&xml)
-                xml.facts(of: object, owner)
+                xml.objectDetails(of: object, owner)
             }
         case .deleteMarker(_, _, let time):
             self.element("DeleteMarker") { xml in

@@ -1,41 +1,41 @@
 import Primitives
 
-/// Takes an `aws-chunked` body apart ("Transferring Payload in Multiple Chunks", Amazon S3 API
-/// Reference): chunks with or without signatures, an empty one at the end, and a trailer after it.
+/// Decodes an `aws-chunked` body (Amazon S3 API Reference, "Transferring Payload in Multiple
+/// Chunks"): optionally signed chunks, an empty final chunk, and a trailer.
 package struct AWSChunkedDecoder: Sendable {
     package enum Event: Equatable, Sendable {
-        /// Bytes of the object.
+        /// A range of the input that is object content.
         case bytes(Range<Int>)
-        /// The end of a chunk, the empty one included.
+        /// The end of a chunk, including the empty final one.
         case chunkEnded(signature: String?)
         /// The end of the body; nothing may follow.
         case ended(trailer: [TrailerLine])
     }
 
     package struct TrailerLine: Equatable, Sendable {
-        /// Lower case.
+        /// The name in lower case.
         package let name: String
         package let value: String
     }
 
-    package enum Malformed: Error, Equatable, Sendable {
+    package enum Failure: Error, Equatable, Sendable {
         case chunkLine
         case chunkEnd
         case trailer
-        case bytesBehindEnd
-        /// The body ended before it said so.
+        case trailingBytes
+        /// The input ended before the final chunk or within the trailer.
         case truncated
     }
 
-    /// A chunk's line is a number and a signature.
+    /// A chunk's header line holds only a size and a signature.
     private static let lineLimitBytes = 256
-    /// Checksum and signature, with room for what else a client may send.
+    /// Enough for a checksum and a signature, with a margin.
     private static let trailerLimitBytes = 4_096
 
     private enum State: Equatable {
         case chunkLine
         case chunk(restBytes: UInt64)
-        /// The line end after a chunk's bytes.
+        /// Expecting the line break after a chunk's content.
         case chunkEnd
         case trailer
         case ended
@@ -49,10 +49,12 @@ package struct AWSChunkedDecoder: Sendable {
 
     package init() {}
 
-    /// The next event in `input` after `position`, which it moves. Nil if the input is used up.
+    /// Returns the next event and advances `position`, or returns `nil` if more input is needed.
+    ///
+    /// - Throws: `Failure` if the framing is malformed or exceeds a limit.
     package mutating func next(
         _ input: [UInt8], from position: inout Int
-    ) throws(Malformed) -> Event? {
+    ) throws(Failure) -> Event? {
         while true {
             switch self.state {
             case .chunkLine:
@@ -85,14 +87,16 @@ package struct AWSChunkedDecoder: Sendable {
                 self.state = .ended
                 return .ended(trailer: self.trailer)
             case .ended:
-                guard position == input.count else { throw .bytesBehindEnd }
+                guard position == input.count else { throw .trailingBytes }
                 return nil
             }
         }
     }
 
-    /// Ends the input. Some clients leave out the empty line after the trailer.
-    package mutating func inputEnded() throws(Malformed) -> Event? {
+    /// Signals the end of the input. Some clients omit the empty line after the trailer.
+    ///
+    /// - Throws: `Failure.truncated` if the body is incomplete.
+    package mutating func inputEnded() throws(Failure) -> Event? {
         switch self.state {
         case .ended: return nil
         case .trailer where self.line.isEmpty:
@@ -102,10 +106,10 @@ package struct AWSChunkedDecoder: Sendable {
         }
     }
 
-    /// A line without its end; nil until the whole line has arrived.
+    /// Returns a line without its line break, or `nil` until it is complete.
     private mutating func takeLine(
         _ input: [UInt8], _ position: inout Int
-    ) throws(Malformed) -> [UInt8]? {
+    ) throws(Failure) -> [UInt8]? {
         while position < input.count {
             let byte = input[position]
             position += 1
@@ -122,7 +126,7 @@ package struct AWSChunkedDecoder: Sendable {
         return nil
     }
 
-    private var malformedLine: Malformed {
+    private var malformedLine: Failure {
         switch self.state {
         case .trailer: .trailer
         case .chunkEnd: .chunkEnd
@@ -130,8 +134,8 @@ package struct AWSChunkedDecoder: Sendable {
         }
     }
 
-    /// `hex` or `hex;chunk-signature=…`.
-    private mutating func readChunkLine(_ line: [UInt8]) throws(Malformed) -> UInt64 {
+    /// Parses `hex` or `hex;chunk-signature=…`, and returns the chunk's size.
+    private mutating func readChunkLine(_ line: [UInt8]) throws(Failure) -> UInt64 {
         let parts = line.split(
             separator: UInt8(ascii: ";"), maxSplits: 1, omittingEmptySubsequences: false)
         guard let digits = parts.first, (1...15).contains(digits.count) else { throw .chunkLine }
@@ -149,7 +153,7 @@ package struct AWSChunkedDecoder: Sendable {
         return size
     }
 
-    private mutating func readTrailer(_ line: [UInt8]) throws(Malformed) {
+    private mutating func readTrailer(_ line: [UInt8]) throws(Failure) {
         self.trailerBytes += line.count
         guard self.trailerBytes <= Self.trailerLimitBytes,
             let colon = line.firstIndex(of: UInt8(ascii: ":")), colon > 0,

@@ -5,8 +5,7 @@ import HTTPSyntax
 import ObjectAccess
 import Primitives
 
-/// The attributes that GetObjectAttributes returns (Amazon S3 API Reference), by their names in
-/// `x-amz-object-attributes`.
+/// An attribute that `x-amz-object-attributes` can request from GetObjectAttributes.
 package enum ObjectAttributeName: String, CaseIterable, Sendable {
     case etag = "ETag"
     case checksum = "Checksum"
@@ -14,7 +13,7 @@ package enum ObjectAttributeName: String, CaseIterable, Sendable {
     case storageClass = "StorageClass"
     case size = "ObjectSize"
 
-    /// The attributes that a request names. Throws if it names none, or an unknown one.
+    /// Returns the requested attributes. Throws if there are none, or one is unknown.
     package static func read(_ headers: Headers) throws(S3Refusal) -> Set<ObjectAttributeName> {
         let text = String(decoding: headers.joined("x-amz-object-attributes") ?? [], as: UTF8.self)
         var names: Set<ObjectAttributeName> = []
@@ -36,7 +35,7 @@ package enum ObjectAttributeName: String, CaseIterable, Sendable {
 
 /// One page of an object's parts.
 package struct ObjectPartPage: Equatable, Sendable {
-    /// Of the whole object.
+    /// The number of parts in the whole object.
     package let partCount: Int
     package let marker: PartNumber?
     package let limit: Int
@@ -54,13 +53,13 @@ package enum AttributesOperation {
     static func get(_ object: ObjectName, _ request: S3Request) async throws(S3Refusal) {
         let names = try ObjectAttributeName.read(request.headers)
         let version = try request.query.version()
-        // A reader, because a head does not know the parts.
-        let reader = try await refusing { () throws(AccessError) in
+        // Open a reader, because the head alone doesn't list the parts.
+        let reader = try await mappingErrors { () throws(AccessError) in
             try await request.access.read(
                 HashedObject(object.key, in: object.bucket), version: version,
                 on: request.exchange.loop, deadline: request.deadline)
         }
-        let plan = try reading { () throws(Refusal) in
+        let plan = try mappingRefusals { () throws(Refusal) in
             try ReadPlan(.head, request.headers, reader.head)
         }
         if case .preconditionFailed = plan { throw S3Refusal(.preconditionFailed) }
@@ -74,11 +73,11 @@ package enum AttributesOperation {
         await request.respond(self.document(names, of: reader.head, parts), headers)
     }
 
-    /// Nil for an object that was uploaded in one piece.
+    /// Returns the requested page of parts, or `nil` unless the object is a multipart upload.
     private static func parts(
         of reader: ObjectReader, _ request: S3Request
     ) async throws(S3Refusal) -> ObjectPartPage? {
-        guard ObjectResponse.isInParts(reader.head), let table = reader.parts else {
+        guard ObjectResponse.isMultipart(reader.head), let table = reader.parts else {
             return nil
         }
         let limit = try PageParameter.limit(
@@ -86,8 +85,8 @@ package enum AttributesOperation {
         let marker = try PageParameter.partNumber(
             request.headers.text("x-amz-part-number-marker"), of: "x-amz-part-number-marker")
         var parts: [ListedPart] = []
-        if let first = marker.map(\.next) ?? .least, limit > 0 {
-            parts = try await refusing { () throws(AccessError) in
+        if let first = marker.map(\.next) ?? .min, limit > 0 {
+            parts = try await mappingErrors { () throws(AccessError) in
                 try await reader.listParts(from: first, limit: limit, deadline: request.deadline)
             }
         }
@@ -100,7 +99,7 @@ package enum AttributesOperation {
     ) -> XMLWriter {
         var xml = XMLWriter()
         xml.element("GetObjectAttributesResponse", namespace: XMLWriter.s3Namespace) { xml in
-            // Only here without quotes.
+            // Unlike everywhere else, this ETag has no quotes.
             if names.contains(.etag) { xml.element("ETag", head.etag.text) }
             if names.contains(.checksum), !head.checksums.isEmpty {
                 xml.element("Checksum") { $0.checksums(head.checksums, withType: true) }
@@ -121,7 +120,7 @@ extension XMLWriter {
             let last = page.parts.last?.number ?? page.marker
             xml.element("NextPartNumberMarker", last?.rawValue ?? 0)
             xml.element("MaxParts", page.limit)
-            // A full page may be the last one; then the next one is empty.
+            // If a full page is the last one, the next page is empty.
             xml.element("IsTruncated", page.limit > 0 && page.parts.count == page.limit)
             for part in page.parts {
                 xml.element("Part") { xml in

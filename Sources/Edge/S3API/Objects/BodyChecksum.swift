@@ -2,7 +2,7 @@ import Catalog
 import Cryptography
 import Primitives
 
-/// A checksum of `x-amz-checksum-…`, over bytes that arrive in pieces.
+/// Computes an `x-amz-checksum-…` checksum incrementally.
 package struct BodyChecksum: Sendable {
     private enum State: Sendable {
         case crc32(UInt32)
@@ -49,7 +49,7 @@ package struct BodyChecksum: Sendable {
         }
     }
 
-    /// The checksum in the byte order that S3 encodes.
+    /// Returns the checksum in big-endian order, as S3 encodes it.
     package func finish() -> [UInt8] {
         switch self.state {
         case .crc32(let value), .crc32c(let value):
@@ -72,13 +72,13 @@ extension ChecksumAlgorithm {
     }
 }
 
-/// CRC-64/NVME (NVM Express, "NVM Command Set", 64b CRC): reflected, polynomial
-/// 0xad93d23594c93659, all ones before and after.
+/// CRC-64/NVME (NVM Express, "NVM Command Set", 64b CRC): reflected, polynomial 0xad93d23594c93659,
+/// with all ones as the initial value and final XOR.
 enum CRC64NVME {
     private static let reflectedPolynomial: UInt64 = 0x9a6c_9329_ac4b_c9b5
 
-    /// Eight tables, for eight bytes at a time (Kounavis and Berry, "A Systematic Approach to
-    /// Building High Performance Software-based CRC Generators", 2005).
+    /// The tables for slicing-by-8 (Kounavis and Berry, "A Systematic Approach to Building High
+    /// Performance Software-based CRC Generators", 2005).
     private static let tables: [UInt64] = {
         var tables = [UInt64](repeating: 0, count: 8 * 256)
         for byte in 0..<256 {

@@ -5,12 +5,12 @@ import HTTPSyntax
 import ObjectAccess
 import Primitives
 
-/// Copies of objects, and of their bytes into parts of uploads.
+/// CopyObject and UploadPartCopy.
 package enum CopyOperations {
-    private static func authoriseSource(
+    private static func authorizeSource(
         _ source: CopySource, _ request: S3Request
     ) async throws(S3Refusal) {
-        try await request.authorise(
+        try await request.authorize(
             "GetObject", .object(source.name), expectation: "x-amz-source-expected-bucket-owner")
     }
 
@@ -18,8 +18,8 @@ package enum CopyOperations {
         to target: ObjectName, _ request: S3Request
     ) async throws(S3Refusal) {
         let copy = try CopyRequest(request.headers, to: target)
-        try await self.authoriseSource(copy.source, request)
-        let outcome = try await refusingCopy { () throws(AccessError) in
+        try await self.authorizeSource(copy.source, request)
+        let outcome = try await mappingCopyErrors { () throws(AccessError) in
             try await request.access.copy(
                 copy.source, to: target, copy.options, on: request.exchange.loop,
                 deadline: request.deadline, check: copy.refusal(of:))
@@ -37,8 +37,8 @@ package enum CopyOperations {
         _ number: PartNumber, of upload: UploadID, of target: ObjectName, _ request: S3Request
     ) async throws(S3Refusal) {
         let copy = try PartCopyRequest(request.headers)
-        try await self.authoriseSource(copy.source, request)
-        let outcome = try await refusingCopy { () throws(AccessError) in
+        try await self.authorizeSource(copy.source, request)
+        let outcome = try await mappingCopyErrors { () throws(AccessError) in
             try await request.access.copyPart(
                 number, of: upload, of: target, from: copy.source, on: request.exchange.loop,
                 deadline: request.deadline, choose: copy.range(of:))
@@ -64,14 +64,14 @@ package enum CopyOperations {
     }
 }
 
-/// Like `refusing`, for requests in which the version that cannot be read is the source of a copy.
-private func refusingCopy<Value>(
+/// Like `mappingErrors`, but reports a delete marker as an invalid copy source.
+private func mappingCopyErrors<Value>(
     _ work: () async throws(AccessError) -> Value
 ) async throws(S3Refusal) -> Value {
     do throws(AccessError) { return try await work() } catch {
         if case .isDeleteMarker = error {
             throw S3Refusal(
-                .invalidRequest, "The source of the copy is a delete marker, which has no bytes")
+                .invalidRequest, "The copy source is a delete marker")
         }
         throw S3Refusal(of: error)
     }

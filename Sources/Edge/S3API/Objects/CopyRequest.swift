@@ -4,27 +4,29 @@ import HTTPSyntax
 import ObjectAccess
 import Primitives
 
-/// The head of a CopyObject (Amazon S3 API Reference): the source, the conditions, and the
-/// attributes of the copy.
+/// The parsed headers of CopyObject: the source, the conditions, and the copy's attributes.
 package struct CopyRequest: Sendable {
     package let source: CopySource
     package let conditions: Conditions
     package private(set) var options = CopyOptions()
 
-    /// - Parameter target: the name of the copy.
+    /// Parses the headers of a copy to `target`.
+    ///
+    /// - Throws: If a header is malformed or unsupported, or the request would copy an object onto
+    ///   itself unchanged.
     package init(_ headers: Headers, to target: ObjectName) throws(S3Refusal) {
         try PutRequest.refuseUnknown(headers, mayCopy: true)
         if headers.stated("x-amz-copy-source-range") != nil {
             throw S3Refusal(
-                .invalidRequest, "x-amz-copy-source-range belongs to the copy of a part")
+                .invalidRequest, "x-amz-copy-source-range requires UploadPartCopy")
         }
         self.source = try Self.source(headers)
         self.conditions = try Self.conditions(headers)
-        self.options.precondition = try reading { () throws(Refusal) in
+        self.options.precondition = try mappingRefusals { () throws(Refusal) in
             try ObjectPrecondition(headers)
         }
         if try Self.replacesMetadata(headers) {
-            self.options.attributes = try reading { () throws(Refusal) in
+            self.options.attributes = try mappingRefusals { () throws(Refusal) in
                 try ObjectAttributes(headers)
             }
         } else if self.source == CopySource(target), !Self.changesSomething(headers) {
@@ -40,13 +42,14 @@ package struct CopyRequest: Sendable {
         self.conditions.refusal(ofCopying: head)
     }
 
-    // MARK: Reading
+    // MARK: Parsing
 
     private static let malformedSource = S3Refusal(
         .invalidArgument,
         "Copy Source must mention the source bucket and key: sourcebucket/sourcekey")
 
-    /// `bucket/key`, percent-encoded, with or without a slash before it and a version after it.
+    /// Parses `x-amz-copy-source`: a percent-encoded `bucket/key`, with an optional leading slash
+    /// and `?versionId=`.
     package static func source(_ headers: Headers) throws(S3Refusal) -> CopySource {
         guard let value = headers.combined("x-amz-copy-source") else { throw self.malformedSource }
         let parts = value.split(
@@ -63,7 +66,7 @@ package struct CopyRequest: Sendable {
         return CopySource(ObjectName(bucket: bucket, key: key), version: version)
     }
 
-    /// The conditions that `x-amz-copy-source-if-…` set on the source.
+    /// Parses the `x-amz-copy-source-if-…` headers.
     package static func conditions(_ headers: Headers) throws(S3Refusal) -> Conditions {
         var conditions = Conditions()
         conditions.match = try self.tags(headers.joined("x-amz-copy-source-if-match"))
@@ -78,7 +81,7 @@ package struct CopyRequest: Sendable {
     private static func tags(_ value: [UInt8]?) throws(S3Refusal) -> ETagList? {
         guard let value else { return nil }
         guard let list = ETagList(value[...]) else {
-            throw S3Refusal(.invalidArgument, "A condition on the copy's source is malformed")
+            throw S3Refusal(.invalidArgument, "An x-amz-copy-source-if header is malformed")
         }
         return list
     }
@@ -91,15 +94,16 @@ package struct CopyRequest: Sendable {
         }
     }
 
-    /// Every object has this storage class and encryption, but a client that names them asks for a
-    /// change.
+    /// Returns whether the request sets the storage class or encryption. Both are fixed, but S3
+    /// counts naming them as a change.
     private static func changesSomething(_ headers: Headers) -> Bool {
         headers.contains("x-amz-storage-class") || headers.contains("x-amz-server-side-encryption")
     }
 }
 
 extension Conditions {
-    /// Why the conditions forbid the copy. Where a read would return 304, a copy fails too.
+    /// Returns the error if the conditions forbid the copy. Where a read would get 304, a copy gets
+    /// 412.
     package func refusal(ofCopying head: ObjectHead) -> S3Refusal? {
         let current: Validators
         do throws(Refusal) { current = try Validators(of: head) } catch { return S3Refusal(error) }

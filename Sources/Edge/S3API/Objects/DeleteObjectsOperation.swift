@@ -5,7 +5,7 @@ import ObjectAccess
 import Primitives
 
 enum DeleteObjectsOperation {
-    /// Deletes of one request that run at the same time.
+    /// The maximum number of concurrent deletions per request.
     private static let deletesInFlight = 16
 
     static func delete(_ bucket: BucketName, _ request: S3Request) async throws(S3Refusal) {
@@ -21,7 +21,7 @@ enum DeleteObjectsOperation {
         await request.respond(xml)
     }
 
-    /// One outcome for each item, in their order.
+    /// Deletes the items and returns their outcomes in the same order.
     private static func delete(
         _ items: [DeleteDocument.Item], in bucket: BucketName, _ request: S3Request
     ) async -> [ItemDeletion] {
@@ -69,10 +69,10 @@ enum DeleteObjectsOperation {
     }
 }
 
-/// The outcome for one of the keys.
+/// The outcome for one key.
 private enum ItemDeletion: Sendable {
-    /// Deleted, or there was nothing to delete.
-    /// - `marker`: the delete marker that was made, or deleted.
+    /// The object was deleted or didn't exist. `marker` is the delete marker that was created or
+    /// removed.
     case deleted(marker: VersionName?)
     case refused(S3Refusal)
 }

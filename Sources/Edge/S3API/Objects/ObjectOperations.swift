@@ -6,13 +6,13 @@ import Primitives
 import Signing
 
 package enum ObjectOperations {
-    /// Answers GetObject and HeadObject.
+    /// Serves GetObject and HeadObject.
     static func get(_ object: ObjectName, _ request: S3Request) async throws(S3Refusal) {
         try self.refuseCustomerKeys(request.headers)
         var response = ObjectResponse()
         response.version = try request.query.version()
         response.includesVersion = true
-        response.overrides = try reading { () throws(Refusal) in
+        response.overrides = try mappingRefusals { () throws(Refusal) in
             try ResponseOverrides.read(request.exchange.head.query)
         }
         if request.query.contains("partNumber") { response.part = try request.query.partNumber() }
@@ -27,31 +27,32 @@ package enum ObjectOperations {
         }
     }
 
-    /// If there is no object because a delete marker hides it, adds the marker to the refusal. Only
-    /// buckets that keep versions have markers.
+    /// Adds the delete marker that hides the object, if any, to a `NoSuchKey` error. Only versioned
+    /// buckets have markers.
     private static func addDeleteMarker(
         of object: ObjectName, to refusal: Refusal, _ request: S3Request
     ) async -> Refusal {
         guard refusal.kind == .noSuchKey else { return refusal }
         var refusal = refusal
         do throws(AccessError) {
-            let known = try await request.access.buckets.knownBucket(
+            let known = try await request.access.buckets.cachedBucket(
                 object.bucket, deadline: request.deadline)
             guard known.versioning != .never else { return refusal }
             refusal.deleteMarker = try await request.access.deleteMarker(
                 hiding: object.key, in: object.bucket, deadline: request.deadline)
         } catch {
-            // The refusal is right without the marker.
+            // The error is still correct without the marker.
         }
         return refusal
     }
 
-    /// The cluster always encrypts objects, with its own keys.
+    /// Rejects SSE-C headers. The cluster always encrypts objects with its own keys.
     static func refuseCustomerKeys(_ headers: Headers) throws(S3Refusal) {
         for index in 0..<headers.count {
             let name = headers.name(at: index)
             if name.starts(with: "x-amz-server-side-encryption-customer-".utf8) {
-                throw S3Refusal(.notImplemented, "Keys of clients are not implemented")
+                throw S3Refusal(
+                    .notImplemented, "Customer-provided keys (SSE-C) are not implemented")
             }
         }
     }
@@ -78,12 +79,12 @@ package enum ObjectOperations {
         await request.exchange.respond(.ok, headers)
     }
 
-    /// Conditions are about the current version.
+    /// Conditions apply only to the current version.
     static let versionWithCondition = S3Refusal(
-        .notImplemented, "Versions are deleted without conditions")
+        .notImplemented, "Conditional deletion of a version is not implemented")
 
-    /// Conditions of DeleteObject that are not implemented. To ignore one could delete an object
-    /// that the client wants to keep.
+    /// The unimplemented conditions of DeleteObject. Ignoring one could delete an object that the
+    /// client wants to keep.
     private static let unknownConditions: [StaticString] = [
         "x-amz-if-match-last-modified-time", "x-amz-if-match-size",
     ]
@@ -92,20 +93,20 @@ package enum ObjectOperations {
         for name in self.unknownConditions where request.headers.stated(name) != nil {
             throw .notImplemented(header: name)
         }
-        let precondition = try reading { () throws(Refusal) in
+        let precondition = try mappingRefusals { () throws(Refusal) in
             try ObjectPrecondition(request.headers)
         }
         var headers = request.exchange.makeHeaders()
         if let version = try request.query.version() {
             guard precondition == .none else { throw self.versionWithCondition }
-            let wasMarker = try await refusing { () throws(AccessError) in
+            let wasMarker = try await mappingErrors { () throws(AccessError) in
                 try await request.access.delete(
                     version, of: object.key, in: object.bucket, deadline: request.deadline)
             }
             headers.add(version)
             if wasMarker { headers.addChecked("x-amz-delete-marker", "true") }
         } else {
-            let deletion = try await refusing { () throws(AccessError) in
+            let deletion = try await mappingErrors { () throws(AccessError) in
                 try await request.access.delete(
                     object.key, in: object.bucket, precondition: precondition,
                     deadline: request.deadline)

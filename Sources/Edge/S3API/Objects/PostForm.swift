@@ -4,11 +4,12 @@ import HTTPSyntax
 import Primitives
 import Signing
 
-/// The fields of a browser's form, which precede its file (Amazon S3 API Reference, "POST Object").
+/// The form fields that precede the file in a browser upload (Amazon S3 API Reference, "POST
+/// Object").
 package struct PostForm: Equatable, Sendable {
-    /// By their names in lower case, each once, in the order of the form.
+    /// The fields in form order. Names are unique and in lower case.
     package private(set) var fields: [(name: String, value: String)] = []
-    /// The browser's name of the file, without folders.
+    /// The name of the uploaded file, without its directory.
     package let fileName: String
 
     package init(_ fields: [(name: String, value: [UInt8])], fileName: String) throws(S3Refusal) {
@@ -21,7 +22,7 @@ package struct PostForm: Equatable, Sendable {
                 throw S3Refusal(.invalidArgument, "The field \(name) is not UTF-8")
             }
             guard self[name] == nil else {
-                throw S3Refusal(.invalidArgument, "The field \(name) must stand once")
+                throw S3Refusal(.invalidArgument, "The field \(name) appears more than once")
             }
             self.fields.append((name, text))
         }
@@ -35,7 +36,8 @@ package struct PostForm: Equatable, Sendable {
         self.fields.first { $0.name == name }?.value
     }
 
-    /// The key of the new object.
+    /// Returns the object's key, with `${filename}` substituted. Throws if it is missing or
+    /// invalid.
     package func key() throws(S3Refusal) -> ObjectKey {
         guard let pattern = self["key"], !pattern.isEmpty else {
             throw S3Refusal(.invalidArgument, "Bucket POST must contain a field named 'key'.")
@@ -48,27 +50,29 @@ package struct PostForm: Equatable, Sendable {
         return key
     }
 
-    /// The fields that a policy checks.
-    package func judged(key: ObjectKey, in bucket: BucketName) -> [(name: String, value: String)] {
+    /// Returns the fields to check against the policy, with the actual key and bucket.
+    package func policyFields(key: ObjectKey, in bucket: BucketName) -> [(
+        name: String, value: String
+    )] {
         self.fields.filter { $0.name != "key" && $0.name != "bucket" }
             + [("key", String(decoding: key.utf8, as: UTF8.self)), ("bucket", bucket.text)]
     }
 
-    // MARK: The object's attributes
+    // MARK: Object attributes
 
-    /// Fields with the meaning of a PUT's header of that name.
+    /// The fields that have the same meaning as the headers of a PUT.
     private static let headers: Set<String> = [
         "cache-control", "content-disposition", "content-encoding", "content-language",
         "content-md5",
         "content-type", "expires", "if-match", "if-none-match",
     ]
-    /// Fields that prove the policy, and are no attributes of the object.
+    /// The `x-amz-` fields that authenticate the policy and aren't stored.
     private static let proof: Set<String> = [
         "x-amz-algorithm", "x-amz-credential", "x-amz-date", "x-amz-signature",
         "x-amz-security-token",
     ]
 
-    /// The form as the head of a PUT, so that the same code reads both.
+    /// Converts the form to the head of an equivalent PUT, so that one parser handles both.
     package func putHead() throws(S3Refusal) -> RequestHead {
         if let tags = self["tagging"], !tags.isEmpty,
             try !TagSet(document: Array(tags.utf8)).isEmpty
@@ -84,7 +88,7 @@ package struct PostForm: Equatable, Sendable {
             do throws(HeaderError) {
                 try block.add(name == "acl" ? "x-amz-acl" : name, value)
             } catch {
-                throw S3Refusal(.invalidArgument, "The field \(name) is no value of a header")
+                throw S3Refusal(.invalidArgument, "The field \(name) is not a valid header value")
             }
         }
         let start = Array("POST / HTTP/1.1\r\nHost: form\r\nTransfer-Encoding: chunked\r\n".utf8)
@@ -94,14 +98,14 @@ package struct PostForm: Equatable, Sendable {
         return head
     }
 
-    // MARK: The response
+    // MARK: Response
 
     package enum Success: Equatable, Sendable {
         case noContent
         case ok
-        /// 201, with a document.
+        /// Status 201 with an XML body.
         case created
-        /// 303, with the object's name added to the address.
+        /// Status 303 to this URL, which includes the bucket, key and ETag.
         case redirect(String)
     }
 
@@ -110,13 +114,13 @@ package struct PostForm: Equatable, Sendable {
     ) -> Success {
         let address = self["success_action_redirect"] ?? self["redirect"] ?? ""
         if address.hasBytePrefix("https://") || address.hasBytePrefix("http://") {
-            func coded(_ text: some Sequence<UInt8>) -> String {
+            func encoded(_ text: some Sequence<UInt8>) -> String {
                 String(decoding: PercentCoding.encode(Array(text)), as: UTF8.self)
             }
             let mark = address.utf8.contains(UInt8(ascii: "?")) ? "&" : "?"
             return .redirect(
-                "\(address)\(mark)bucket=\(bucket)&key=\(coded(key.utf8))"
-                    + "&etag=\(coded("\"\(etag)\"".utf8))")
+                "\(address)\(mark)bucket=\(bucket)&key=\(encoded(key.utf8))"
+                    + "&etag=\(encoded("\"\(etag)\"".utf8))")
         }
         switch self["success_action_status"] {
         case "200": return .ok

@@ -7,19 +7,19 @@ import ObjectAccess
 import Primitives
 import Signing
 
-/// Uploads by a browser's form (Amazon S3 API Reference, "Browser-based uploads using POST"). The
-/// form has a signed policy, so that visitors of a page can upload what the policy allows, and
-/// nothing else.
+/// Browser form uploads (Amazon S3 API Reference, "Browser-based uploads using POST"). A signed
+/// policy in the form restricts what a site's visitors can upload.
 package enum PostObjectOperation {
-    /// Whether the request's body is a form, which has its own signature.
+    /// Returns whether the request is a form upload, which carries its signature in the body.
     static func isForm(_ head: RequestHead) -> Bool {
         guard head.method == .post, let type = head.headers.first("content-type") else {
             return false
         }
-        return FormDecoder(contentType: type) != nil
+        return MultipartDecoder(.formData, contentType: type) != nil
     }
 
-    /// Refuses a POST without a form. Forms do not come here, since they have their own signature.
+    /// Rejects a POST that isn't a form. Forms bypass the route table, since they authenticate
+    /// differently.
     static func refuse(_: BucketName, _: S3Request) async throws(S3Refusal) {
         throw S3Refusal(
             .preconditionFailed, "Bucket POST must be of the enclosure-type multipart/form-data")
@@ -31,12 +31,13 @@ package enum PostObjectOperation {
     ) async throws(S3Refusal) {
         let call = try S3Call(
             exchange.head.method, path: exchange.path, query: S3Query(exchange.head.query))
-        // A client without a valid signature learns nothing else.
+        // Reveal nothing to a client without a valid signature.
         guard let bucket = call.bucket, call.key == nil, call.route.name == "PostObject",
-            let decoder = FormDecoder(contentType: exchange.head.headers.first("content-type") ?? [])
+            let decoder = MultipartDecoder(
+                .formData, contentType: exchange.head.headers.first("content-type") ?? [])
         else { throw S3Refusal(.accessDenied) }
         let file = FormFile(ExchangeBody(exchange), decoder)
-        let form = try await file.readHeaders()
+        let form = try await file.readFields()
         guard let policyText = form["policy"] else { throw S3Refusal(.accessDenied) }
         let signer: Principal
         do throws(Refusal) {
@@ -45,12 +46,12 @@ package enum PostObjectOperation {
         } catch { throw S3Refusal(error) }
         let key = try form.key()
         let policy = try PostPolicy(policyText)
-        try policy.check(form.judged(key: key, in: bucket), at: authenticator.wallClock)
+        try policy.check(form.policyFields(key: key, in: bucket), at: authenticator.wallClock)
         guard let lengths = policy.lengths else { throw S3Refusal(.entityTooLarge) }
         file.allowed = lengths
         let object = ObjectName(bucket: bucket, key: key)
         do throws(Refusal) {
-            try await authority.authorise(
+            try await authority.authorize(
                 signer, to: call.route.name, .object(object), for: exchange)
         } catch { throw S3Refusal(error) }
 
@@ -61,7 +62,7 @@ package enum PostObjectOperation {
         }
 
         let put = try PutRequest(form.putHead(), payload: .unsigned)
-        let body = ObjectBody(file, put.form, chain: nil)
+        let body = S3RequestBody(file, put.form, chain: nil)
         let stored: StoredObject
         do throws(AccessError) {
             stored = try await ObjectAccess(access, for: signer, exchange).put(
@@ -111,11 +112,11 @@ package enum PostObjectOperation {
     }
 }
 
-/// The file of a form as a body, within the length that its policy allows.
+/// The file of a form upload as a body, limited to the lengths that the policy allows.
 package final class FormFile: BodySource {
     private let source: any BodySource
-    private var decoder: FormDecoder
-    /// Decoded and not returned yet.
+    private var decoder: MultipartDecoder
+    /// Decoded bytes that haven't been returned yet.
     private var rest: ArraySlice<UInt8> = []
     private var receivedBytes: UInt64 = 0
     private var isOver = false
@@ -123,21 +124,21 @@ package final class FormFile: BodySource {
     private static let inputBytes = 64 << 10
 
     package var allowed: ClosedRange<UInt64> = 0...UInt64.max
-    /// Why the body was refused, if that says more than a `BodyError`.
+    /// The specific S3 error, if the body was rejected.
     package private(set) var refusal: S3Refusal?
 
-    package init(_ source: any BodySource, _ decoder: FormDecoder) {
+    package init(_ source: any BodySource, _ decoder: MultipartDecoder) {
         self.source = source
         self.decoder = decoder
     }
 
     /// Reads the fields before the file. Call it once, before reading the file.
-    package func readHeaders() async throws(S3Refusal) -> PostForm {
-        var headers: [(name: String, value: [UInt8])] = []
+    package func readFields() async throws(S3Refusal) -> PostForm {
+        var fields: [(name: String, value: [UInt8])] = []
         while true {
             switch try self.formEvent() {
-            case .field(let name, let value): headers.append((name, value))
-            case .fileBegan(let name): return try PostForm(headers, fileName: name)
+            case .field(let name, let value): fields.append((name, value))
+            case .fileBegan(let name): return try PostForm(fields, fileName: name)
             case .needsMore:
                 let bytes: [UInt8]
                 do throws(BodyError) {
@@ -145,7 +146,7 @@ package final class FormFile: BodySource {
                 } catch { throw S3Refusal(of: error) }
                 guard !bytes.isEmpty else { throw S3Refusal(.malformedForm) }
                 self.decoder.take(bytes)
-            case .fileBytes, .fileEnded, .ended: throw S3Refusal(.malformedForm)
+            case .fileBytes, .fileEnded, .part, .ended: throw S3Refusal(.malformedForm)
             }
         }
     }
@@ -166,25 +167,25 @@ package final class FormFile: BodySource {
                 self.isOver = true
             case .needsMore:
                 let bytes = try await self.source.next(upTo: Self.inputBytes)
-                // Without the last delimiter the file may be incomplete.
+                // Without the closing delimiter, the file may be incomplete.
                 guard !bytes.isEmpty else { throw .truncated }
                 self.decoder.take(bytes)
-            case .field, .fileBegan, .ended: throw self.refused(S3Refusal(.malformedForm))
+            case .field, .fileBegan, .part, .ended: throw self.refused(S3Refusal(.malformedForm))
             }
         }
         defer { self.rest = self.rest.dropFirst(limit) }
         return Array(self.rest.prefix(limit))
     }
 
-    private func nextEvent() throws(BodyError) -> FormDecoder.Event {
+    private func nextEvent() throws(BodyError) -> MultipartDecoder.Event {
         do throws(S3Refusal) { return try self.formEvent() } catch { throw self.refused(error) }
     }
 
-    private func formEvent() throws(S3Refusal) -> FormDecoder.Event {
-        do throws(FormError) { return try self.decoder.next() } catch {
+    private func formEvent() throws(S3Refusal) -> MultipartDecoder.Event {
+        do throws(MultipartError) { return try self.decoder.next() } catch {
             switch error {
             case .malformed: throw S3Refusal(.malformedForm)
-            case .fieldsTooLarge: throw S3Refusal(.formFieldsTooLarge)
+            case .tooLarge: throw S3Refusal(.formFieldsTooLarge)
             case .noFile:
                 throw S3Refusal(
                     .invalidArgument, "POST requires exactly one file upload per request.")

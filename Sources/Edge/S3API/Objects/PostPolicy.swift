@@ -3,11 +3,11 @@ import Gateway
 import Primitives
 import Signing
 
-/// The fields and lengths that the signer of a browser's form allows (Amazon S3 API Reference,
+/// The policy of a form upload, which restricts its fields and file size (Amazon S3 API Reference,
 /// "Creating a POST policy").
 package struct PostPolicy: Equatable, Sendable {
     package enum Condition: Equatable, Sendable {
-        /// Names are in lower case, without their dollar sign.
+        /// Field names are in lower case, without the dollar sign.
         case equal(field: String, value: String)
         case startsWith(field: String, prefix: String)
         case length(ClosedRange<UInt64>)
@@ -16,7 +16,9 @@ package struct PostPolicy: Equatable, Sendable {
     package let expiration: Timestamp
     package let conditions: [Condition]
 
-    /// Reads a form's `policy`, which is JSON in Base64.
+    /// Parses a form's `policy` field, which is Base64-encoded JSON.
+    ///
+    /// - Throws: `InvalidPolicyDocument` if it is malformed.
     package init(_ text: String) throws(S3Refusal) {
         guard let bytes = Base64.decode(text) else {
             throw S3Refusal(.invalidPolicyDocument, "Invalid Policy: it is not Base64.")
@@ -31,7 +33,7 @@ package struct PostPolicy: Equatable, Sendable {
         self.conditions = conditions
     }
 
-    /// `2026-11-30T12:00:00.000Z`. Ignores the fraction: a policy ends with its second.
+    /// Parses a time such as `2026-11-30T12:00:00.000Z`, ignoring fractions of a second.
     private static func time(_ text: String) -> Timestamp? {
         guard text.utf8.last == UInt8(ascii: "Z") else { return nil }
         let seconds = text.dropLast().prefix { $0 != "." }
@@ -40,11 +42,12 @@ package struct PostPolicy: Equatable, Sendable {
         return SigV4Date.parse(digits + "Z")
     }
 
-    /// Throws unless the policy is valid now and allows every field of the form.
+    /// Checks a form against the policy.
     ///
-    /// - Parameters:
-    ///   - fields: by their names in lower case, with the object's `key` and the `bucket` of the
-    ///     request.
+    /// - Parameter fields: The fields with lower-case names, including the actual `key` and
+    ///   `bucket`.
+    /// - Throws: `AccessDenied` if the policy has expired, a condition fails, or a field has no
+    ///   condition.
     package func check(_ fields: [(name: String, value: String)], at now: Timestamp)
         throws(S3Refusal)
     {
@@ -78,7 +81,7 @@ package struct PostPolicy: Equatable, Sendable {
         }
     }
 
-    /// The lengths of the file that all conditions allow; nil: none.
+    /// The file sizes in bytes that all conditions allow, or `nil` if they contradict each other.
     package var lengths: ClosedRange<UInt64>? {
         var lengths: ClosedRange<UInt64> = 0...UInt64.max
         for condition in self.conditions {
@@ -89,14 +92,14 @@ package struct PostPolicy: Equatable, Sendable {
         return lengths
     }
 
-    /// Fields that need no condition: those that prove the policy, and `x-ignore-`. The bucket
-    /// needs none, because the signer must have the right to it.
+    /// Returns whether a field needs no condition. The bucket is exempt because the signer must
+    /// have access to it anyway.
     private static func isExempt(_ name: String) -> Bool {
         ["policy", "x-amz-signature", "signature", "awsaccesskeyid", "file", "bucket"]
             .contains(name) || name.hasPrefix("x-ignore-")
     }
 
-    // MARK: The document
+    // MARK: Parsing
 
     private static func readConditions(_ value: JSONValue?) -> [Condition]? {
         guard case .array(let items)? = value else { return nil }
@@ -119,15 +122,15 @@ package struct PostPolicy: Equatable, Sendable {
         return conditions
     }
 
-    /// An operator with its two operands.
+    /// Parses a condition in array form: an operator and two operands.
     private static func readCondition(
         _ name: String, _ first: JSONValue, _ second: JSONValue
     ) -> Condition? {
         if name == "content-length-range" {
-            guard let least = Self.readNumber(first), let most = Self.readNumber(second),
-                least <= most
+            guard let lower = Self.readNumber(first), let upper = Self.readNumber(second),
+                lower <= upper
             else { return nil }
-            return .length(least...most)
+            return .length(lower...upper)
         }
         guard let field = first.text, field.utf8.first == UInt8(ascii: "$"),
             let value = second.text
@@ -140,14 +143,14 @@ package struct PostPolicy: Equatable, Sendable {
         }
     }
 
-    /// Some makers of policies write numbers as text.
+    /// Parses a number, which some SDKs write as a string.
     private static func readNumber(_ value: JSONValue) -> UInt64? {
         value.integer(as: UInt64.self) ?? value.text.flatMap { UInt64($0) }
     }
 }
 
 extension PostPolicy.Condition {
-    /// As the document writes it.
+    /// The condition in the policy's JSON syntax.
     fileprivate var text: String {
         switch self {
         case .equal(let field, let value): "[\"eq\", \"$\(field)\", \"\(value)\"]"

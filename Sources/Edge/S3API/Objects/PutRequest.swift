@@ -6,23 +6,26 @@ import ObjectAccess
 import Primitives
 import Signing
 
-/// The head of a PutObject: what to store with the object, and how to check the body.
+/// The parsed headers of PutObject: what to store with the object, and how to verify the body.
 package struct PutRequest: Sendable {
     package private(set) var options: PutOptions
-    package private(set) var form = BodyForm()
-    /// Whether the request's signature states the body's SHA-256.
+    package private(set) var form = BodyFormat()
+    /// Whether the request's signature covers the body's SHA-256.
     private var isSignedHash = false
 
+    /// Parses a request's headers.
+    ///
     /// - Parameters:
-    ///   - mayLackLength: whether a request without a length has no body. For an object that is
-    ///     probably a client's mistake.
-    ///   - statesChecksum: whether the checksum fields are about this body.
+    ///   - mayLackLength: Whether a missing length means an empty body. For an object it is
+    ///     probably a client error.
+    ///   - statesChecksum: Whether the checksum headers describe this body.
+    /// - Throws: If a header is malformed or requests an unimplemented feature.
     package init(
         _ head: RequestHead, payload: SigV4Payload, mayLackLength: Bool = false,
         statesChecksum: Bool = true
     ) throws(S3Refusal) {
         try Self.refuseUnknown(head.headers)
-        self.options = try reading { () throws(Refusal) in try PutOptions(head) }
+        self.options = try mappingRefusals { () throws(Refusal) in try PutOptions(head) }
         if !mayLackLength, head.framing == .none, !head.headers.contains("content-length") {
             throw S3Refusal(.missingContentLength)
         }
@@ -42,9 +45,11 @@ package struct PutRequest: Sendable {
         self.options.statedChunks = try Self.statedChunks(head.headers)
     }
 
-    /// The chunks into which a client cuts a body: `x-holdfast-chunk-sha256: SIZE=HEX, …`, sizes in
-    /// bytes and hashes in hexadecimal, in the order of the body. The edge cuts there, checks each
-    /// chunk against its hash, and does not store a chunk that the bucket has already.
+    /// Parses `x-holdfast-chunk-sha256: SIZE=HEX, …`, which lists the size in bytes and the SHA-256
+    /// of each chunk in order.
+    ///
+    /// The edge splits the body there, verifies each chunk, and skips those that the bucket already
+    /// has.
     package static func statedChunks(_ headers: Headers) throws(S3Refusal) -> [StatedChunk] {
         guard let value = headers.joined("x-holdfast-chunk-sha256") else { return [] }
         var chunks: [StatedChunk] = []
@@ -57,14 +62,14 @@ package struct PutRequest: Sendable {
                 let chunk = StatedChunk(sizeBytes: size, sha256: sha256)
             else {
                 throw S3Refusal(
-                    .invalidArgument, "x-holdfast-chunk-sha256 is a list of SIZE=HEX")
+                    .invalidArgument, "x-holdfast-chunk-sha256 must be a list of SIZE=HEX")
             }
             chunks.append(chunk)
         }
         return chunks
     }
 
-    /// The object's length is that without the encoding, and has its own field.
+    /// Reads the headers of an `aws-chunked` body: its decoded length and its trailer.
     private mutating func readChunked(
         _ headers: Headers, withTrailer: Bool
     ) throws(S3Refusal) {
@@ -74,17 +79,18 @@ package struct PutRequest: Sendable {
         guard withTrailer, let trailer = headers.text("x-amz-trailer"), !trailer.isEmpty else {
             return
         }
-        guard let algorithm = Self.algorithm(ofField: trailer.lowercased()) else {
-            throw S3Refusal(.invalidRequest, "The value specified in x-amz-trailer is not known")
+        guard let algorithm = Self.algorithm(ofHeader: trailer.lowercased()) else {
+            throw S3Refusal(
+                .invalidRequest, "The value specified in x-amz-trailer is not supported")
         }
         self.form.checksum = .init(algorithm: algorithm, expected: nil)
     }
 
     private static let checksumPrefix = "x-amz-checksum-"
-    /// Fields with that prefix that hold no checksum.
+    /// The `x-amz-checksum-` headers that don't contain a checksum.
     private static let notChecksums = ["algorithm", "mode", "type"]
 
-    private static func algorithm(ofField name: String) -> ChecksumAlgorithm? {
+    private static func algorithm(ofHeader name: String) -> ChecksumAlgorithm? {
         guard name.hasPrefix(self.checksumPrefix) else { return nil }
         let word = name.dropFirst(self.checksumPrefix.utf8.count)
         return ChecksumAlgorithm.allCases.first { $0.name == word }
@@ -102,8 +108,8 @@ package struct PutRequest: Sendable {
                 throw S3Refusal(
                     .invalidRequest, "Expecting a single x-amz-checksum- header")
             }
-            guard let algorithm = Self.algorithm(ofField: name) else {
-                throw S3Refusal(.invalidRequest, "\(name) names no checksum that is known")
+            guard let algorithm = Self.algorithm(ofHeader: name) else {
+                throw S3Refusal(.invalidRequest, "\(name) is not a supported checksum")
             }
             let text = String(decoding: headers.value(at: index), as: UTF8.self)
             guard let value = Base64.decode(text), value.count == algorithm.sizeBytes else {
@@ -114,7 +120,8 @@ package struct PutRequest: Sendable {
         if let found { try self.state(found) }
     }
 
-    /// Chooses who verifies the checksum: `StatedBody`, which hashes anyway, or the door.
+    /// Assigns the verification of a checksum to `StatedBody` if that computes it anyway, and
+    /// otherwise to `S3RequestBody`.
     private mutating func state(_ checksum: ObjectChecksum) throws(S3Refusal) {
         switch checksum.algorithm {
         case .crc32: self.options.stated.crc32 = checksum.value
@@ -130,14 +137,14 @@ package struct PutRequest: Sendable {
         }
     }
 
-    /// S3 has one code for a SHA-256 that was signed and another for one that was stated in a
-    /// field.
+    /// Converts an error. S3 has different codes for a mismatch of the signed SHA-256 and of a
+    /// checksum header.
     func refusal(of error: AccessError) -> S3Refusal {
         if error == .bodyMismatch(.sha256), !self.isSignedHash { return S3Refusal(.badDigest) }
         return S3Refusal(of: error)
     }
 
-    /// Checks a whole body against what was stated of it.
+    /// Verifies a buffered body against its declared length and checksums.
     func check(_ body: [UInt8]) throws(S3Refusal) {
         let stated = self.options.stated
         if let size = stated.sizeBytes, size != UInt64(body.count) {
@@ -155,10 +162,10 @@ package struct PutRequest: Sendable {
         guard isRight else { throw S3Refusal(.badDigest) }
     }
 
-    // MARK: Unknown fields
+    // MARK: Unsupported headers
 
-    /// Fields that ask for more than to store the bytes. An empty one asks for nothing; some
-    /// clients always send them.
+    /// Headers that request unimplemented features. Empty values are ignored, because some clients
+    /// always send them.
     private static let unknown: [StaticString] = [
         "x-amz-tagging", "x-amz-website-redirect-location", "x-amz-object-lock-mode",
         "x-amz-object-lock-retain-until-date", "x-amz-write-offset-bytes",
@@ -177,7 +184,7 @@ package struct PutRequest: Sendable {
         if let hold = headers.stated("x-amz-object-lock-legal-hold"), hold != "OFF" {
             throw .notImplemented(header: "x-amz-object-lock-legal-hold")
         }
-        try AccessListOperations.check(headers)
+        try ACLOperations.check(headers)
         try ObjectOperations.refuseCustomerKeys(headers)
         if let encryption = headers.stated("x-amz-server-side-encryption"), encryption != "AES256" {
             throw S3Refusal(.notImplemented, "Only AES256 is implemented")
@@ -187,8 +194,8 @@ package struct PutRequest: Sendable {
         }
     }
 
-    /// Conditions are checked when an upload is completed. To ignore one before could store what
-    /// the client wants to prevent.
+    /// Rejects conditions on the early steps of a multipart upload. They are only checked on
+    /// completion, and ignoring one could store what the client wants to prevent.
     static func refuseConditions(_ headers: Headers) throws(S3Refusal) {
         for name: StaticString in ["if-match", "if-none-match"] where headers.contains(name) {
             throw .notImplemented(header: name)
@@ -196,8 +203,8 @@ package struct PutRequest: Sendable {
     }
 }
 
-/// How a body is encoded, and what the door itself verifies.
-package struct BodyForm: Equatable, Sendable {
+/// The encoding of a body, and the checksum that `S3RequestBody` verifies.
+package struct BodyFormat: Equatable, Sendable {
     package enum Encoding: Equatable, Sendable {
         case plain
         /// `aws-chunked`.
@@ -206,7 +213,7 @@ package struct BodyForm: Equatable, Sendable {
 
     package struct Checksum: Equatable, Sendable {
         package let algorithm: ChecksumAlgorithm
-        /// Nil: the trailer has it.
+        /// The expected value, or `nil` if it is in the trailer.
         package let expected: [UInt8]?
 
         package init(algorithm: ChecksumAlgorithm, expected: [UInt8]?) {
@@ -217,7 +224,7 @@ package struct BodyForm: Equatable, Sendable {
 
     package var encoding = Encoding.plain
     package var checksum: Checksum?
-    /// Stored with the object, after `StatedBody` has verified them.
+    /// Checksums that `StatedBody` verifies, to be stored with the object.
     package var verifiedElsewhere: [ObjectChecksum] = []
 
     package init() {}

@@ -3,20 +3,21 @@ import Gateway
 import ObjectAccess
 import Primitives
 
-/// The parts of an object that CompleteMultipartUpload makes, checked against the stored ones.
+/// The parts that CompleteMultipartUpload selects, validated against the stored parts.
 package struct ChosenParts: Equatable, Sendable {
-    /// The least size of any part but the last (Amazon S3, "Multipart upload limits").
+    /// The minimum size of every part but the last (Amazon S3, "Multipart upload limits").
     package static let minPartBytes: UInt64 = 5 << 20
 
-    /// In the object's order.
+    /// The parts in the object's order.
     package let parts: [ListedPart]
     package let etag: ObjectETag
     package let checksums: [ObjectChecksum]
     package var sizeBytes: UInt64 { self.parts.reduce(0) { $0 + $1.size } }
 
-    /// Compares what the client says of each part with the stored part.
+    /// Validates the client's list of parts.
     ///
-    /// - Parameter stored: the parts of the upload, by ascending number.
+    /// - Parameter stored: The upload's parts in ascending order.
+    /// - Throws: `InvalidPart` if a part is missing or differs, or `EntityTooSmall`.
     package init(
         _ document: CompleteDocument, of stored: [ListedPart], checksum: UploadChecksum?
     ) throws(S3Refusal) {
@@ -46,7 +47,7 @@ package struct ChosenParts: Equatable, Sendable {
         let digests = parts.compactMap { Hex.decode($0.etag.text) }
         guard digests.count == parts.count,
             let tag = ObjectETag(ComposedChecksum.etag(of: digests))
-        else { throw S3Refusal(.internalError, cause: "a part's entity tag is no digest") }
+        else { throw S3Refusal(.internalError, cause: "a part's ETag is not an MD5 digest") }
         self.parts = parts
         self.etag = tag
         let whole = checksum.flatMap { Self.compose($0, of: parts) }
@@ -69,8 +70,7 @@ package struct ChosenParts: Equatable, Sendable {
         return refusal
     }
 
-    /// The checksum of the whole object; nil if a part has none. Clients that only have a presigned
-    /// URL send none.
+    /// Returns the object's checksum, or `nil` if a part has none, as with presigned uploads.
     private static func compose(
         _ wanted: UploadChecksum, of parts: [ListedPart]
     ) -> ObjectChecksum? {
@@ -84,7 +84,7 @@ package struct ChosenParts: Equatable, Sendable {
         switch wanted.kind {
         case .composite:
             return ComposedChecksum.composite(of: known.map(\.value), wanted.algorithm)
-        case .fullObject: return JoinedChecksum.whole(of: known, wanted.algorithm)
+        case .fullObject: return CombinedChecksum.whole(of: known, wanted.algorithm)
         }
     }
 }

@@ -2,17 +2,16 @@ import Catalog
 import Cryptography
 import Primitives
 
-/// The entity tag and checksum of an object in parts, made from those of the parts without reading
-/// the bytes again.
+/// Derives the ETag and checksum of a multipart object from those of its parts.
 package enum ComposedChecksum {
-    /// The entity tag: the MD5 of the parts' MD5 digests, and how many parts there are.
+    /// Returns the ETag: the MD5 of the parts' MD5 digests, followed by the number of parts.
     ///
-    /// - Parameter digests: 16 bytes each, in the parts' order.
+    /// - Parameter digests: The parts' 16-byte digests, in order.
     package static func etag(of digests: [[UInt8]]) -> String {
         Hex.encode(MD5.hash(Array(digests.joined()))) + "-\(digests.count)"
     }
 
-    /// The checksum of the parts' checksums (`COMPOSITE`).
+    /// Returns the checksum of the parts' checksums (`COMPOSITE`).
     package static func composite(
         of values: [[UInt8]], _ algorithm: ChecksumAlgorithm
     ) -> ObjectChecksum {

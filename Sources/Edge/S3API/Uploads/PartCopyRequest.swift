@@ -4,12 +4,11 @@ import HTTPSyntax
 import ObjectAccess
 import Primitives
 
-/// The head of an UploadPartCopy (Amazon S3 API Reference): the source, the conditions and the
-/// bytes.
+/// The parsed headers of UploadPartCopy: the source, the conditions and the byte range.
 package struct PartCopyRequest: Sendable {
     package let source: CopySource
     private let conditions: Conditions
-    /// First and last byte; nil: the whole object.
+    /// The first and last byte to copy, or `nil` for the whole object.
     private let bytes: ClosedRange<UInt64>?
 
     package init(_ headers: Headers) throws(S3Refusal) {
@@ -22,8 +21,9 @@ package struct PartCopyRequest: Sendable {
         guard let bytes = Self.bytes(text) else {
             throw S3Refusal(
                 .invalidArgument,
-                "The x-amz-copy-source-range value must be of the form bytes=first-last where first "
-                    + "and last are the zero-based offsets of the first and last bytes to copy")
+                "The x-amz-copy-source-range value must be of the form bytes=first-last where "
+                    + "first and last are the zero-based offsets of the first and last bytes to "
+                    + "copy")
         }
         self.bytes = bytes
     }
@@ -43,7 +43,8 @@ package struct PartCopyRequest: Sendable {
         return UInt64(text)
     }
 
-    /// The bytes to copy from the source, or why they are refused.
+    /// Returns the byte range to copy, or the error if a condition fails or the range is out of
+    /// bounds.
     package func range(of head: ObjectHead) -> Result<Range<UInt64>, S3Refusal> {
         if let refusal = self.conditions.refusal(ofCopying: head) { return .failure(refusal) }
         guard let bytes = self.bytes else { return .success(0..<head.size) }

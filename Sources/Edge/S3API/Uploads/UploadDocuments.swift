@@ -4,7 +4,7 @@ import Gateway
 import HTTPSyntax
 import Primitives
 
-/// The documents that answer requests about uploads (Amazon S3 API Reference).
+/// The response bodies of the multipart upload operations (Amazon S3 API Reference).
 package enum UploadDocuments {
     package static func opened(
         _ upload: UploadID, of key: ObjectKey, in bucket: BucketName
@@ -37,36 +37,36 @@ package enum UploadDocuments {
         of page: UploadPage, in bucket: BucketName, _ request: MemberListingRequest<UploadID>,
         owner: OwnerID
     ) -> XMLWriter {
-        let coded = request.coded
+        let encoded = request.encoded
         var xml = XMLWriter()
         xml.element("ListMultipartUploadsResult", namespace: XMLWriter.s3Namespace) { xml in
             xml.element("Bucket", bucket.text)
-            xml.element("KeyMarker", utf8: coded(request.keyMarker))
+            xml.element("KeyMarker", utf8: encoded(request.keyMarker))
             xml.element("UploadIdMarker", request.memberMarker?.text ?? "")
             if let next = page.next {
-                xml.element("NextKeyMarker", utf8: coded(next.key))
+                xml.element("NextKeyMarker", utf8: encoded(next.key))
                 xml.element("NextUploadIdMarker", next.member?.text ?? "")
             }
-            xml.element("Prefix", utf8: coded(request.prefix))
+            xml.element("Prefix", utf8: encoded(request.prefix))
             if !request.delimiter.isEmpty {
-                xml.element("Delimiter", utf8: coded(request.delimiter))
+                xml.element("Delimiter", utf8: encoded(request.delimiter))
             }
             if request.encodesNames { xml.element("EncodingType", "url") }
             xml.element("MaxUploads", request.limit)
             xml.element("IsTruncated", page.next != nil)
             for upload in page.entries {
                 xml.element("Upload") { xml in
-                    xml.element("Key", utf8: coded(upload.key.utf8))
+                    xml.element("Key", utf8: encoded(upload.key.utf8))
                     xml.element("UploadId", upload.id.text)
-                    xml.user("Initiator", owner)
-                    xml.user("Owner", owner)
+                    xml.owner(owner, as: "Initiator")
+                    xml.owner(owner)
                     xml.element("StorageClass", "STANDARD")
                     xml.element("Initiated", ISOTime.text(upload.opened))
                     if let checksum = upload.checksum { xml.checksumKind(checksum) }
                 }
             }
             for prefix in page.commonPrefixes {
-                xml.element("CommonPrefixes") { $0.element("Prefix", utf8: coded(prefix)) }
+                xml.element("CommonPrefixes") { $0.element("Prefix", utf8: encoded(prefix)) }
             }
         }
         return xml
@@ -81,8 +81,8 @@ package enum UploadDocuments {
             xml.element("Bucket", upload.bucket.text)
             xml.element("Key", utf8: key.utf8)
             xml.element("UploadId", upload.id.text)
-            xml.user("Initiator", owner)
-            xml.user("Owner", owner)
+            xml.owner(owner, as: "Initiator")
+            xml.owner(owner)
             xml.element("StorageClass", "STANDARD")
             if let checksum { xml.checksumKind(checksum) }
             xml.element("PartNumberMarker", marker?.rawValue ?? 0)
@@ -106,7 +106,7 @@ package enum UploadDocuments {
 }
 
 extension MemberListStart {
-    /// The markers of the next page.
+    /// The key marker of the next page.
     var key: [UInt8] {
         switch self {
         case .beginning: []
@@ -123,19 +123,12 @@ extension MemberListStart {
 }
 
 extension XMLWriter {
-    fileprivate mutating func user(_ name: StaticString, _ owner: OwnerID) {
-        self.element(name) { xml in
-            xml.element("ID", owner.text)
-            xml.element("DisplayName", owner.text)
-        }
-    }
-
     fileprivate mutating func checksumKind(_ checksum: UploadChecksum) {
         self.element("ChecksumAlgorithm", checksum.algorithm.name.uppercased())
         self.element("ChecksumType", checksum.kind.text)
     }
 
-    /// As elements such as `ChecksumCRC32`.
+    /// Writes checksums as elements such as `ChecksumCRC32`.
     mutating func checksums(_ checksums: [ObjectChecksum], withType: Bool) {
         for checksum in checksums {
             let parts = checksum.partCount == 0 ? "" : "-\(checksum.partCount)"
@@ -166,8 +159,8 @@ extension UploadChecksum.Kind {
 }
 
 extension UploadChecksum {
-    /// Reads the fields of CreateMultipartUpload: an algorithm, and how the checksum of the whole
-    /// object is made from those of the parts (Amazon S3, "Checking object integrity").
+    /// Parses the checksum headers of CreateMultipartUpload: the algorithm, and how the parts'
+    /// checksums are combined (Amazon S3, "Checking object integrity").
     static func read(_ headers: Headers) throws(S3Refusal) -> UploadChecksum? {
         let kindText = headers.text("x-amz-checksum-type")?.uppercased()
         guard let name = headers.text("x-amz-checksum-algorithm")?.lowercased() else {
@@ -180,8 +173,8 @@ extension UploadChecksum {
         guard let algorithm = ChecksumAlgorithm.allCases.first(where: { $0.name == name }) else {
             throw S3Refusal(.invalidRequest, "Checksum algorithm provided is unsupported")
         }
-        let usual: Kind = algorithm == .crc64nvme ? .fullObject : .composite
-        guard let kind = kindText.map({ Kind(text: $0) }) ?? usual else {
+        let defaultKind: Kind = algorithm == .crc64nvme ? .fullObject : .composite
+        guard let kind = kindText.map({ Kind(text: $0) }) ?? defaultKind else {
             throw S3Refusal(.invalidRequest, "Value for x-amz-checksum-type header is invalid")
         }
         let isPossible =
@@ -200,7 +193,7 @@ extension UploadChecksum {
 }
 
 extension UploadID {
-    /// The form that clients receive.
+    /// The `UploadId` that clients see.
     var text: String { self.description }
 
     init?(text: String) {

@@ -5,13 +5,13 @@ import HTTPSyntax
 import ObjectAccess
 import Primitives
 
-/// Renames and deletes that are about a mount, and not about the item of another drive that it shows.
+/// Renames and removes mount points, without changing the shared items that they show.
 enum MountOperations {
-    /// The owner keeps everything, and so does everybody else who has a right.
+    /// Removes a share from the user's tree. Its owner and other recipients are unaffected.
     static func hide(_ mount: MountedItem, _ request: DAVRequest) async throws(DAVProblem) {
         guard mount.origin == .share else {
             throw DAVProblem(
-                .forbidden, "This belongs to a team. Somebody who manages the team can remove you")
+                .forbidden, "This belongs to a team. Ask a team manager to remove you")
         }
         try await mappingErrors { () throws(DriveError) in
             try await request.mounts.hide(
@@ -26,16 +26,16 @@ enum MountOperations {
         let isAtTop = target.mount == nil ? target.names.count == 1 : target.isMount
         guard target.isInTree, isAtTop, let name = target.treeName else {
             throw DAVProblem(
-                .forbidden, "What others share stays in the top folder. You can copy it")
+                .forbidden, "Shared items must stay in the top folder. Copy it instead")
         }
         guard target.mount == nil || target.mount == mount else {
-            throw DAVProblem(.forbidden, "Something else that others share has this name")
+            throw DAVProblem(.forbidden, "Another shared item already has this name")
         }
         guard mount.mayBeNamed(name) else {
             throw DAVProblem(
                 .forbidden,
-                "Keep (\(mount.owner)) in the name. Without it, a device could mix the share with a "
-                    + "folder of your own")
+                "Keep (\(mount.owner)) in the name. Without it, a device could confuse the "
+                    + "share with a folder of your own")
         }
         try await mappingErrors { () throws(DriveError) in
             try await request.mounts.rename(
@@ -45,51 +45,53 @@ enum MountOperations {
     }
 }
 
-/// A mount, and what it shows now.
-struct FoundMount {
-    let mount: MountedItem
-    let place: LocatedItem
+/// A mount and the current state of its item.
+package struct FoundMount {
+    package let mount: MountedItem
+    package let place: LocatedItem
 }
 
-/// What the top folder of a user has beside the user's own items.
-struct FoundMounts {
-    /// Those that the user can open.
-    private(set) var present: [FoundMount] = []
-    /// Changes when anything is mounted, renamed or unmounted, when anything below a mount changes, and with what the
-    /// user may do there. Nil: there was no mount yet.
+/// The mounts in the root of a user's tree.
+package struct FoundMounts {
+    /// The mounts that the user can open.
+    package private(set) var present: [FoundMount] = []
+    /// A hash that changes with the set of mounts, their names, their contents and the user's
+    /// roles. It is `nil` if the user has never had a mount.
     private var mark: String?
 
-    /// Asked at the same time.
-    private static let together = 16
+    /// The maximum number of concurrent lookups.
+    private static let maxConcurrency = 16
 
     static let none = FoundMounts()
     private init() {}
 
-    init(_ request: DAVRequest) async throws(DAVProblem) {
+    package init(_ request: DAVRequest) async throws(DAVProblem) {
         try await self.init(
             of: request.subject, request.mounts, request.drives, request.deadline)
     }
 
-    /// Throws if any mount can't be asked for: a client would delete its copy.
-    init(
+    /// Looks up all mounts.
+    ///
+    /// - Throws: If any lookup fails, because a client would delete its copy of an omitted mount.
+    package init(
         of subject: Subject, _ mounts: Mounts, _ drives: DriveAccess, _ deadline: Instant
     ) async throws(DAVProblem) {
         let list = try await mappingErrors { () throws(DriveError) in
-            try await mounts.list(of: subject, isFreshOnly: true, deadline: deadline)
+            try await mounts.list(of: subject, bypassCache: true, deadline: deadline)
         }
         guard list.revision.rawValue != 0 else { return }
         var found: [FoundMount] = []
-        for start in stride(from: 0, to: list.items.count, by: Self.together) {
+        for start in stride(from: 0, to: list.items.count, by: Self.maxConcurrency) {
             found += try await Self.find(
-                list.items[start...].prefix(Self.together), for: subject, drives, deadline)
+                list.items[start...].prefix(Self.maxConcurrency), for: subject, drives, deadline)
         }
         let marks = found.map { found in
-            "\(found.mount.item.drive):\(found.place.item.davTag):\(found.place.role)"
+            "\(found.mount.item.drive):\(found.place.item.davETag):\(found.place.role)"
                 + ":\(found.place.isPresent)"
         }
         let text = ["\(list.revision.rawValue)"] + marks
         self.mark = String(StableHash.of(text.joined(separator: "/").utf8), radix: 36)
-        // What is in another mount is found there.
+        // A mount nested in another one is reachable through the outer one.
         let tops = Set(found.map(\.mount.item))
         self.present = found.filter { found in
             let above = found.place.ancestors.dropLast()
@@ -98,16 +100,16 @@ struct FoundMounts {
         }
     }
 
-    /// The tag of the top folder.
-    func tag(of root: Item) -> String {
-        self.mark.map { "\(root.davTag)-\($0)" } ?? root.davTag
+    /// Returns the ETag of the tree's root.
+    package func etag(of root: Item) -> String {
+        self.mark.map { "\(root.davETag)-\($0)" } ?? root.davETag
     }
 
     private static func find(
         _ mounts: ArraySlice<MountedItem>, for subject: Subject, _ drives: DriveAccess,
         _ deadline: Instant
     ) async throws(DAVProblem) -> [FoundMount] {
-        let answers = await withTaskGroup(of: (Int, Result<FoundItem, DriveError>).self) { group in
+        let results = await withTaskGroup(of: (Int, Result<FoundItem, DriveError>).self) { group in
             for (place, mount) in zip(mounts.indices, mounts) {
                 group.addTask {
                     do throws(DriveError) {
@@ -118,18 +120,20 @@ struct FoundMounts {
                     } catch { return (place, .failure(error)) }
                 }
             }
-            var answers: [Int: Result<FoundItem, DriveError>] = [:]
-            for await (place, answer) in group { answers[place] = answer }
-            return answers
+            var results: [Int: Result<FoundItem, DriveError>] = [:]
+            for await (place, result) in group { results[place] = result }
+            return results
         }
         var found: [FoundMount] = []
         for (place, mount) in zip(mounts.indices, mounts) {
-            switch answers[place] {
+            switch results[place] {
             case .success(let item): found.append(FoundMount(mount: mount, place: item.place))
-            // It was deleted for good, the right has ended, or it only lets the user add files.
+            // The item was permanently deleted, or the grant was revoked or is upload-only.
             case .failure(.refused(.noSuchItem)), .failure(.refused(.noSuchDrive)): continue
             case .failure(let failure): throw DAVProblem(failure)
-            case nil: throw DAVProblem(Refusal(.internalError, cause: "a mount has no answer"))
+            case nil:
+                throw DAVProblem(
+                    Refusal(.internalError, cause: "a mount lookup returned no result"))
             }
         }
         return found

@@ -6,16 +6,16 @@ import IORuntime
 import Primitives
 
 extension DAVRequest {
-    func target(
+    package func target(
         _ path: DAVPath, withFolder: Bool = true
     ) async throws(DAVProblem) -> DAVTarget {
         guard case .item(let drive, let path) = path.place else {
-            throw DAVProblem(.forbidden, "This folder only lists drives")
+            throw DAVProblem(.forbidden, "The list of drives is read-only")
         }
         return try await self.target(path, in: drive, withFolder: withFolder)
     }
 
-    func target(
+    package func target(
         _ path: ItemPath, in drive: BucketName, withFolder: Bool = true
     ) async throws(DAVProblem) -> DAVTarget {
         if let found = try await self.find(path, in: drive) {
@@ -34,17 +34,18 @@ extension DAVRequest {
             drive: drive, path: path, place: nil, folder: folder, ancestors: ancestors)
     }
 
-    /// Users see a shared folder as the top, but a lock on a folder above holds for them, too.
+    /// Returns the ancestors that matter for locks. A recipient can't see above a shared folder,
+    /// but locks there still apply.
     private func ancestors(
         of place: LocatedItem, in drive: BucketName
     ) async throws(DAVProblem) -> [ItemNumber] {
-        let mayMatter = !self.locks.areNone || self.head.method == Method("LOCK")
+        let mayMatter = !self.locks.isEmpty || self.head.method == Method("LOCK")
         guard mayMatter, place.top != .root else { return place.ancestors }
         return try await self.ancestors(of: place.item.number, ownedBy: place.owner, in: drive)
             ?? place.ancestors
     }
 
-    /// From the drive's root down; nil if the item is gone.
+    /// Returns an item's ancestors from the drive's root down, or `nil` if the item is gone.
     private func ancestors(
         of item: ItemNumber, ownedBy owner: OwnerID, in drive: BucketName
     ) async throws(DAVProblem) -> [ItemNumber]? {
@@ -59,24 +60,27 @@ extension DAVRequest {
         }
     }
 
-    /// What the request must not disturb.
-    enum Change {
-        /// The item's bytes or properties.
+    /// The kind of change, which determines the locks that apply.
+    package enum Change {
+        /// The item's content or properties change.
         case item
-        /// The item comes, goes or moves, which also changes its folder.
+        /// The item is created, deleted or moved, which also changes its parent.
         case membership
     }
 
-    /// Throws unless the conditions of the request hold, and it has the tokens of all locks that are in its way.
-    func check(_ target: DAVTarget, _ change: Change) async throws(DAVProblem) {
+    /// Checks the request's conditional headers and lock tokens.
+    ///
+    /// - Throws: Status 400 for a malformed header, 412 if a condition fails, or 423 if a lock's
+    ///   token is missing.
+    package func check(_ target: DAVTarget, _ change: Change) async throws(DAVProblem) {
         try await self.checkConditions(target)
         try await self.checkLocks(target, change)
     }
 
-    /// Throws unless the request has the tokens of all locks that are in its way.
-    func checkLocks(_ target: DAVTarget, _ change: Change) async throws(DAVProblem) {
-        guard let lock = self.lockInTheWay(target, change) else { return }
-        // Its item may have been moved or deleted by another door since.
+    /// Throws 423 unless the request has the tokens of all locks that apply to the change.
+    package func checkLocks(_ target: DAVTarget, _ change: Change) async throws(DAVProblem) {
+        guard let lock = self.conflictingLock(target, change) else { return }
+        // The locked item may since have been moved or deleted through another API.
         guard let owner = (target.place ?? target.folder)?.owner else { throw .locked }
         let item = lock.ancestors[lock.ancestors.count - 1]
         if let ancestors = try await self.ancestors(of: item, ownedBy: owner, in: target.drive) {
@@ -88,21 +92,22 @@ extension DAVRequest {
         try await self.checkLocks(target, change)
     }
 
-    /// Throws if somebody has locked a file while its bytes were on their way.
-    func checkLocksAgain(_ target: DAVTarget) async throws(DAVProblem) {
-        guard !self.locks.areNone else { return }
+    /// Throws 423 if the file was locked during the upload.
+    package func checkLocksAgain(_ target: DAVTarget) async throws(DAVProblem) {
+        guard !self.locks.isEmpty else { return }
         var request = self
-        request.deadline = self.exchange.loop.now + Self.commitTimeout
+        request.deadline = self.stepDeadline
         try await request.checkLocks(try await request.target(target.path, in: target.drive), .item)
     }
 
-    /// The first lock on the target whose token the request lacks.
-    private func lockInTheWay(_ target: DAVTarget, _ change: Change) -> DAVLock? {
+    /// Returns the first applicable lock whose token the request lacks.
+    private func conflictingLock(_ target: DAVTarget, _ change: Change) -> DAVLock? {
         let held = self.locks.with { (table, now) -> [DAVLock] in
             guard !table.isEmpty else { return [] }
             var held = table.locks(on: target.ancestors, in: target.drive, at: now)
             if change == .membership || target.place == nil {
-                let folder = target.place == nil ? target.ancestors : Array(target.ancestors.dropLast())
+                let folder =
+                    target.place == nil ? target.ancestors : Array(target.ancestors.dropLast())
                 held += table.locks(on: folder, in: target.drive, at: now)
                 if target.place != nil {
                     held += table.locks(below: target.ancestors, in: target.drive, at: now)
@@ -112,7 +117,7 @@ extension DAVRequest {
         }
         guard !held.isEmpty else { return nil }
         let tokens = self.head.headers.text("if").flatMap(IfHeader.init)?.tokens ?? []
-        // Of shared locks on an item one is enough.
+        // One token is enough for all shared locks on an item.
         return held.first { lock in
             !held.contains {
                 $0.ancestors.last == lock.ancestors.last && $0.user == self.user
@@ -121,26 +126,26 @@ extension DAVRequest {
         }
     }
 
-    /// The conditions of RFC 9110 §13 and the field `If`.
+    /// Evaluates the conditional headers of RFC 9110 §13 and the `If` header.
     func checkConditions(_ target: DAVTarget) async throws(DAVProblem) {
         guard let conditions = Conditions(self.head.headers) else {
-            throw .malformed("A condition of the request is malformed")
+            throw .malformed("A conditional header is malformed")
         }
         if !conditions.isEmpty {
             let current = target.item.flatMap { item in
-                ETag(item.davTag).map { Validators(etag: $0, changed: item.updated) }
+                ETag(item.davETag).map { Validators(etag: $0, changed: item.updated) }
             }
             guard conditions.verdict(for: self.head.method, current: current) == .proceed else {
                 throw .failed
             }
         }
         guard let text = self.head.headers.text("if") else { return }
-        guard let field = IfHeader(text) else { throw .malformed("The field If is malformed") }
-        for list in field.lists {
+        guard let header = IfHeader(text) else { throw .malformed("The If header is malformed") }
+        for list in header.lists {
             var about = target
             if let url = list.resource {
                 guard let path = DAVPath.path(ofURL: url)?.path else {
-                    throw .malformed("The field If names no URL")
+                    throw .malformed("The If header contains an invalid URL")
                 }
                 about = try await self.target(try await self.locate(path))
             }
@@ -149,20 +154,20 @@ extension DAVRequest {
         throw .failed
     }
 
-    /// Takes up the locks that the client names and this edge has forgotten. Not if somebody else has changed the item since:
-    /// the holder doesn't know that text.
-    func takeUpLocks(_ tokens: some Sequence<String>, on target: DAVTarget) {
+    /// Recovers locks that the client names and this edge has lost, unless another user has since
+    /// changed the item, which the holder wouldn't know.
+    func recoverLocks(_ tokens: some Sequence<String>, on target: DAVTarget) {
         guard let place = target.place, place.role >= .editor else { return }
         let lastOther = place.item.updatedBy == self.user ? nil : place.item.updated
         for token in tokens {
-            self.locks.takeUp(
+            self.locks.recover(
                 token, of: self.user, on: target.ancestors, in: target.drive,
                 changedByOthers: lastOther)
         }
     }
 
     private func holds(_ list: IfHeader.List, for target: DAVTarget) -> Bool {
-        self.takeUpLocks(list.conditions.compactMap(\.heldToken), on: target)
+        self.recoverLocks(list.conditions.compactMap(\.heldToken), on: target)
         let tokens = self.locks.with { (table, now) in
             table.locks(on: target.ancestors, in: target.drive, at: now).map(\.token)
         }
@@ -170,8 +175,8 @@ extension DAVRequest {
             let isSo: Bool
             switch condition.state {
             case .token(let token): isSo = tokens.contains(token)
-            case .tag(let tag):
-                isSo = target.item.flatMap { ETag($0.davTag) }.map(tag.matchesWeakly) ?? false
+            case .etag(let etag):
+                isSo = target.item.flatMap { ETag($0.davETag) }.map(etag.matchesWeakly) ?? false
             }
             return isSo != condition.isNegated
         }

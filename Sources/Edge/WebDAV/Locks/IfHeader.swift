@@ -1,10 +1,10 @@
 import HTTPSyntax
 
-/// The field `If` (RFC 4918 §10.4): lists of conditions, of which one must hold as a whole.
+/// The `If` header (RFC 4918 §10.4). It is true if all conditions of any one list are true.
 package struct IfHeader: Equatable {
     package enum State: Equatable {
         case token(String)
-        case tag(ETag)
+        case etag(ETag)
     }
 
     package struct Condition: Equatable {
@@ -16,14 +16,14 @@ package struct IfHeader: Equatable {
             self.isNegated = isNegated
         }
 
-        /// That of a lock which the client says it has.
+        /// The lock token that the client claims to hold.
         var heldToken: String? {
             if !self.isNegated, case .token(let token) = self.state { token } else { nil }
         }
     }
 
     package struct List: Equatable {
-        /// The URL that the conditions are about; nil: that of the request.
+        /// The URL that the conditions apply to, or `nil` for the request's URL.
         package let resource: String?
         package let conditions: [Condition]
 
@@ -35,14 +35,14 @@ package struct IfHeader: Equatable {
 
     package private(set) var lists: [List] = []
 
-    /// All lock tokens that the field names, negated ones too.
+    /// All lock tokens in the header, including negated ones.
     package var tokens: [String] {
         self.lists.flatMap(\.conditions).compactMap {
             if case .token(let token) = $0.state { token } else { nil }
         }
     }
 
-    /// Nil if it is malformed.
+    /// Parses the header's value. Returns `nil` if it is malformed.
     package init?(_ text: String) {
         var rest = text[...]
         var resource: String?
@@ -77,7 +77,7 @@ package struct IfHeader: Equatable {
                 guard let tag = Self.take(&rest, until: "]"),
                     let parsed = ETag.parse(Array(tag.utf8)[...])
                 else { return nil }
-                conditions.append(Condition(state: .tag(parsed), isNegated: isNegated))
+                conditions.append(Condition(state: .etag(parsed), isNegated: isNegated))
             case ")" where !isNegated && !conditions.isEmpty:
                 rest.removeFirst()
                 return conditions
@@ -86,7 +86,7 @@ package struct IfHeader: Equatable {
         }
     }
 
-    /// What stands between the first character and `end`, which are both removed.
+    /// Consumes the input through `end`, and returns the text between the two delimiters.
     private static func take(_ rest: inout Substring, until end: Character) -> String? {
         guard let place = rest.firstIndex(of: end) else { return nil }
         defer { rest = rest[place...].dropFirst() }

@@ -1,10 +1,11 @@
 import Primitives
 import Wire
 
-/// Hashes of a lock table, by which two edges find where their tables differ (anti-entropy: Demers et al.,
-/// "Epidemic algorithms for replicated database maintenance", 1987).
+/// Hashes of a lock table, by which two edges find where their tables differ (anti-entropy: Demers
+/// et al., "Epidemic algorithms for replicated database maintenance", 1987).
 ///
-/// Tokens are spread over parts with one hash each, so one lost message doesn't make edges send all locks.
+/// Tokens are spread over parts with one hash each, so one lost message doesn't make edges send all
+/// locks.
 package struct LockDigest: Equatable, Sendable {
     private static let partCount = 32
 

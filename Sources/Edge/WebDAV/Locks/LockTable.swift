@@ -7,21 +7,20 @@ package struct DAVLock: Equatable, Sendable {
     package let token: String
     package let user: UserName
     package let drive: BucketName
-    /// The numbers of the folders above the item, from the drive's root down, and that of the item. It was so when somebody
-    /// last looked.
+    /// The item's last known ancestors from the drive's root down, followed by its own number.
     package var ancestors: [ItemNumber]
-    /// Whether it holds for everything below the item, too.
+    /// Whether the lock also covers the item's descendants.
     package let isDeep: Bool
     package let isShared: Bool
-    /// What the client says of the user, as XML.
+    /// The content of the client's `owner` element, as XML.
     package let owner: String
-    package var ends: Instant
+    package var expires: Instant
     /// Counts renewals and moves.
     package var revision: UInt32
 
     package init(
         token: String, user: UserName, drive: BucketName, ancestors: [ItemNumber],
-        isDeep: Bool, isShared: Bool, owner: String, ends: Instant,
+        isDeep: Bool, isShared: Bool, owner: String, expires: Instant,
         revision: UInt32 = 0
     ) {
         self.token = token
@@ -31,12 +30,12 @@ package struct DAVLock: Equatable, Sendable {
         self.isDeep = isDeep
         self.isShared = isShared
         self.owner = owner
-        self.ends = ends
+        self.expires = expires
         self.revision = revision
     }
 
-    /// Of two states of one lock, all edges keep the one with the higher rank. The revision decides. If two edges
-    /// have made the same revision, a hash of the lineage decides. Never 0.
+    /// Of two states of one lock, all edges keep the one with the higher rank. The revision
+    /// decides. If two edges have made the same revision, a hash of the ancestors decides. Never 0.
     var rank: UInt64 {
         let place = self.ancestors.reduce(0) { StableHash.mix($0 ^ $1.rawValue) }
         return UInt64(self.revision) << 32 | place >> 32 | 1
@@ -65,10 +64,10 @@ package struct LockTable: Sendable {
     static let limit = 10_000
 
     private var locks: [String: DAVLock] = [:]
-    /// The tokens of locks that were given up, each with the time by which the lock has expired at all edges.
-    /// Neither its holder (`Locks.takeUp`) nor another edge can bring such a lock back.
+    /// The tokens of locks that were given up, each with the time by which the lock has expired at
+    /// all edges. Neither its holder (`Locks.recover`) nor another edge can bring such a lock back.
     private var ended: [String: Instant] = [:]
-    static let longestLock: Duration = .seconds(Int64(LockOperations.maxSeconds))
+    static let maxLockDuration: Duration = .seconds(Int64(LockMethods.maxSeconds))
     /// Older locks are not taken up.
     static let memory: Duration = .seconds(7 * 86_400)
     /// One user can't use up all locks.
@@ -80,26 +79,26 @@ package struct LockTable: Sendable {
 
     /// Sorted by token.
     package func all(at now: Instant) -> [DAVLock] {
-        self.locks.values.filter { $0.ends > now }.sorted { $0.token < $1.token }
+        self.locks.values.filter { $0.expires > now }.sorted { $0.token < $1.token }
     }
 
     /// Those that hold for an item, by their tokens.
     func locks(on ancestors: [ItemNumber], in drive: BucketName, at now: Instant) -> [DAVLock] {
         self.locks.values
-            .filter { $0.ends > now && $0.holds(for: ancestors, in: drive) }
+            .filter { $0.expires > now && $0.holds(for: ancestors, in: drive) }
             .sorted { $0.token < $1.token }
     }
 
     /// Those on an item and on everything below it.
     func locks(below ancestors: [ItemNumber], in drive: BucketName, at now: Instant) -> [DAVLock] {
         self.locks.values
-            .filter { $0.ends > now && $0.isBelow(ancestors, in: drive) }
+            .filter { $0.expires > now && $0.isBelow(ancestors, in: drive) }
             .sorted { $0.token < $1.token }
     }
 
     /// False if another lock or the limit forbids it (RFC 4918 §6.2).
     package mutating func insert(_ lock: DAVLock, at now: Instant) -> Bool {
-        self.locks = self.locks.filter { $0.value.ends > now }
+        self.locks = self.locks.filter { $0.value.expires > now }
         var others = self.locks(on: lock.ancestors, in: lock.drive, at: now)
         if lock.isDeep { others += self.locks(below: lock.ancestors, in: lock.drive, at: now) }
         guard others.allSatisfy({ $0.isShared && lock.isShared }), self.locks.count < Self.limit,
@@ -116,15 +115,16 @@ package struct LockTable: Sendable {
     package mutating func renew(
         _ token: String, of user: UserName, seconds: UInt32, at now: Instant
     ) -> DAVLock? {
-        guard let lock = self.locks[token], lock.ends > now, lock.user == user else {
+        guard let lock = self.locks[token], lock.expires > now, lock.user == user else {
             return nil
         }
         self.locks[token]?.revision &+= 1
-        self.locks[token]?.ends = max(lock.ends, now + .seconds(Int64(seconds)))
+        self.locks[token]?.expires = max(lock.expires, now + .seconds(Int64(seconds)))
         return self.locks[token]
     }
 
-    /// Notes where the item of a lock is now. It may be another item that took the place of the first.
+    /// Notes where the item of a lock is now. It may be another item that took the place of the
+    /// first.
     package mutating func place(_ token: String, at ancestors: [ItemNumber]) -> DAVLock? {
         self.locks[token]?.revision &+= 1
         self.locks[token]?.ancestors = ancestors
@@ -144,7 +144,7 @@ package struct LockTable: Sendable {
 
     /// Frees the memory of expired locks and old tokens.
     mutating func removeExpired(at now: Instant) {
-        self.locks = self.locks.filter { $0.value.ends > now }
+        self.locks = self.locks.filter { $0.value.expires > now }
         self.ended = self.ended.filter { now < $0.value + Self.memory }
     }
 
@@ -154,7 +154,7 @@ package struct LockTable: Sendable {
     package mutating func learn(_ lock: DAVLock, at now: Instant) {
         guard self.ended[lock.token] == nil else { return }
         if let known = self.locks[lock.token] {
-            guard known.ends > now ? lock.rank > known.rank : lock.rank >= known.rank else {
+            guard known.expires > now ? lock.rank > known.rank : lock.rank >= known.rank else {
                 return
             }
         } else {
@@ -165,7 +165,7 @@ package struct LockTable: Sendable {
 
     package func digest(at now: Instant) -> LockDigest {
         var digest = LockDigest()
-        for lock in self.locks.values where lock.ends > now {
+        for lock in self.locks.values where lock.expires > now {
             digest.add(lock.token, state: lock.rank)
         }
         for (token, expires) in self.ended where expires > now { digest.add(token, state: 0) }
@@ -173,12 +173,12 @@ package struct LockTable: Sendable {
     }
 
     /// The locks and ends of locks that an edge with this digest may have missed.
-    func news(missingFrom other: LockDigest, at now: Instant) -> [LockNews] {
+    func messages(missingFrom other: LockDigest, at now: Instant) -> [LockMessage] {
         let own = self.digest(at: now)
         let held = self.all(at: now).filter { own.differs(from: other, around: $0.token) }
         let ended = self.ended
             .filter { $0.value > now && own.differs(from: other, around: $0.key) }
             .sorted { $0.key < $1.key }
-        return held.map(LockNews.held) + ended.map { .ended(token: $0.key, expires: $0.value) }
+        return held.map(LockMessage.held) + ended.map { .ended(token: $0.key, expires: $0.value) }
     }
 }

@@ -1,22 +1,22 @@
 import Catalog
 import Primitives
 
-/// The name of a lock, which nobody can guess. It says who has locked what, so that an edge which has forgotten the lock can
-/// take it up again when its holder comes back.
+/// An unguessable lock token. It encodes the user and the item, so that an edge that has lost the
+/// lock can recover it when the holder returns.
 ///
-/// `opaquelocktoken:UUID/USER/ITEM-SECONDS-KIND` (RFC 4918 §6.5 and appendix C).
+/// The format is `opaquelocktoken:UUID/USER/ITEM-SECONDS-KIND` (RFC 4918 §6.5 and appendix C).
 package struct LockToken: Equatable {
     private static let scheme = "opaquelocktoken:"
 
     package let text: String
     package let user: UserName
     package let item: ItemNumber
-    /// In seconds.
+    /// The time of creation, in whole seconds.
     package let granted: Timestamp
     package let isDeep: Bool
     package let isShared: Bool
 
-    /// - Parameter random: 16 bytes.
+    /// Creates a token from 16 random bytes.
     package init(
         _ random: [UInt8], of user: UserName, on item: ItemNumber, at time: Timestamp,
         isDeep: Bool, isShared: Bool
@@ -37,7 +37,7 @@ package struct LockToken: Equatable {
         self.isShared = isShared
     }
 
-    /// Nil if it is none of ours.
+    /// Parses a token. Returns `nil` if Holdfast didn't issue it.
     package init?(_ text: String) {
         let parts = text.splitBytes(separator: "/", omittingEmptySubsequences: false)
         guard text.hasPrefix(Self.scheme), parts.count == 3,

@@ -7,19 +7,19 @@ import Wire
 /// The locks that this edge knows. Edges tell each other of theirs.
 package final class Locks: Sendable {
     package let environment: any Environment
-    /// The table may lack locks from before this time. It is the start of this edge, until the table is equal to that
-    /// of an older edge.
+    /// The table may lack locks from before this time. It is the start of this edge, until the
+    /// table is equal to that of an older edge.
     private let knownSince: Mutex<Timestamp>
     private let table = Mutex(LockTable())
-    private let tellEdges: @Sendable ([UInt8]) -> Void
+    private let broadcast: @Sendable ([UInt8]) -> Void
 
-    package init(_ environment: any Environment, tellEdges: @escaping @Sendable ([UInt8]) -> Void) {
+    package init(_ environment: any Environment, broadcast: @escaping @Sendable ([UInt8]) -> Void) {
         self.environment = environment
         self.knownSince = Mutex(environment.wallClock)
-        self.tellEdges = tellEdges
+        self.broadcast = broadcast
     }
 
-    var areNone: Bool { self.table.withLock { $0.isEmpty } }
+    package var isEmpty: Bool { self.table.withLock { $0.isEmpty } }
 
     /// Notes where the item of a lock is now.
     package func place(_ lock: DAVLock, at ancestors: [ItemNumber]) {
@@ -50,13 +50,13 @@ package final class Locks: Sendable {
         return lock
     }
 
-    /// Takes up a lock that all edges have forgotten, because all were restarted. Its holder has just named it, and could
-    /// as well get a new one.
+    /// Takes up a lock that all edges have forgotten, because all were restarted. Its holder has
+    /// just named it, and could as well get a new one.
     ///
     /// - Parameters:
     ///   - ancestors: of the item that the holder is about to change.
     ///   - lastOther: when somebody else made the last change of it; nil: nobody else did.
-    package func takeUp(
+    package func recover(
         _ text: String, of user: UserName, on ancestors: [ItemNumber], in drive: BucketName,
         changedByOthers lastOther: Timestamp? = nil
     ) {
@@ -67,35 +67,37 @@ package final class Locks: Sendable {
             let place = ancestors.firstIndex(of: token.item),
             !self.with({ (table, now) in table.all(at: now).contains { $0.token == text } })
         else { return }
-        let seconds = LockOperations.defaultSeconds
+        let seconds = LockMethods.defaultSeconds
         _ = self.insert(
             DAVLock(
                 token: text, user: user, drive: drive, ancestors: Array(ancestors[...place]),
                 isDeep: token.isDeep, isShared: token.isShared, owner: "",
-                ends: self.environment.now + .seconds(Int64(seconds))))
+                expires: self.environment.now + .seconds(Int64(seconds))))
     }
 
     package func remove(_ token: String) {
         let now = self.environment.now
-        let expires = now + LockTable.longestLock
+        let expires = now + LockTable.maxLockDuration
         self.table.withLock { $0.remove(token, expires: expires) }
         self.tell(.ended(token: token, expires: expires), at: now)
     }
 
     /// Ends the locks on an item that is gone from its place, and on everything below it.
-    func remove(below ancestors: [ItemNumber], in drive: BucketName) {
+    package func remove(below ancestors: [ItemNumber], in drive: BucketName) {
         let gone = self.with { (table, now) in table.locks(below: ancestors, in: drive, at: now) }
         for lock in gone { self.remove(lock.token) }
     }
 
     // MARK: Other edges
 
-    /// The pause between two digests doubles within these bounds, so an edge that starts learns the locks soon.
+    /// The pause between two digests doubles within these bounds, so an edge that starts learns the
+    /// locks soon.
     private static let digestPauses: ClosedRange<Duration> = .milliseconds(200)...(.seconds(5))
     /// The moment of a message, on the clock that messages use.
     private static let messageTime = Instant(nanoseconds: 0)
 
-    /// Sends the digest of the table regularly. The other edges reply with the news that this one has missed.
+    /// Periodically broadcasts the table's digest. Other edges reply with the updates that this one
+    /// has missed.
     package func begin(on loop: any EventLoop) {
         loop.spawn {
             var pause = Self.digestPauses.lowerBound
@@ -114,10 +116,10 @@ package final class Locks: Sendable {
 
     /// - Parameter reply: sends a message to the edge that sent this one.
     package func receive(_ message: [UInt8], reply: ([UInt8]) -> Void) {
-        let news: LockNews
-        do throws(FormatError) { news = try LockNews(decoding: message) } catch { return }
+        let update: LockMessage
+        do throws(FormatError) { update = try LockMessage(decoding: message) } catch { return }
         let now = self.environment.now
-        switch news.movingClock(from: Self.messageTime, to: now) {
+        switch update.movingClock(from: Self.messageTime, to: now) {
         case .held(let lock): self.table.withLock { $0.learn(lock, at: now) }
         case .ended(let token, let expires):
             self.table.withLock { $0.remove(token, expires: expires) }
@@ -125,16 +127,16 @@ package final class Locks: Sendable {
             guard digest != self.table.withLock({ $0.digest(at: now) }) else {
                 return self.knownSince.withLock { $0 = min($0, since) }
             }
-            let missed = self.table.withLock { $0.news(missingFrom: digest, at: now) }
-            for news in missed { reply(Self.message(news, at: now)) }
+            let missed = self.table.withLock { $0.messages(missingFrom: digest, at: now) }
+            for update in missed { reply(Self.message(update, at: now)) }
         }
     }
 
-    private func tell(_ news: LockNews, at now: Instant) {
-        self.tellEdges(Self.message(news, at: now))
+    private func tell(_ update: LockMessage, at now: Instant) {
+        self.broadcast(Self.message(update, at: now))
     }
 
-    private static func message(_ news: LockNews, at now: Instant) -> [UInt8] {
-        news.movingClock(from: now, to: Self.messageTime).encoded
+    private static func message(_ update: LockMessage, at now: Instant) -> [UInt8] {
+        update.movingClock(from: now, to: Self.messageTime).encoded
     }
 }

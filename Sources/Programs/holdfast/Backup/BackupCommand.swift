@@ -2,31 +2,32 @@ import FileClient
 import IORuntime
 import Settings
 
-/// `holdfast backup`: copies users and their drives to a directory, and back into a new cluster.
+/// `holdfast backup`: backs up users and their drives to a directory, and restores them.
 enum BackupCommand {
     static let subcommand = Subcommand(
-        name: "backup", summary: "save users and their drives, and restore them",
+        name: "backup", summary: "back up and restore users and their drives",
         help: """
-            holdfast backup save --dir DIR --to TARGET
-            holdfast backup restore --dir DIR --from TARGET [--merge]
+            Usage: holdfast backup save --dir DIR --to TARGET
+                   holdfast backup restore --dir DIR --from TARGET [--merge]
 
-            Copies all users, teams and the files in their drives to TARGET, or from
-            there into a new cluster. DIR is the directory that holdfast init made. Checks
-            every byte. If it was interrupted or something failed, repeat the command.
+            Back up all users, teams and the files in their drives to the directory TARGET,
+            or restore them into a new cluster. DIR is the cluster directory created by
+            holdfast init. All data is verified. To resume after a failure, run it again.
 
-            save     copies what changed, and then removes what the cluster no longer has
-            restore  prints a link for each user, who chooses a new password with it
+              save     copy what has changed, then delete what the cluster no longer has
+              restore  also prints an invitation link for each user to set a new password
 
-            Not saved: passwords, sessions, keys, older versions, trash, shares, links, and
-            buckets that are no drives (for these use rclone).
+            Not included: passwords, sessions, keys, old versions, trash, shares, links, and
+            buckets that aren't drives (use rclone for those).
 
-              --merge       restore files also to users who have some already. They keep
-                            their password and their other files
-              --edges LIST  reach the cluster here and not at the nodes of DIR
-              --ca FILE     certificate authorities for https edges, in PEM (those of DIR)
-              --jobs N      how many files to copy at once (4)
-              --quiet       print only errors, and the links of restore
-            """ + "\n",
+              --merge       also restore into drives that already have files; their owners
+                            keep their passwords and their other files
+              --edges LIST  connect to these edges instead of the nodes in DIR
+              --ca FILE     CA certificates for HTTPS, in PEM (default: the CA in DIR)
+              --jobs N      number of parallel transfers (default 4)
+              --quiet       print only errors and invitation links
+
+            """,
         verbs: Self.verbs,
         parser: OptionParser(
             flags: ["merge", "quiet"], values: ["dir", "to", "from", "edges", "ca", "jobs"],
@@ -35,19 +36,19 @@ enum BackupCommand {
             switch options.operands[0] {
             case "save":
                 let target = try Self.directory("to", notWith: ["from", "merge"], options)
-                return try await BackupWork.run(options, environment) {
+                return try await BackupSession.run(options, environment) {
                     (work) async throws(CommandError) in
                     try await BackupSave(work, to: target).run()
                 }
             case "restore":
                 let source = try Self.directory("from", notWith: ["to"], options)
                 let merges = options.flag("merge")
-                return try await BackupWork.run(options, environment) {
+                return try await BackupSession.run(options, environment) {
                     (work) async throws(CommandError) in
                     try await BackupRestore(work, from: source, merges: merges).run()
                 }
             case let other:
-                throw .usage("backup \(other): there are \(Self.verbs.joined(separator: " and "))")
+                throw .unknownCommand(other, of: "backup", Self.verbs)
             }
         })
 
@@ -57,10 +58,10 @@ enum BackupCommand {
         _ option: String, notWith others: [String], _ options: ParsedOptions
     ) throws(CommandError) -> String {
         for other in others where options.isGiven(other) {
-            throw .usage("--\(other) is not for backup \(options.operands[0])")
+            throw .usage("option '--\(other)' cannot be used with \(options.operands[0])")
         }
         guard let directory = options.value(option), !directory.isEmpty else {
-            throw .usage("backup \(options.operands[0]) needs --\(option)")
+            throw .usage("missing option '--\(option)'")
         }
         return directory
     }

@@ -5,13 +5,13 @@ import IORuntime
 import Node
 import Primitives
 
-/// Creates the users of a backup with their drives, and invites them.
+/// Recreates the users, teams and drives of a backup, and invites the users.
 struct BackupRestore {
-    private let work: BackupWork
+    private let work: BackupSession
     private let source: String
     private let merges: Bool
 
-    init(_ work: BackupWork, from source: String, merges: Bool) {
+    init(_ work: BackupSession, from source: String, merges: Bool) {
         self.work = work
         self.source = source
         self.merges = merges
@@ -25,40 +25,40 @@ struct BackupRestore {
             throw .failed("\(error)")
         }
         let owners = Dictionary(uniqueKeysWithValues: present.drives.map { ($0.name, $0.owner) })
-        let inTheWay = saved.drives.map(\.name).filter {
+        let existing = saved.drives.map(\.name).filter {
             owners[$0] != nil && !record.begun.contains($0)
         }
-        // Every new cluster has the user admin, whose drive is empty.
+        // Empty drives don't conflict. Every new cluster has one, for the user admin.
         var inUse: [UserName] = []
-        for name in inTheWay where !self.merges {
+        for name in existing where !self.merges {
             if try await self.hasFiles(name, ownedBy: owners[name] ?? name) { inUse.append(name) }
         }
         guard inUse.isEmpty else {
             throw .failed(
-                "the cluster has files of \(Self.list(inUse)) already. With --merge they keep their "
-                    + "password and their files, and get those of the backup as well")
+                "these drives already have files: \(Self.list(inUse)). Pass --merge to add the "
+                    + "backup's files to them; their owners keep their passwords")
         }
 
-        var totals = BackupWork.Totals()
-        for name in inTheWay {
+        var totals = BackupSession.Totals()
+        for name in existing {
             _ = try await self.upload(name, as: owners[name] ?? name, &totals)
         }
         for entry in saved.users {
-            guard let name = UserName(entry.name), !inTheWay.contains(name) else { continue }
+            guard let name = UserName(entry.name), !existing.contains(name) else { continue }
             try await self.restore(
                 name, ownedBy: owners[name], &record, &totals
             ) { () async throws(CommandError) in try await self.complete(name, entry) }
         }
         for team in saved.teams ?? [] {
-            guard let name = UserName(team.name), !inTheWay.contains(name) else { continue }
+            guard let name = UserName(team.name), !existing.contains(name) else { continue }
             try await self.restore(
                 name, isTeam: true, ownedBy: owners[name], &record, &totals
             ) { () async throws(CommandError) in try await self.complete(name, team) }
         }
-        // Each of these belongs to a temporary user of its name until its files are there.
+        // Each inherited drive belongs to a temporary user of the same name until it is uploaded.
         for drive in saved.inheritedDrives {
             guard let name = UserName(drive.name), let owner = UserName(drive.owner),
-                !inTheWay.contains(name)
+                !existing.contains(name)
             else { continue }
             try await self.restore(
                 name, ownedBy: owners[name], &record, &totals
@@ -69,17 +69,18 @@ struct BackupRestore {
         return try await self.end(saved, record, totals)
     }
 
-    /// Creates a user or team, unless an earlier run did, and uploads the drive. Calls `complete` when everything is there.
+    /// Creates a user or team unless an earlier run did, uploads the drive, and calls `complete` if
+    /// every file succeeded.
     ///
-    /// - Parameter owner: of the drive; nil if there is none yet.
+    /// - Parameter owner: The drive's current owner, or `nil` if the drive doesn't exist yet.
     private func restore(
         _ name: UserName, isTeam: Bool = false, ownedBy owner: UserName?,
         _ record: inout RestoreRecord,
-        _ totals: inout BackupWork.Totals, complete: () async throws(CommandError) -> Void
+        _ totals: inout BackupSession.Totals, complete: () async throws(CommandError) -> Void
     ) async throws(CommandError) {
         guard !record.finished.contains(name) else { return }
         if owner == nil {
-            // Before the user exists, so that the next run knows whom it may go on with.
+            // Recorded before the user is created, so that the next run knows the user is ours.
             record.begun.insert(name)
             try await record.write(self.work)
             guard try await self.create(name, isTeam: isTeam) else {
@@ -89,7 +90,7 @@ struct BackupRestore {
             }
         }
         guard try await self.upload(name, as: owner ?? name, &totals) else {
-            ErrorLine.write("\(name): not complete yet, so nobody is invited to it")
+            ErrorLine.write("\(name): restore incomplete, so no invitation was created")
             return
         }
         try await complete()
@@ -98,24 +99,23 @@ struct BackupRestore {
     }
 
     private func end(
-        _ saved: SavedUsers, _ record: RestoreRecord, _ totals: BackupWork.Totals
+        _ saved: SavedUsers, _ record: RestoreRecord, _ totals: BackupSession.Totals
     ) async throws(CommandError) -> Int32 {
         let copied =
             "\(TransferText.counted(totals.files, "file")), \(TransferText.size(totals.bytes))"
         guard totals.failures == 0 else {
             ErrorLine.write(
-                "not everything is restored: \(TransferText.counted(totals.failures, "failure")). "
-                    + "The cluster has \(copied) of the backup; repeat the command for the others")
+                "restore incomplete: \(TransferText.counted(totals.failures, "failure")); "
+                    + "restored \(copied). Run the command again to retry")
             return totals.exitStatus
         }
         try await record.remove(self.work)
         if !self.work.isQuiet {
-            BackupWork.say(
-                "everything is restored: "
-                    + "\(TransferText.counted(saved.users.count, "user", "users")), "
+            BackupSession.say(
+                "restore complete: \(TransferText.counted(saved.users.count, "user", "users")), "
                     + "\(TransferText.counted(saved.drives.count, "drive")), \(copied)")
         }
-        return ExitStatus.done
+        return ExitStatus.success
     }
 
     private func hasFiles(
@@ -133,17 +133,17 @@ struct BackupRestore {
 
     // MARK: Users
 
-    /// Returns false if the name can't be given out.
+    /// Creates a user or team. Returns `false` if the cluster refuses the name.
     private func create(_ name: UserName, isTeam: Bool) async throws(CommandError) -> Bool {
         do throws(OperatorError) {
             try await self.work.cluster.withAccounts {
                 (accounts, deadline) async throws(AccountError) in
                 if isTeam {
                     try await accounts.createTeam(
-                        name, quotaBytes: nil, by: .ofOperator, deadline: deadline)
+                        name, quotaBytes: nil, by: .clusterOperator, deadline: deadline)
                 } else {
                     try await accounts.create(
-                        Accounts.NewUser(name), by: .ofOperator, deadline: deadline)
+                        Accounts.NewUser(name), by: .clusterOperator, deadline: deadline)
                 }
             }
             return true
@@ -154,7 +154,7 @@ struct BackupRestore {
         }
     }
 
-    /// Does what would be in the way before the files are there, and invites the user.
+    /// Applies the settings that could have blocked the upload, and invites the user.
     private func complete(
         _ name: UserName, _ entry: SavedUsers.Entry
     ) async throws(CommandError) {
@@ -166,18 +166,18 @@ struct BackupRestore {
         changes.email = entry.email
         let wanted = changes
         try await self.operate { (accounts, deadline) throws(AccountError) in
-            try await accounts.change(name, wanted, by: .ofOperator, deadline: deadline)
+            try await accounts.change(name, wanted, by: .clusterOperator, deadline: deadline)
             try await accounts.setQuota(
-                entry.quotaBytes, of: name, by: .ofOperator, deadline: deadline)
+                entry.quotaBytes, of: name, by: .clusterOperator, deadline: deadline)
         }
         guard !entry.disabled else {
             if !self.work.isQuiet {
-                BackupWork.say("\(name) is disabled, as before, and not invited")
+                BackupSession.say("\(name) is disabled and wasn't invited")
             }
             return
         }
         let secret = try await self.operate { (accounts, deadline) throws(AccountError) in
-            try await accounts.invite(name, by: .ofOperator, deadline: deadline)
+            try await accounts.invite(name, by: .clusterOperator, deadline: deadline)
         }
         let edges: [String]
         do throws(OperatorError) {
@@ -192,16 +192,16 @@ struct BackupRestore {
     {
         try await self.operate { (accounts, deadline) throws(AccountError) in
             try await accounts.setQuota(
-                team.quotaBytes, of: name, by: .ofOperator, deadline: deadline)
+                team.quotaBytes, of: name, by: .clusterOperator, deadline: deadline)
         }
         for member in team.members {
             guard let user = UserName(member.name), let role = DriveRole(rawValue: member.role)
             else {
-                throw .failed("the backup's list of members of \(name) is damaged")
+                throw .failed("the backup's member list for team \(name) is corrupt")
             }
             try await self.operate { (accounts, deadline) throws(AccountError) in
                 try await accounts.setRole(
-                    role, of: user, in: name, by: .ofOperator, deadline: deadline)
+                    role, of: user, in: name, by: .clusterOperator, deadline: deadline)
             }
         }
     }
@@ -221,18 +221,18 @@ struct BackupRestore {
     ) async throws(CommandError) {
         try await self.operate { (accounts, deadline) throws(AccountError) in
             try await accounts.setQuota(
-                quotaBytes, of: drive, by: .ofOperator, deadline: deadline)
-            try await accounts.remove(drive, heir: heir, by: .ofOperator, deadline: deadline)
+                quotaBytes, of: drive, by: .clusterOperator, deadline: deadline)
+            try await accounts.remove(drive, heir: heir, by: .clusterOperator, deadline: deadline)
         }
     }
 
-    /// Returns false if something failed.
+    /// Uploads a drive's files. Returns `false` if any failed.
     private func upload(
-        _ drive: UserName, as owner: UserName, _ totals: inout BackupWork.Totals
+        _ drive: UserName, as owner: UserName, _ totals: inout BackupSession.Totals
     ) async throws(CommandError) -> Bool {
         let directory = BackupSave.directory(ofDrive: drive, in: self.source)
         var options = TransferOptions()
-        options.skipsSame = true
+        options.skipsUnchanged = true
         options.keepsTimes = true
         options.keepsFolders = true
         let chosen = options
@@ -255,9 +255,8 @@ struct BackupRestore {
             throw .failed("\(path): \(error)")
         }
         if saved.completed == nil {
-            BackupWork.say(
-                "note: the last run of holdfast backup save did not finish, so files may be missing "
-                    + "or older than others")
+            BackupSession.say(
+                "warning: the last backup didn't finish, so files may be missing or out of date")
         }
         return saved
     }

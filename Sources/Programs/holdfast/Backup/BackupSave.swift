@@ -1,20 +1,20 @@
 import Catalog
-import Formats
 import FileClient
+import Formats
 import IORuntime
 import Node
 import Primitives
 
-/// Copies users and drives to a directory:
+/// Backs up users and drives to a directory:
 ///
-///     users.json    who there is
-///     drives/ada/    the files of the drive ada
-///     former/        what the cluster no longer has, until the copy is complete
+///     people.json   users, teams and quotas (legacy name)
+///     drives/ada/   the files of the drive ada
+///     former/       files deleted from the cluster, kept until the backup is complete
 struct BackupSave {
-    private let work: BackupWork
+    private let work: BackupSession
     private let target: String
 
-    init(_ work: BackupWork, to target: String) {
+    init(_ work: BackupSession, to target: String) {
         self.work = work
         self.target = target
     }
@@ -32,7 +32,7 @@ struct BackupSave {
         try await self.checkTarget(is: saved.cluster)
         try await self.write(saved)
 
-        var totals = BackupWork.Totals()
+        var totals = BackupSession.Totals()
         for drive in saved.drives {
             try await self.save(drive.name, of: drive.owner, &totals)
         }
@@ -42,19 +42,19 @@ struct BackupSave {
             + "\(TransferText.counted(totals.files, "file")), \(TransferText.size(totals.bytes))"
         guard totals.failures == 0 else {
             ErrorLine.write(
-                "not everything is saved: \(TransferText.counted(totals.failures, "failure")). "
+                "backup incomplete: \(TransferText.counted(totals.failures, "failure")); "
                     + "\(self.target) has \(copied)")
             return totals.exitStatus
         }
         try await self.removeOtherDrives(than: saved.drives.map(\.name.text))
         saved.completed = ISOTime.text(began)
         try await self.write(saved)
-        if !self.work.isQuiet { BackupWork.say("everything is saved: \(copied)") }
-        return ExitStatus.done
+        if !self.work.isQuiet { BackupSession.say("backup complete: \(copied)") }
+        return ExitStatus.success
     }
 
     private func save(
-        _ drive: UserName, of owner: UserName, _ totals: inout BackupWork.Totals
+        _ drive: UserName, of owner: UserName, _ totals: inout BackupSession.Totals
     ) async throws(CommandError) {
         let directory = Self.directory(ofDrive: drive, in: self.target)
         let former = "\(self.target)/former/\(drive)"
@@ -76,15 +76,15 @@ struct BackupSave {
         } catch { throw .failed("\(error)") }
         for path in unlisted {
             ErrorLine.write(
-                "\(drive)/\(path): not saved, because its path has more than 1,024 bytes; "
-                    + "give its folders shorter names")
+                "\(drive)/\(path): not saved: the path is longer than 1,024 bytes; shorten its "
+                    + "folder names")
         }
         totals.failures += unlisted.count
         let old = outdated
         try await self.work.blocking { (files) throws(FileError) in
             var isSynced = false
             for path in old where try files.kind(path) != nil {
-                // The new files must survive a power cut before the former ones go.
+                // The new files must be durable before the old ones are deleted.
                 if !isSynced { try ProgramEnvironment.syncFileSystem(of: directory) }
                 isSynced = true
                 try files.removeTree(path)
@@ -92,20 +92,21 @@ struct BackupSave {
         }
     }
 
-    /// Throws if the directory has anything that this cluster's backup would delete.
+    /// Throws unless the target is empty or a backup of this cluster, since other files would be
+    /// deleted.
     private func checkTarget(is cluster: String) async throws(CommandError) {
         let (target, file) = (self.target, "\(self.target)/\(SavedUsers.fileName)")
         let (isEmpty, bytes) = try await self.work.blocking {
             (files) throws(FileError) -> (Bool, [UInt8]?) in
             try files.makeDirectory(target)
-            let isThere = try files.status(file) != nil
-            // A file system of its own has this folder.
+            let exists = try files.status(file) != nil
+            // A dedicated file system has `lost+found`.
             let isEmpty = try files.list(target).allSatisfy { $0 == "lost+found" }
-            return (isEmpty, isThere ? try files.contents(of: file, limit: 1 << 30) : nil)
+            return (isEmpty, exists ? try files.contents(of: file, limit: 1 << 30) : nil)
         }
         guard let bytes else {
             guard isEmpty else {
-                throw .failed("\(target) has other files; choose an empty directory for the backup")
+                throw .failed("\(target) is not empty; choose an empty directory for the backup")
             }
             return
         }
@@ -115,8 +116,8 @@ struct BackupSave {
         }
         guard there.cluster == cluster else {
             throw .failed(
-                "\(target) has the backup of another cluster (\(there.cluster)); choose another "
-                    + "directory")
+                "\(target) contains a backup of another cluster (\(there.cluster)); choose "
+                    + "another directory")
         }
     }
 
@@ -128,7 +129,7 @@ struct BackupSave {
         }
     }
 
-    /// Removes the drives of users who are gone.
+    /// Deletes the drives that no longer exist in the cluster.
     private func removeOtherDrives(than drives: [String]) async throws(CommandError) {
         let target = self.target
         try await self.work.blocking { (files) throws(FileError) in

@@ -1,18 +1,18 @@
 import Catalog
-import Formats
 import FileClient
+import Formats
 import IORuntime
 
-/// The users that an unfinished restore has created. The next run goes on with them, and takes nobody else for one of
-/// them.
+/// The users that an unfinished restore has created, so that the next run can resume them and
+/// doesn't mistake other users for them.
 ///
-/// It is in the cluster's directory, because the backup may be on a medium that can't be written.
+/// It is stored in the cluster directory, because the backup may be read-only.
 struct RestoreRecord {
-    /// Created, or about to be.
+    /// The users that have been created, or are about to be.
     var begun: Set<UserName> = []
-    /// With all their files, and invited.
+    /// The users that are fully restored and invited.
     var finished: Set<UserName> = []
-    /// The cluster that was saved.
+    /// The ID of the cluster that was backed up.
     private let cluster: String
 
     private struct Document: Codable {
@@ -21,13 +21,13 @@ struct RestoreRecord {
         let finished: [String]
     }
 
-    private static func path(_ work: BackupWork) -> String {
+    private static func path(_ work: BackupSession) -> String {
         work.clusterDirectory + "/restore.json"
     }
 
-    /// An empty record if no restore of that cluster was interrupted.
+    /// Reads the record, or returns an empty one if no restore of that cluster was interrupted.
     static func read(
-        of cluster: String, _ work: BackupWork
+        of cluster: String, _ work: BackupSession
     ) async throws(CommandError) -> RestoreRecord {
         let path = Self.path(work)
         let bytes = try await work.blocking { (files) throws(FileError) -> [UInt8]? in
@@ -36,7 +36,7 @@ struct RestoreRecord {
         var record = RestoreRecord(cluster: cluster)
         guard let bytes else { return record }
         guard let document = JSONValue(bytes)?.decode(as: Document.self) else {
-            throw .failed("\(path): this record of an interrupted restore was damaged; delete it")
+            throw .failed("\(path): the record of an interrupted restore is corrupt; delete it")
         }
         guard document.cluster == cluster else { return record }
         record.begun = Set(document.begun.compactMap { UserName($0) })
@@ -46,7 +46,7 @@ struct RestoreRecord {
 
     private init(cluster: String) { self.cluster = cluster }
 
-    func write(_ work: BackupWork) async throws(CommandError) {
+    func write(_ work: BackupSession) async throws(CommandError) {
         let document = Document(
             cluster: self.cluster, begun: self.begun.map(\.text).sorted(),
             finished: self.finished.map(\.text).sorted())
@@ -56,7 +56,7 @@ struct RestoreRecord {
         }
     }
 
-    func remove(_ work: BackupWork) async throws(CommandError) {
+    func remove(_ work: BackupSession) async throws(CommandError) {
         let path = Self.path(work)
         try await work.blocking { (files) throws(FileError) in
             if try files.status(path) != nil { try files.remove(path) }

@@ -1,40 +1,40 @@
 import Primitives
 
-/// One fault, on machines by their positions.
-package enum Failure: Sendable, Equatable {
+/// A fault to inject. Machines are identified by their index.
+package enum Fault: Sendable, Equatable {
     case crash(Int)
     case powerCut(Int)
-    case dieDuringWork(Int, SimulatedDeath, afterDiskOperations: Int)
+    case crashDuringIO(Int, CrashKind, afterDiskOperations: Int)
     case pause(Int)
     case partition([Int], from: [Int], SimulatedNetwork.Direction)
     case clog(from: Int, to: Int)
     case resetConnections(Int, Int)
     case slowDisk(Int, factor: Double)
-    /// The disk has only this much free space.
-    case fullDisk(Int, leftBytes: UInt64)
+    /// Shrinks the disk so that only `freeBytes` remain free.
+    case fullDisk(Int, freeBytes: UInt64)
     case failedSync(Int)
     case wallClockJump(Int, by: Duration)
     case clockDrift(Int, partsPerMillion: Int64)
 
-    /// Whether it fills a disk.
+    /// Returns whether the fault fills the disk of `node`, or any disk if `node` is `nil`.
     package func fillsDisk(of node: Int?) -> Bool {
         if case .fullDisk(let filled, _) = self { node == nil || node == filled } else { false }
     }
 
-    /// Whether it sets a wall clock to another time.
+    /// Whether the fault makes a wall clock jump.
     package var setsClock: Bool {
         switch self {
         case .wallClockJump: true
-        case .crash, .powerCut, .dieDuringWork, .pause, .partition, .clog, .resetConnections,
+        case .crash, .powerCut, .crashDuringIO, .pause, .partition, .clog, .resetConnections,
             .slowDisk, .fullDisk, .failedSync, .clockDrift:
             false
         }
     }
 
-    /// The machine that is out of service while the fault lasts.
+    /// The machine that the fault takes out of service, if any.
     fileprivate var nodeDown: Int? {
         switch self {
-        case .crash(let node), .powerCut(let node), .dieDuringWork(let node, _, _),
+        case .crash(let node), .powerCut(let node), .crashDuringIO(let node, _, _),
             .pause(let node), .failedSync(let node), .fullDisk(let node, _):
             node
         case .partition, .clog, .resetConnections, .slowDisk, .wallClockJump, .clockDrift: nil
@@ -42,41 +42,41 @@ package enum Failure: Sendable, Equatable {
     }
 }
 
-/// Every fault of a run, drawn before it begins. A plan can be printed, reduced and stored.
+/// The schedule of all faults of a run, generated before the run starts.
 package struct FaultPlan: Sendable, Equatable {
     package struct Event: Sendable, Equatable {
         package let start: Duration
         package let length: Duration
-        package let fault: Failure
+        package let fault: Fault
         package var end: Duration { self.start + self.length }
 
-        package init(start: Duration, length: Duration, fault: Failure) {
+        package init(start: Duration, length: Duration, fault: Fault) {
             self.start = start
             self.length = length
             self.fault = fault
         }
     }
 
-    /// A plan has at most this many; the latest are dropped.
+    /// The maximum number of events. Later ones are dropped.
     package static let eventLimit = 2000
 
-    /// In the order of their starts.
+    /// The events, ordered by start time.
     package let events: [Event]
 
-    /// A plan made by hand.
+    /// Creates a plan from explicit events.
     package init(_ events: [Event]) {
         self.events = Array(Self.sorted(events).prefix(Self.eventLimit))
     }
 
-    /// Draws the faults of the first `span`.
+    /// Generates random faults that start within `span`.
     ///
-    /// - Parameter maximumDown: how many machines may be out of service at once. With more, the
-    ///   cluster does not promise that data survive, so a run would prove nothing.
+    /// - Parameter maxDown: The maximum number of machines out of service at once. Beyond the
+    ///   cluster's fault tolerance, a run would prove nothing.
     package init(
-        _ rates: FaultRates, nodeCount: Int, span: Duration, maximumDown: Int,
+        _ rates: FaultRates, nodeCount: Int, span: Duration, maxDown: Int,
         _ generator: inout SeededGenerator
     ) {
-        invariant(nodeCount > 0, "faults need machines")
+        invariant(nodeCount > 0, "a fault plan needs at least one machine")
         var events: [Event] = []
         for kind in FaultKind.allCases {
             guard let rate = rates[kind] else { continue }
@@ -88,25 +88,25 @@ package struct FaultPlan: Sendable, Equatable {
                 start = start + max(generator.duration(in: gap), .milliseconds(1))
             }
         }
-        let bounded = Self.bounded(Self.sorted(events), maximumDown)
+        let bounded = Self.bounded(Self.sorted(events), maxDown)
         self.events = Array(bounded.prefix(Self.eventLimit))
     }
 
     private static func sorted(_ events: [Event]) -> [Event] {
-        // By start, then as they were drawn: `sort` alone promises no order among equals.
+        // Ties are broken by the original order, because `sort` is not guaranteed to be stable.
         events.enumerated()
             .sorted { ($0.element.start, $0.offset) < ($1.element.start, $1.offset) }
             .map(\.element)
     }
 
-    /// Drops faults that would put too many machines out of service.
-    private static func bounded(_ events: [Event], _ maximumDown: Int) -> [Event] {
+    /// Drops faults that would take more than `maxDown` machines out of service.
+    private static func bounded(_ events: [Event], _ maxDown: Int) -> [Event] {
         var kept: [Event] = []
         var downUntil: [Int: Duration] = [:]
         for event in events {
             if let node = event.fault.nodeDown {
                 let others = downUntil.count { $0.key != node && $0.value >= event.start }
-                guard others < maximumDown else { continue }
+                guard others < maxDown else { continue }
                 downUntil[node] = max(downUntil[node] ?? .zero, event.end)
             }
             kept.append(event)
@@ -120,14 +120,14 @@ package struct FaultPlan: Sendable, Equatable {
     ) -> [Event] {
         let node = generator.below(nodeCount)
         let other = (node + 1 + generator.below(max(1, nodeCount - 1))) % nodeCount
-        func one(_ fault: Failure) -> [Event] { [Event(start: start, length: length, fault: fault)] }
+        func one(_ fault: Fault) -> [Event] { [Event(start: start, length: length, fault: fault)] }
         switch kind {
         case .crash: return one(.crash(node))
         case .powerCut: return one(.powerCut(node))
-        case .dieDuringWork:
-            let death = generator.chance(0.5) ? SimulatedDeath.killed : .powerCut
+        case .crashDuringIO:
+            let crashKind = generator.chance(0.5) ? CrashKind.killed : .powerCut
             return one(
-                .dieDuringWork(node, death, afterDiskOperations: generator.below(40)))
+                .crashDuringIO(node, crashKind, afterDiskOperations: generator.below(40)))
         case .pause: return one(.pause(node))
         case .partition, .oneWayPartition:
             let (left, right) = Self.split(nodeCount, &generator)
@@ -141,7 +141,7 @@ package struct FaultPlan: Sendable, Equatable {
         case .resetConnections: return one(.resetConnections(node, other))
         case .slowDisk: return one(.slowDisk(node, factor: generator.number(in: 5...100)))
         case .fullDisk:
-            return one(.fullDisk(node, leftBytes: UInt64(generator.below(4 << 20))))
+            return one(.fullDisk(node, freeBytes: UInt64(generator.below(4 << 20))))
         case .failedSync: return one(.failedSync(node))
         case .wallClockJump:
             let hour = Duration.seconds(3600)
@@ -160,7 +160,8 @@ package struct FaultPlan: Sendable, Equatable {
         return (nodes.prefix(size).sorted(), nodes.dropFirst(size).sorted())
     }
 
-    /// Clogs the paths to and from some machines one after the other; each lasts to a random end.
+    /// Clogs the paths from one random set of machines to the rest, each with its own random start
+    /// and length.
     private static func swizzle(
         _ start: Duration, _ length: Duration, _ nodeCount: Int,
         _ generator: inout SeededGenerator

@@ -1,35 +1,35 @@
 import Primitives
 
-/// A kind of fault that strikes at random times.
+/// A kind of randomly injected fault.
 package enum FaultKind: String, Sendable, CaseIterable {
     case crash
     case powerCut
-    /// A death in the middle of the disk operations of one piece of work.
-    case dieDuringWork
+    /// A crash between the disk operations of one piece of blocking work.
+    case crashDuringIO
     case pause
-    /// The machines are divided into two groups without a connection.
+    /// Splits the machines into two sides that cannot reach each other.
     case partition
-    /// Packets from one group to the other are lost, the others arrive.
+    /// Blocks packets from one side to the other, but not in the reverse direction.
     case oneWayPartition
     case isolation
     case clog
-    /// Paths are clogged one by one and let go in another order (FoundationDB's "swizzle").
+    /// Clogs paths one by one and releases them in another order (FoundationDB's "swizzle").
     case swizzledClog
     case resetConnections
     case slowDisk
-    /// The disk is full, except for space that is freed.
+    /// Leaves the disk almost no free space.
     case fullDisk
     case failedSync
     case wallClockJump
     case clockDrift
 }
 
-/// How often each kind of fault happens in the whole world, and the conditions in between.
+/// The cluster-wide rate of each kind of fault, and the baseline network and disk conditions.
 package struct FaultRates: Sendable, Equatable {
     package struct Rate: Sendable, Equatable {
-        /// The mean time between two faults of the kind.
+        /// The mean time between two faults of this kind.
         package var meanInterval: Duration
-        /// How long one lasts. It ends when the machine restarts or the path is repaired.
+        /// The time from a fault's injection until it is healed.
         package var length: ClosedRange<Duration>
 
         package init(every meanInterval: Duration, for length: ClosedRange<Duration>) {
@@ -40,10 +40,10 @@ package struct FaultRates: Sendable, Equatable {
 
     package var link = LinkConditions.local
     package var disk = DiskConditions()
-    /// By `FaultKind.allCases`; nil if the kind never happens.
+    /// The rates in the order of `FaultKind.allCases`; `nil` disables a kind.
     private var rates = [Rate?](repeating: nil, count: FaultKind.allCases.count)
 
-    /// A world without faults.
+    /// Creates rates with all faults disabled.
     package init() {}
 
     package subscript(_ kind: FaultKind) -> Rate? {
@@ -55,9 +55,9 @@ package struct FaultRates: Sendable, Equatable {
         FaultKind.allCases.firstIndex(of: kind) ?? 0
     }
 
-    /// Draws a world. Each kind of fault is missing in every second one, because some errors only
-    /// happen in its absence ("swarm testing", Groce et al. 2012). The ranges are those of
-    /// TigerBeetle's simulator, if it has the fault.
+    /// Returns random rates in which each kind of fault is disabled with probability 0.5, because
+    /// some bugs only show in its absence ("Swarm Testing", Groce et al. 2012). Where TigerBeetle's
+    /// simulator has the same fault, the ranges are taken from it.
     package static func swarm(_ generator: inout SeededGenerator) -> FaultRates {
         var rates = FaultRates()
         let shortest = Duration.microseconds(generator.below(5000))
@@ -75,7 +75,7 @@ package struct FaultRates: Sendable, Equatable {
 
     private static func defaultLength(of kind: FaultKind) -> ClosedRange<Duration> {
         switch kind {
-        case .crash, .powerCut, .dieDuringWork, .failedSync: .milliseconds(100)...(.seconds(20))
+        case .crash, .powerCut, .crashDuringIO, .failedSync: .milliseconds(100)...(.seconds(20))
         case .pause: .milliseconds(10)...(.seconds(10))
         case .partition, .oneWayPartition, .isolation: .milliseconds(500)...(.seconds(20))
         case .clog, .swizzledClog: .milliseconds(10)...(.seconds(5))

@@ -1,19 +1,21 @@
 import Primitives
 
 extension SeededGenerator {
-    /// A number from 0 up to, but not with, `bound`, which is over 0. (Lemire's multiplication,
-    /// without the rejection: the bias is under 2^-32 for every bound in use here.)
+    /// Returns a number in `0..<bound`, where `bound` is positive.
+    ///
+    /// Uses Lemire's multiplication without the rejection step; the bias is below 2^-32 for the
+    /// bounds in use.
     package mutating func below(_ bound: Int) -> Int {
         Int(self.next().multipliedFullWidth(by: UInt64(bound)).high)
     }
 
-    /// True with `probability` (0...1).
+    /// Returns `true` with the given probability (0...1).
     package mutating func chance(_ probability: Double) -> Bool {
         guard probability > 0 else { return false }
         return Double(self.next() >> 11) * 0x1p-53 < probability
     }
 
-    /// A span between the bounds, both possible.
+    /// Returns a uniformly distributed duration in the range.
     package mutating func duration(in range: ClosedRange<Duration>) -> Duration {
         let low = range.lowerBound.wholeNanoseconds
         let width = range.upperBound.wholeNanoseconds - low
@@ -40,7 +42,7 @@ extension SeededGenerator {
         return bytes
     }
 
-    /// A generator of its own for one part of the world, so that a draw more in one part does not
-    /// change what happens in the others.
+    /// Returns an independent generator, so that an extra draw in one component doesn't affect the
+    /// others.
     mutating func branch() -> SeededGenerator { SeededGenerator(seed: self.next()) }
 }

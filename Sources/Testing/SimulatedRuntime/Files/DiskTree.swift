@@ -1,13 +1,13 @@
 import Primitives
 
-/// A file of the simulated disk, whatever names it has.
+/// An inode of the simulated disk.
 final class DiskFile {
     var content = FileContent()
     var modified: Timestamp
     var isExecutable = false
-    /// The open file that holds the lock.
+    /// The open file that holds the lock, if any.
     var lockHolder: ObjectIdentifier?
-    /// Visible names, and open files. Without either its space is free.
+    /// The number of visible names. The space is freed when this and `openCount` are both zero.
     fileprivate(set) var linkCount = 0
     var openCount = 0
 
@@ -20,11 +20,11 @@ final class DiskFile {
 }
 
 final class DiskDirectory {
-    /// The names that processes see.
+    /// The entries that processes see.
     var names: [String: DiskEntry] = [:]
-    /// The names that survive a power cut.
+    /// The entries that survive a power cut.
     fileprivate var durableNames: [String: DiskEntry] = [:]
-    /// The ordered store that lives here, if one does.
+    /// The ordered store in this directory, if any.
     var store: StoreMedium?
     var modified: Timestamp
 
@@ -36,14 +36,14 @@ enum DiskEntry {
     case directory(DiskDirectory)
 }
 
-/// The names of a disk, visible and durable.
+/// The directory tree of a disk, in its visible and its durable version.
 ///
-/// Changes of names since the last sync of their directories stand in one journal, in order, each
-/// whole: a rename happens or does not, even between two directories. A sync of a directory makes
-/// durable what touches it, and what that depends on; a power cut leaves a first part of the rest.
+/// Unsynced directory changes are kept in one ordered journal. Each entry is atomic, even a rename
+/// between two directories. Syncing a directory makes the entries that touch it durable, together
+/// with those they depend on. A power cut keeps a prefix of the rest.
 struct DiskTree {
-    /// Changes that wait for a sync. At the limit the older half becomes durable, because file
-    /// systems commit their journals from time to time.
+    /// The maximum number of unsynced changes. At the limit the older half becomes durable, as file
+    /// systems commit their journals periodically.
     static let journalLimit = 256
 
     private struct NameChange {
@@ -56,7 +56,7 @@ struct DiskTree {
     private(set) var usedBytes: UInt64 = 0
     private var journal: [[NameChange]] = []
 
-    /// Splits a path; "", "." and double slashes mean nothing, ".." steps back.
+    /// Splits a path into names, skipping "." and empty ones and resolving "..".
     static func components(_ path: String) -> [String] {
         var parts: [String] = []
         for part in path.splitBytes(separator: "/") where part != "." {
@@ -92,7 +92,7 @@ struct DiskTree {
         return directory
     }
 
-    /// The directory that holds the last name of the path, and that name.
+    /// Returns a path's parent directory and last name.
     func parent(of path: String) -> (directory: DiskDirectory, name: String)? {
         let parts = Self.components(path)
         guard let name = parts.last,
@@ -120,7 +120,7 @@ extension DiskTree {
         ])
     }
 
-    /// Removes everything below the name, and then the name, one change each.
+    /// Removes an entry recursively, with one journal entry per name.
     mutating func removeTree(_ name: String, in directory: DiskDirectory) {
         guard let entry = directory.names[name] else { return }
         if case .directory(let inner) = entry {
@@ -145,11 +145,11 @@ extension DiskTree {
     }
 
     private mutating func linked(_ file: DiskFile, by difference: Int) {
-        self.holding(file) { $0.linkCount += difference }
+        self.modify(file) { $0.linkCount += difference }
     }
 
-    /// Changes a file and counts the room that it took or gave.
-    mutating func holding<Result>(_ file: DiskFile, _ change: (DiskFile) -> Result) -> Result {
+    /// Modifies a file and updates `usedBytes`.
+    mutating func modify<Result>(_ file: DiskFile, _ change: (DiskFile) -> Result) -> Result {
         let before = file.isHeld ? file.usedBytes : 0
         let result = change(file)
         self.usedBytes += file.isHeld ? file.usedBytes : 0
@@ -157,7 +157,7 @@ extension DiskTree {
         return result
     }
 
-    /// Counts the room that a store took or gave.
+    /// Updates `usedBytes` after a store has changed in size.
     mutating func storeChanged(fromBytes before: UInt64, toBytes after: UInt64) {
         self.usedBytes += after
         self.usedBytes -= min(before, self.usedBytes)
@@ -167,7 +167,7 @@ extension DiskTree {
 // MARK: - Syncs and power cuts
 
 extension DiskTree {
-    /// Makes the directory's names durable, with the changes that those rest upon.
+    /// Makes a directory's entries durable, together with the changes that they depend on.
     mutating func sync(_ directory: DiskDirectory) {
         var wanted: Set<ObjectIdentifier> = [ObjectIdentifier(directory)]
         var chosen = [Bool](repeating: false, count: self.journal.count)
@@ -196,7 +196,7 @@ extension DiskTree {
         self.recover(self.root, &generator)
     }
 
-    /// What is durable becomes what is visible, in the order of the names.
+    /// Resets the visible state to the durable one, recursively and in name order.
     private mutating func recover(
         _ directory: DiskDirectory, _ generator: inout SeededGenerator
     ) {
@@ -220,7 +220,7 @@ extension DiskTree {
 }
 
 extension DiskTree {
-    /// Drops open files, locks, and memory that a store had not flushed.
+    /// Drops open files, locks, and the stores' unflushed batches.
     mutating func processDied(_ generator: inout SeededGenerator) {
         var usedBytes: UInt64 = 0
         Self.walk(self.root, "") { _, entry in
@@ -238,11 +238,11 @@ extension DiskTree {
     }
 }
 
-// MARK: - The end of the world
+// MARK: - Teardown
 
 extension DiskTree {
-    /// Frees what files and stores hold. Open files of tasks that will never run again keep the
-    /// objects themselves.
+    /// Frees the contents of all files and stores. The objects themselves may be retained by tasks
+    /// of dead processes.
     mutating func discard() {
         Self.walk(self.root, "") { _, entry in
             switch entry {
@@ -254,7 +254,7 @@ extension DiskTree {
     }
 }
 
-// MARK: - Walks, in the order of the names
+// MARK: - Traversal in name order
 
 extension DiskTree {
     func filePaths() -> [String] {

@@ -1,13 +1,13 @@
 import Primitives
 
-/// The bytes of a file: as processes see them, and as the disk will have them after a power cut.
+/// The contents of a file, both as processes see them and as they would survive a power cut.
 ///
-/// Pages that were never written, or were given back, are holes. For each page whose durable bytes
-/// are not the visible ones, the durable bytes are kept; the changes since the last sync are kept
-/// in order, so that a power cut can let any part of them survive.
+/// Pages that were never written or were punched out are holes. The durable version of each
+/// modified page is saved, and the changes since the last sync are kept in order, so that a power
+/// cut can apply any subset of them.
 struct FileContent {
     static let pageBytes = 4096
-    /// What a disk writes whole: a torn write changes some sectors and not others.
+    /// The unit of atomic writes: a torn write changes some sectors but not others.
     static let sectorBytes = 512
 
     private static let zeroPage = [UInt8](repeating: 0, count: Self.pageBytes)
@@ -23,14 +23,14 @@ struct FileContent {
 
     private var pages: [[UInt8]?] = []
     private var durableSize = 0
-    /// The durable bytes of pages that differ; the inner nil is a hole.
+    /// The durable versions of modified pages; an inner `nil` is a hole.
     private var durablePages: [Int: [UInt8]?] = [:]
     private var unsynced: [Change] = []
 
     private(set) var unsyncedBytes = 0
 }
 
-// MARK: - What processes see
+// MARK: - Reads and writes
 
 extension FileContent {
     func read(into buffer: UnsafeMutableRawBufferPointer, at offset: Int) -> Int {
@@ -50,9 +50,8 @@ extension FileContent {
         return count
     }
 
-    /// As `read`, from the device: pages that the system takes for clean, because a sync of them
-    /// failed, are as the disk has them. Those that are dirty are written out first, so they are as
-    /// processes see them.
+    /// Reads as `O_DIRECT` does. Dirty pages are written back first, so they read as visible. Pages
+    /// that a failed sync marked clean read as they are on the device.
     func readDevice(into buffer: UnsafeMutableRawBufferPointer, at offset: Int) -> Int {
         let count = self.read(into: buffer, at: offset)
         let dirty = Set(self.touchedPages())
@@ -67,7 +66,7 @@ extension FileContent {
         return count
     }
 
-    /// Pages that a write of the range would have to find room for.
+    /// Returns the number of pages that a write to the range would allocate.
     func newPages(for range: Range<Int>) -> Int {
         self.pageRange(range).count { $0 >= self.pages.count || self.pages[$0] == nil }
     }
@@ -76,7 +75,7 @@ extension FileContent {
         guard !bytes.isEmpty else { return }
         self.unsynced.append(.write(offset: offset, bytes: bytes))
         self.unsyncedBytes += bytes.count
-        self.keepDurable(self.pageRange(offset..<offset + bytes.count))
+        self.saveDurablePages(self.pageRange(offset..<offset + bytes.count))
         self.apply(bytes[...], at: offset)
         self.sizeBytes = max(self.sizeBytes, UInt64(offset + bytes.count))
     }
@@ -84,19 +83,20 @@ extension FileContent {
     mutating func punch(_ wanted: Range<Int>) {
         let range = wanted.clamped(to: 0..<self.pages.count * Self.pageBytes)
         self.unsynced.append(.punch(range))
-        self.keepDurable(self.pageRange(range))
+        self.saveDurablePages(self.pageRange(range))
         self.applyPunch(range)
     }
 
     mutating func resize(to size: Int) {
         self.unsynced.append(.resize(size))
         if size < Int(self.sizeBytes) {
-            self.keepDurable(self.pageRange(size..<max(size, self.pages.count * Self.pageBytes)))
+            self.saveDurablePages(
+                self.pageRange(size..<max(size, self.pages.count * Self.pageBytes)))
         }
         self.applyResize(size)
     }
 
-    /// Room is not content: nothing to sync, and nothing to lose.
+    /// Allocates pages without changing the content, so there is nothing to sync or to lose.
     mutating func preallocate(_ range: Range<Int>) {
         for page in self.pageRange(range) {
             self.grow(to: page)
@@ -105,10 +105,10 @@ extension FileContent {
     }
 }
 
-// MARK: - Syncs and what undoes them
+// MARK: - Syncs, power cuts and corruption
 
 extension FileContent {
-    /// Everything visible is durable now.
+    /// Makes all unsynced changes durable.
     mutating func synced() {
         for page in self.touchedPages() { self.durablePages[page] = nil }
         self.durableSize = Int(self.sizeBytes)
@@ -116,8 +116,8 @@ extension FileContent {
         self.unsyncedBytes = 0
     }
 
-    /// The sync failed: the system takes the pages for clean, whether the disk has them or not, and
-    /// a later sync that succeeds writes only what is written anew (the "fsyncgate" of 2018).
+    /// Marks the dirty pages clean after a failed sync, whether or not they reached the disk. A
+    /// later sync only writes pages that are modified again ("fsyncgate", 2018).
     mutating func syncFailed(_ generator: inout SeededGenerator) {
         for page in self.touchedPages() where generator.chance(0.5) {
             self.durablePages[page] = nil
@@ -126,20 +126,20 @@ extension FileContent {
         self.unsyncedBytes = 0
     }
 
-    /// Leaves what was durable, and of the later changes, by seed: none, all, the first ones, or a
-    /// mixture torn at sectors.
+    /// Reverts to the durable content plus a random part of the unsynced changes: none, all, a
+    /// prefix, or a mix that is torn at sector boundaries.
     mutating func powerCut(_ generator: inout SeededGenerator) {
         let changes = self.unsynced
         self.restoreDurable()
         enum Survival: CaseIterable { case nothing, everything, prefix, mixture }
         switch Survival.allCases[generator.below(Survival.allCases.count)] {
         case .nothing: break
-        case .everything: for change in changes { self.survive(change) }
+        case .everything: for change in changes { self.reapply(change) }
         case .prefix:
             let count = generator.below(changes.count + 1)
-            for change in changes.prefix(count) { self.survive(change) }
+            for change in changes.prefix(count) { self.reapply(change) }
         case .mixture:
-            for change in changes { self.surviveInPart(change, &generator) }
+            for change in changes { self.applyTorn(change, &generator) }
         }
         self.durableSize = Int(self.sizeBytes)
     }
@@ -157,7 +157,7 @@ extension FileContent {
         self.dropPages(beyond: self.durableSize)
     }
 
-    private mutating func survive(_ change: Change) {
+    private mutating func reapply(_ change: Change) {
         switch change {
         case .write(let offset, let bytes):
             self.apply(bytes[...], at: offset)
@@ -167,10 +167,11 @@ extension FileContent {
         }
     }
 
-    /// Each sector of a write survives or not; a size change survives whole or not at all.
-    private mutating func surviveInPart(_ change: Change, _ generator: inout SeededGenerator) {
+    /// Applies a random subset of a write's sectors. Other changes are applied entirely or not at
+    /// all.
+    private mutating func applyTorn(_ change: Change, _ generator: inout SeededGenerator) {
         guard case .write(let offset, let bytes) = change else {
-            if generator.chance(0.5) { self.survive(change) }
+            if generator.chance(0.5) { self.reapply(change) }
             return
         }
         var start = 0
@@ -185,16 +186,16 @@ extension FileContent {
         }
     }
 
-    /// Damages a byte in what the system's cache holds; the disk has it right.
+    /// Corrupts a byte in the page cache only.
     mutating func flipInCache(_ mask: UInt8, at offset: UInt64) {
-        self.keepDurable(self.pageRange(Int(offset)..<Int(offset) + 1))
+        self.saveDurablePages(self.pageRange(Int(offset)..<Int(offset) + 1))
         let (page, position) = Int(offset).quotientAndRemainder(dividingBy: Self.pageBytes)
         guard var bytes = self.pages[page] else { return }
         bytes[position] ^= mask
         self.set(page, bytes)
     }
 
-    /// Damages a byte in what is visible and in what is durable.
+    /// Corrupts a byte in both the visible and the durable content.
     mutating func flip(_ mask: UInt8, at offset: UInt64) {
         let (page, position) = Int(offset).quotientAndRemainder(dividingBy: Self.pageBytes)
         self.grow(to: page)
@@ -216,13 +217,13 @@ extension FileContent {
         return range.lowerBound / Self.pageBytes..<(range.upperBound - 1) / Self.pageBytes + 1
     }
 
-    private mutating func keepDurable(_ range: Range<Int>) {
+    private mutating func saveDurablePages(_ range: Range<Int>) {
         for page in range where self.durablePages[page] == nil {
             self.durablePages[page] = .some(page < self.pages.count ? self.pages[page] : nil)
         }
     }
 
-    /// The pages that changed since the last sync, ascending.
+    /// Returns the pages changed since the last sync, in ascending order.
     private func touchedPages() -> [Int] {
         var touched: Set<Int> = []
         for change in self.unsynced {
@@ -252,7 +253,7 @@ extension FileContent {
             let (page, start) = (offset + done).quotientAndRemainder(dividingBy: Self.pageBytes)
             let part = min(bytes.count - done, Self.pageBytes - start)
             self.grow(to: page)
-            // Taken out while it is changed, so that it is changed in place.
+            // Take the page out of the array to avoid a copy on write.
             var content = self.pages[page] ?? Self.zeroPage
             self.set(page, nil)
             let from = bytes.startIndex + done
@@ -274,13 +275,13 @@ extension FileContent {
         }
     }
 
-    /// Room reserved behind the end goes back, whether the size changes or not (as on ext4).
+    /// As on ext4, space preallocated past the end is freed even if the size doesn't change.
     private mutating func applyResize(_ size: Int) {
         self.dropPages(beyond: size)
         self.sizeBytes = UInt64(size)
     }
 
-    /// Gives back what lies behind `size`, and zeroes the rest of the last page.
+    /// Frees the pages past `size`, and zeroes the rest of the last page.
     private mutating func dropPages(beyond size: Int) {
         let end = self.pages.count * Self.pageBytes
         if size < end { self.applyPunch(size..<end) }

@@ -1,34 +1,34 @@
 import IORuntime
 import Primitives
 
-/// The disk of a machine. It survives processes. A power cut removes what was not synced.
+/// A machine's disk. It outlives processes, and loses unsynced data in a power cut.
 ///
-/// `@unchecked Sendable`: confined to the simulator's thread, see `Simulator`.
+/// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 package final class SimulatedDisk: @unchecked Sendable {
     package var conditions = DiskConditions()
 
-    /// The space for the machine's files. It may change at any time, as others fill the disk.
+    /// The space available to the machine's files. Changing it simulates other users of the disk.
     package var capacityBytes: UInt64
 
-    /// The disk's size, as it reports it.
+    /// The total size that the disk reports.
     package var sizeBytes: UInt64
 
-    /// The death that happens right before the disk operation after the next `operations`.
-    package var crashPoint: (operations: Int, death: SimulatedDeath)?
+    /// A pending crash, which fires after `operations` more disk operations have succeeded.
+    package var crashPoint: (operations: Int, kind: CrashKind)?
 
-    /// Lets the sync after the next `count` fail, whatever the conditions say.
+    /// The number of syncs left before one is forced to fail, or `nil` for none.
     package var failingSync: Int?
 
-    /// Operations so far, for choosing a crash point.
+    /// The number of operations so far, for choosing a crash point.
     package private(set) var operationCount = 0
 
-    var onCrashPoint: (SimulatedDeath) -> Void = { _ in }
-    /// Called before each step. Returns false if the machine has died before it.
+    var onCrashPoint: (CrashKind) -> Void = { _ in }
+    /// Called before each step. Returns `false` if the machine crashed instead of taking it.
     var onStep: (MachineStep) -> Bool = { _ in true }
     var tree = DiskTree()
     var generator: SeededGenerator
 
-    /// Counts the deaths of processes: a file that an older process opened is of no use.
+    /// Incremented when a process dies, which invalidates the files that it had open.
     private(set) var processGeneration = 0
 
     private var meteredCost: Duration?
@@ -47,10 +47,10 @@ package final class SimulatedDisk: @unchecked Sendable {
     func discard() { self.tree.discard() }
 }
 
-// MARK: - Deaths
+// MARK: - Crashes
 
 extension SimulatedDisk {
-    /// Locks and unflushed memory end with the process; what it wrote to files stays.
+    /// Drops the process's locks and unflushed memory. Its file writes stay in the page cache.
     func processDied() {
         self.processGeneration += 1
         self.crashPoint = nil
@@ -64,13 +64,13 @@ extension SimulatedDisk {
 
 extension SimulatedDisk {
     enum Operation {
-        /// A look at what the disk holds, or a wish about it.
+        /// An operation that changes neither contents nor names, such as `stat`.
         case metadata
         case nameChange
         case extentChange
         case read(sizeBytes: Int)
         case write(sizeBytes: Int)
-        /// A write that a store will take whole or not at all.
+        /// An atomic write to an ordered store.
         case batch(sizeBytes: Int)
         case sync(sizeBytes: Int)
 
@@ -85,9 +85,10 @@ extension SimulatedDisk {
         }
     }
 
-    /// Begins one operation of the process that lives in `generation`: counts it, lets an armed
-    /// crash point strike, adds its cost to the work it is part of. False when the process is dead,
-    /// and nothing must happen.
+    /// Starts an operation: counts it, fires a pending crash point, and meters its latency.
+    ///
+    /// - Returns: `false` if the process of `generation` is dead, in which case the operation must
+    ///   have no effect.
     func begin(_ operation: Operation, by generation: Int) -> Bool {
         guard generation == self.processGeneration else { return false }
         self.operationCount += 1
@@ -96,7 +97,7 @@ extension SimulatedDisk {
                 self.crashPoint?.operations -= 1
             } else {
                 self.crashPoint = nil
-                self.onCrashPoint(point.death)
+                self.onCrashPoint(point.kind)
                 return false
             }
         }
@@ -105,7 +106,7 @@ extension SimulatedDisk {
         return true
     }
 
-    /// Whether the sync that was just begun fails.
+    /// Returns whether the current sync fails.
     func drawSyncFailure() -> Bool {
         if let left = self.failingSync {
             self.failingSync = left > 0 ? left - 1 : nil
@@ -146,14 +147,13 @@ extension SimulatedDisk {
     func endMetering() -> Duration { self.meteredCost.take() ?? .zero }
 }
 
-// MARK: - Damage at rest
+// MARK: - Corruption at rest
 
 extension SimulatedDisk {
     /// The paths of all files, sorted.
     package var filePaths: [String] { self.tree.filePaths() }
 
-    /// Removes a file permanently, as a repair of the file system may do. Returns false if there is
-    /// none.
+    /// Removes a file durably, as `fsck` might. Returns `false` if it doesn't exist.
     @discardableResult
     package func loseFile(_ path: String) -> Bool {
         guard self.tree.file(path) != nil, let (directory, name) = self.tree.parent(of: path) else {
@@ -164,7 +164,7 @@ extension SimulatedDisk {
         return true
     }
 
-    /// Changes bits of one byte where it rests. False when the file has no such byte.
+    /// Flips bits of one byte on the disk. Returns `false` if the file has no such byte.
     @discardableResult
     package func flipBits(_ mask: UInt8, in path: String, at offset: UInt64) -> Bool {
         guard let file = self.tree.file(path), offset < file.content.sizeBytes else {
@@ -174,8 +174,7 @@ extension SimulatedDisk {
         return true
     }
 
-    /// Changes bits of one byte in the system's cache, until that is given up. False when the file
-    /// has no such byte.
+    /// Flips bits of one byte in the page cache only. Returns `false` if the file has no such byte.
     @discardableResult
     package func flipCachedBits(_ mask: UInt8, in path: String, at offset: UInt64) -> Bool {
         guard let file = self.tree.file(path), offset < file.content.sizeBytes else {
@@ -185,7 +184,8 @@ extension SimulatedDisk {
         return true
     }
 
-    /// Changes one bit somewhere in the file and says where; nil when there is nothing to change.
+    /// Flips a random bit of a file and returns its byte offset, or `nil` if the file is empty or
+    /// missing.
     @discardableResult
     package func flipRandomBit(in path: String) -> UInt64? {
         guard let file = self.tree.file(path), file.content.sizeBytes > 0 else { return nil }

@@ -3,7 +3,7 @@ import Primitives
 
 /// An open file of a simulated process.
 ///
-/// `@unchecked Sendable`: confined to the simulator's thread, see `Simulator`.
+/// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 package final class SimulatedFile: File, @unchecked Sendable {
     private let fileSystem: SimulatedFileSystem
     private let disk: SimulatedDisk
@@ -28,7 +28,7 @@ package final class SimulatedFile: File, @unchecked Sendable {
     private func begin(
         _ operation: SimulatedDisk.Operation, _ call: String, changes: Bool = false
     ) throws(FileError) {
-        invariant(!self.isClosed, "\(self.path) is used while open")
+        invariant(!self.isClosed, "\(self.path) is not used after it is closed")
         // EBADF
         if changes && self.isReadOnly {
             throw .system(call: call, path: self.path, errno: 9)
@@ -84,7 +84,7 @@ package final class SimulatedFile: File, @unchecked Sendable {
         try self.place(bytes, at: start)
     }
 
-    /// Writes what there is room for, as a real disk does before it says that it is full.
+    /// Writes as much as fits before reporting a full disk, as a real one does.
     private func place(_ bytes: [UInt8], at start: Int) throws(FileError) {
         let range = start..<start + bytes.count
         let freePages = Int(clamping: self.disk.freeBytes / UInt64(FileContent.pageBytes))
@@ -97,7 +97,7 @@ package final class SimulatedFile: File, @unchecked Sendable {
             }
         }
         self.fileSystem.changed(self.file)
-        self.disk.tree.holding(self.file) {
+        self.disk.tree.modify(self.file) {
             $0.content.write(Array(bytes.prefix(fitting)), at: start)
         }
         if fitting < bytes.count { throw .full(path: self.path) }
@@ -119,7 +119,7 @@ package final class SimulatedFile: File, @unchecked Sendable {
     package func truncate(to sizeBytes: UInt64) throws(FileError) {
         try self.begin(.extentChange, "ftruncate", changes: true)
         self.fileSystem.changed(self.file)
-        self.disk.tree.holding(self.file) { $0.content.resize(to: Int(sizeBytes)) }
+        self.disk.tree.modify(self.file) { $0.content.resize(to: Int(sizeBytes)) }
     }
 
     package func preallocate(_ range: Range<UInt64>) throws(FileError) {
@@ -127,13 +127,13 @@ package final class SimulatedFile: File, @unchecked Sendable {
         let range = Int(range.lowerBound)..<Int(range.upperBound)
         let needed = UInt64(self.file.content.newPages(for: range) * FileContent.pageBytes)
         if needed > self.disk.freeBytes { throw .full(path: self.path) }
-        self.disk.tree.holding(self.file) { $0.content.preallocate(range) }
+        self.disk.tree.modify(self.file) { $0.content.preallocate(range) }
     }
 
     package func punchHole(_ range: Range<UInt64>) throws(FileError) {
         try self.begin(.extentChange, "fallocate", changes: true)
         let range = Int(range.lowerBound)..<Int(range.upperBound)
-        self.disk.tree.holding(self.file) { $0.content.punch(range) }
+        self.disk.tree.modify(self.file) { $0.content.punch(range) }
     }
 
     package func sizeBytes() throws(FileError) -> UInt64 {
@@ -149,12 +149,12 @@ package final class SimulatedFile: File, @unchecked Sendable {
         return true
     }
 
-    /// Closing lets the lock go. A close after the process died changes nothing.
+    /// Closes the file and releases its lock. It has no effect after the process has died.
     package func close() {
         guard !self.isClosed else { return }
         self.isClosed = true
         guard self.fileSystem.isAlive else { return }
         if self.file.lockHolder == ObjectIdentifier(self) { self.file.lockHolder = nil }
-        self.disk.tree.holding(self.file) { $0.openCount -= 1 }
+        self.disk.tree.modify(self.file) { $0.openCount -= 1 }
     }
 }

@@ -2,12 +2,12 @@ import IORuntime
 import OrderedStorage
 import Primitives
 
-/// What stores ask of the file system they stand on.
+/// File system operations for simulated stores.
 extension SimulatedFileSystem {
     func confine() { self.simulator.confine() }
 
     func beginStoreOperation(_ operation: SimulatedDisk.Operation) -> Bool {
-        self.simulator.noteBlockingCall("\(operation)", "a store")
+        self.simulator.noteBlockingCall("I/O", "an ordered store")
         return self.disk.begin(operation, by: self.generation)
     }
 
@@ -15,13 +15,13 @@ extension SimulatedFileSystem {
         self.disk.generator.chance(self.disk.conditions.uncachedLookupProbability)
     }
 
-    /// Makes the directory a store, durably.
+    /// Durably marks a directory as a store.
     func writeStoreMarker(in directory: String) throws(FileError) {
         try self.writeDurably("\(directory)/\(StoreFormat.markerName)", StoreFormat.marker)
         try self.syncDirectory(directory)
     }
 
-    /// Writes a store's pairs as files, durably, into a new directory.
+    /// Durably writes a store's contents into a new directory.
     func writeStoreCheckpoint(
         _ contents: StoreContents, in directory: String
     ) throws(FileError) {
@@ -44,11 +44,11 @@ extension SimulatedFileSystem {
 }
 
 extension StoreError {
-    init(_ fault: FileError) {
-        switch fault {
+    init(_ error: FileError) {
+        switch error {
         case .full(let path): self = .full(path)
         case .notFound(let path): self = .corrupt("\(path) is missing")
-        case .exists(let path): self = .misuse("\(path) exists")
+        case .exists(let path): self = .misuse("\(path) already exists")
         case .system(let call, let path, let errno):
             self = .device("\(call) of \(path): errno \(errno)")
         }

@@ -1,13 +1,13 @@
 import IORuntime
 import Primitives
 
-/// The files of a machine's disk, as one process sees them.
+/// One process's view of its machine's disk.
 ///
-/// `@unchecked Sendable`: confined to the simulator's thread, see `Simulator`.
+/// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
     unowned let simulator: Simulator
     let disk: SimulatedDisk
-    /// Which of the disk's processes this is the view of.
+    /// The disk's `processGeneration` when the process started.
     let generation: Int
 
     private unowned let node: SimulatedNode
@@ -21,7 +21,7 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
 
     private var now: Timestamp { self.node.clock.wall(at: self.simulator.now) }
 
-    /// What every call begins with; nothing may happen when the process is dead.
+    /// Starts a system call, and throws EIO if the process is dead.
     func begin(
         _ operation: SimulatedDisk.Operation, _ call: String, _ path: String
     ) throws(FileError) {
@@ -31,7 +31,7 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
         }
     }
 
-    /// Whether the process that this is the view of lives.
+    /// Whether the process is alive.
     var isAlive: Bool { self.generation == self.disk.processGeneration }
 
     static func deviceError(_ call: String, _ path: String) -> FileError {
@@ -40,8 +40,8 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
 
     package func open(_ path: String, _ mode: FileMode) throws(FileError) -> any File {
         let entry = self.disk.tree.entry(path)
-        let makes = entry == nil && (mode == .create || mode == .openOrCreate)
-        try self.begin(makes ? .nameChange : .metadata, "open", path)
+        let creates = entry == nil && (mode == .create || mode == .openOrCreate)
+        try self.begin(creates ? .nameChange : .metadata, "open", path)
         let file: DiskFile
         switch (entry, mode) {
         case (.directory, _): throw .system(call: "open", path: path, errno: 21)  // EISDIR
@@ -50,13 +50,13 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
             (.file(let existing), .openOrCreate):
             file = existing
         case (nil, .read), (nil, .update): throw .notFound(path: path)
-        case (nil, .openOrCreate), (nil, .create): file = try self.make(path)
+        case (nil, .openOrCreate), (nil, .create): file = try self.createFile(path)
         }
-        self.disk.tree.holding(file) { $0.openCount += 1 }
+        self.disk.tree.modify(file) { $0.openCount += 1 }
         return SimulatedFile(self, self.disk, file, path: path, isReadOnly: mode == .read)
     }
 
-    private func make(_ path: String) throws(FileError) -> DiskFile {
+    private func createFile(_ path: String) throws(FileError) -> DiskFile {
         guard let (directory, name) = self.disk.tree.parent(of: path) else {
             throw .notFound(path: path)
         }
@@ -90,7 +90,7 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
         }
     }
 
-    /// The simulated disk knows files and directories only.
+    /// The simulated disk has only files and directories.
     package func kind(_ path: String) throws(FileError) -> FileKind? {
         try self.status(path).map { $0.isDirectory ? .directory : .file }
     }
@@ -103,9 +103,9 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
             case .directory(let next): directory = next
             case .file: throw .exists(path: path)
             case nil:
-                let made = DiskDirectory(modified: self.now)
-                self.disk.tree.setName(name, in: directory, to: .directory(made))
-                directory = made
+                let created = DiskDirectory(modified: self.now)
+                self.disk.tree.setName(name, in: directory, to: .directory(created))
+                directory = created
             }
         }
     }
@@ -173,6 +173,6 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
         return (self.disk.sizeBytes, self.disk.freeBytes)
     }
 
-    /// Touches the file's time of change.
+    /// Updates a file's modification time.
     func changed(_ file: DiskFile) { file.modified = self.now }
 }

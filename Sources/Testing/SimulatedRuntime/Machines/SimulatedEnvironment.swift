@@ -1,22 +1,21 @@
 import IORuntime
 import Primitives
 
-/// One process on a simulated machine, from its start to its death. A restart makes a new one over
-/// the same disk.
+/// One process on a simulated machine. A restart creates a new one on the same disk.
 ///
-/// `@unchecked Sendable`: confined to the simulator's thread, see `Simulator`.
+/// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 package final class SimulatedEnvironment: Environment, @unchecked Sendable {
     package let node: SimulatedNode
     package private(set) var isAlive = true
 
     private unowned let simulator: Simulator
-    /// The loops under their own type, for `Simulator.spawn`.
+    /// The loops with their concrete type, for `Simulator.spawn`.
     package private(set) var simulatedLoops: [SimulatedLoop] = []
     package private(set) var loops: [any EventLoop] = []
 
     let fileSystem: SimulatedFileSystem
     private var random: SeededGenerator
-    /// Work that waits while the machine is paused, in order.
+    /// Work deferred while the machine is paused, in order.
     private var held: [() -> Void] = []
 
     init(_ simulator: Simulator, _ node: SimulatedNode, loopCount: Int, _ random: SeededGenerator) {
@@ -50,14 +49,14 @@ package final class SimulatedEnvironment: Environment, @unchecked Sendable {
         let wait = self.node.disk.queueingDelay(lane)
         return await withUnsafeContinuation { continuation in
             self.simulator.schedule(after: wait, for: self) {
-                self.whenRunning { self.carryOut(work, continuation) }
+                self.whenRunning { self.perform(work, continuation) }
             }
         }
     }
 
-    /// Runs blocking work, and returns its result after the time that its disk operations take. If
-    /// the process dies in between, the effects stay and the result is lost.
-    private func carryOut<Value: Sendable>(
+    /// Runs blocking work, and delivers its result after the latency of its disk operations. If the
+    /// process dies in between, the effects remain but the result is lost.
+    private func perform<Value: Sendable>(
         _ work: () -> Value, _ continuation: UnsafeContinuation<Value, Never>
     ) {
         let disk = self.node.disk
@@ -72,7 +71,7 @@ package final class SimulatedEnvironment: Environment, @unchecked Sendable {
 
     package var files: any FileSystem { self.fileSystem }
 
-    /// The result of any work is the end of its input. Now and then the process dies.
+    /// Simulates sandboxed work: it returns a suffix of its input, and fails one time in 16.
     package func isolate(_ work: IsolatedWork, by deadline: Instant) async -> IsolatedResult {
         let isKilled = self.randomBytes(1)[0] < 16
         return await self.blocking(.compute) {
@@ -106,8 +105,8 @@ package final class SimulatedEnvironment: Environment, @unchecked Sendable {
         self.simulator.note(self.node.name, line)
     }
 
-    /// Kills this process, and ends the run as a failure unless it allows terminations. The caller
-    /// stays suspended, like every other task of the process.
+    /// Kills this process, which fails the run unless `Simulator.allowsTermination` is set. The
+    /// caller stays suspended forever, like all tasks of the process.
     package func terminate(status: Int32, reason: String) async -> Never {
         self.simulator.confine()
         self.node.terminated(self, status: status, reason: reason)
@@ -118,28 +117,28 @@ package final class SimulatedEnvironment: Environment, @unchecked Sendable {
 
     private func own(_ loop: any EventLoop) -> SimulatedLoop {
         guard let loop = loop as? SimulatedLoop, loop.environment === self else {
-            brokenInvariant("a stream was asked for on a loop of another process")
+            brokenInvariant("a stream was requested on the loop of another process")
         }
         return loop
     }
 }
 
 extension SimulatedEnvironment {
-    /// The simulated time at which this machine's monotonic clock reads `local`.
+    /// Returns the virtual time at which this machine's monotonic clock reads `local`.
     func time(ofReading local: Instant) -> Instant {
         self.node.clock.time(ofReading: local, now: self.simulator.now)
     }
 
-    /// Acts now, or when the machine runs again. Does nothing if the process dies before.
+    /// Runs an action now, or when the machine resumes. It is dropped if the process dies first.
     func whenRunning(_ action: @escaping () -> Void) {
         guard self.isAlive else { return }
-        // What was held before comes first.
+        // Earlier deferred work runs first.
         if self.node.isPaused || !self.held.isEmpty { self.hold(action) } else { action() }
     }
 
     func hold(_ action: @escaping () -> Void) { self.held.append(action) }
 
-    /// Runs as its own event, because the caller may be on a loop, which must not do the machine's
+    /// Runs the deferred work from a timer, because the caller may be on a loop, which must not do
     /// blocking work.
     func resumeHeld() {
         self.simulator.schedule(after: .zero, for: self) {
@@ -149,7 +148,7 @@ extension SimulatedEnvironment {
         }
     }
 
-    /// No job of this process runs again.
+    /// Stops all jobs of this process permanently.
     func die() {
         self.isAlive = false
         self.held = []

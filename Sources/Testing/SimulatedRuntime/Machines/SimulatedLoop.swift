@@ -1,15 +1,15 @@
 import IORuntime
 import Primitives
 
-/// An event loop whose jobs wait in the simulator's one run queue.
+/// An event loop whose jobs go into the simulator's single run queue.
 ///
-/// `@unchecked Sendable`: confined to the simulator's thread, see `Simulator`.
+/// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 package final class SimulatedLoop: EventLoop, @unchecked Sendable {
-    /// The process that the loop belongs to; nil for the simulator's own.
+    /// The process that owns the loop, or `nil` for the simulator's own loop.
     unowned let environment: SimulatedEnvironment?
     let index: Int
 
-    /// Set when the process dies: no job of the loop runs again.
+    /// Set when the process dies. The loop's jobs are dropped from then on.
     var isDead = false
 
     private unowned let simulator: Simulator
@@ -25,7 +25,7 @@ package final class SimulatedLoop: EventLoop, @unchecked Sendable {
     }
 
     package func checkIsolated() {
-        invariant(self.simulator.runningLoop === self, "code of one loop ran on another")
+        invariant(self.simulator.runningLoop === self, "isolated code runs on its own loop")
     }
 
     package var now: Instant {
@@ -47,14 +47,14 @@ package final class SimulatedLoop: EventLoop, @unchecked Sendable {
         if sleeper.isCancelled { throw CancellationError() }
     }
 
-    /// The simulated time at which this loop's clock has moved on by `span`.
+    /// Returns the virtual time at which `span` has elapsed on this loop's clock.
     private func time(after span: Duration) -> Instant {
         guard let environment else { return self.simulator.now + span }
         return environment.time(ofReading: environment.now + span)
     }
 }
 
-/// One sleeping task: woken once, by time or by its cancellation.
+/// A sleeping task, which is woken once: by its timer or by cancellation.
 private final class Sleeper: @unchecked Sendable {
     private(set) var isCancelled = false
     private unowned let simulator: Simulator

@@ -1,11 +1,11 @@
 import IORuntime
 import Primitives
 
-/// A machine: an address, clocks, a disk, and at most one running process.
+/// A simulated machine, with an address, clocks, a disk, and at most one running process.
 ///
-/// `@unchecked Sendable`: confined to the simulator's thread, see `Simulator`.
+/// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 package final class SimulatedNode: @unchecked Sendable {
-    /// Why the machine's process ended itself.
+    /// A process's exit through `Environment.terminate`.
     package struct Termination: Equatable, Sendable {
         package let status: Int32
         package let reason: String
@@ -15,17 +15,17 @@ package final class SimulatedNode: @unchecked Sendable {
     package let host: String
     package let disk: SimulatedDisk
 
-    /// Whether the machine has power. It loses it in `powerCut` and gets it back in `restart`.
+    /// Whether the machine has power, which it lacks between `powerCut` and `restart`.
     package private(set) var hasPower = true
 
-    /// Whether the machine is paused: its process runs no job, and its kernel answers nothing.
+    /// Whether the machine is frozen: its process runs no jobs, and its kernel sends no packets.
     package private(set) var isPaused = false
 
-    /// Every time the machine's process ended itself, oldest first.
+    /// The exits of the machine's processes, oldest first.
     package private(set) var terminations: [Termination] = []
 
     private(set) var clock: NodeClock
-    /// The position in `Simulator.nodes`.
+    /// The index in `Simulator.nodes`.
     package let index: Int
 
     let simulator: Simulator
@@ -33,7 +33,7 @@ package final class SimulatedNode: @unchecked Sendable {
     private var process: SimulatedEnvironment?
     private var generator: SeededGenerator
 
-    /// What a wall clock shows when the world begins: 2026-01-01T00:00:00Z.
+    /// The wall clock at the start of a simulation: 2026-01-01T00:00:00Z.
     package static let firstWallClock = Timestamp(milliseconds: 1_767_225_600_000)
 
     init(
@@ -49,10 +49,10 @@ package final class SimulatedNode: @unchecked Sendable {
         self.generator = generator
         self.disk = SimulatedDisk(capacityBytes: capacityBytes, self.generator.branch())
         self.clock = NodeClock(
-            start: Self.bootReading(&self.generator), wall: Self.firstWallClock)
+            start: Self.randomBootTime(&self.generator), wall: Self.firstWallClock)
     }
 
-    /// The process that runs, or the last that did.
+    /// The current process, or the most recent one.
     package var environment: SimulatedEnvironment {
         guard let process = self.process else { brokenInvariant("the machine was never started") }
         return process
@@ -60,8 +60,8 @@ package final class SimulatedNode: @unchecked Sendable {
 
     package var isRunning: Bool { self.process?.isAlive == true }
 
-    /// Starts a process on the machine's disk, giving the machine power first where it has none.
-    /// Peers of the machine's former process receive a reset with their next packet.
+    /// Starts a new process, and powers the machine on if necessary. Peers of the previous process
+    /// get a reset in response to their next packet.
     @discardableResult
     package func restart() -> SimulatedEnvironment {
         invariant(!self.isRunning, "a machine runs one process at a time")
@@ -69,7 +69,7 @@ package final class SimulatedNode: @unchecked Sendable {
         return self.start()
     }
 
-    /// Frees what the machine holds; see `Simulator.discard`.
+    /// Frees the machine's resources; see `Simulator.discard`.
     func discard() {
         self.process?.die()
         self.process = nil
@@ -81,34 +81,34 @@ package final class SimulatedNode: @unchecked Sendable {
         self.simulator.confine()
         if !self.hasPower {
             self.hasPower = true
-            self.clock.restart(from: Self.bootReading(&self.generator), at: self.simulator.now)
+            self.clock.restart(from: Self.randomBootTime(&self.generator), at: self.simulator.now)
         }
         self.isPaused = false
         let process = SimulatedEnvironment(
             self.simulator, self, loopCount: self.loopCount, self.generator.branch())
         self.process = process
-        self.disk.onCrashPoint = { [unowned self] death in
-            switch death {
+        self.disk.onCrashPoint = { [unowned self] kind in
+            switch kind {
             case .killed: self.crash()
             case .powerCut: self.powerCut()
             }
         }
-        self.disk.onStep = { [unowned self] step in self.takes(step) }
+        self.disk.onStep = { [unowned self] step in self.survives(step) }
         self.simulator.network.pathsChanged()
         return process
     }
 
-    /// A monotonic clock begins anywhere: readings of two machines must not be compared.
-    private static func bootReading(_ generator: inout SeededGenerator) -> Instant {
+    /// Returns an arbitrary origin, to expose code that compares the clocks of two machines.
+    private static func randomBootTime(_ generator: inout SeededGenerator) -> Instant {
         Instant(nanoseconds: UInt64(1 + generator.below(1 << 50)))
     }
 }
 
-// MARK: - What happens to a machine
+// MARK: - Faults
 
 extension SimulatedNode {
-    /// Kills the process (SIGKILL). Its tasks never run again, the kernel ends its connections, its
-    /// locks fall; what it wrote to files stays, synced or not.
+    /// Kills the process, like SIGKILL. Its tasks never run again, its connections close and its
+    /// locks are released. Its file writes remain, synced or not.
     package func crash() {
         guard let process = self.process, process.isAlive else { return }
         self.simulator.note(self.name, "killed")
@@ -118,7 +118,7 @@ extension SimulatedNode {
         self.disk.processDied()
     }
 
-    /// Cuts the power. Peers receive nothing, not even an end. The seed decides which unsynced data
+    /// Cuts the power. Peers receive nothing, not even a FIN. A random part of the unsynced data
     /// survives.
     package func powerCut() {
         guard self.hasPower else { return }
@@ -131,20 +131,19 @@ extension SimulatedNode {
         self.disk.powerCut()
     }
 
-    /// Replaces the disk by an empty one. The process must be dead.
+    /// Replaces the disk with an empty one. The process must be dead.
     package func loseDisk() {
-        invariant(!self.isRunning, "a disk is lost under a dead process")
+        invariant(!self.isRunning, "the process is dead before its disk is lost")
         self.simulator.note(self.name, "disk lost")
         self.disk.discard()
     }
 
-    /// Kills the machine in the middle of its work: right before the disk operation that follows
-    /// the next `count`.
-    package func die(_ death: SimulatedDeath, afterDiskOperations count: Int) {
-        self.disk.crashPoint = (operations: count, death: death)
+    /// Schedules a crash in the middle of I/O, after `count` more disk operations.
+    package func die(_ kind: CrashKind, afterDiskOperations count: Int) {
+        self.disk.crashPoint = (operations: count, kind: kind)
     }
 
-    /// Stops the machine as a whole (a frozen virtual machine). Its clocks go on.
+    /// Freezes the whole machine, like a paused virtual machine. Its clocks keep running.
     package func pause() {
         guard self.isRunning, !self.isPaused else { return }
         self.simulator.note(self.name, "paused")
@@ -161,7 +160,7 @@ extension SimulatedNode {
 
     func terminated(_ environment: SimulatedEnvironment, status: Int32, reason: String) {
         guard environment.isAlive else { return }
-        self.simulator.note(self.name, "ended itself with status \(status): \(reason)")
+        self.simulator.note(self.name, "exited with status \(status): \(reason)")
         self.terminations.append(Termination(status: status, reason: reason))
         self.crash()
         if !self.simulator.allowsTermination {
@@ -169,28 +168,28 @@ extension SimulatedNode {
         }
     }
 
-    /// Lets the clocks run fast or slow from now on. Timers that are set keep their due times.
+    /// Makes the clocks run fast or slow from now on. Pending timers keep their due times.
     package func setClockDrift(partsPerMillion: Int64) {
         self.simulator.note(self.name, "clock drifts by \(partsPerMillion) ppm")
         self.clock.setDrift(partsPerMillion, at: self.simulator.now)
     }
 
-    /// Sets the wall clock forward or back.
+    /// Moves the wall clock forward or back.
     package func jumpWallClock(by span: Duration) {
         let milliseconds = span.wholeNanoseconds / 1_000_000
         self.simulator.note(self.name, "wall clock jumps by \(milliseconds) ms")
         self.clock.jumpWall(by: span)
     }
 
-    /// Sets the wall clock right, as a time server does in the end.
+    /// Resets the wall clock to the true time, as NTP would.
     package func correctWallClock() {
-        self.simulator.note(self.name, "wall clock set right")
+        self.simulator.note(self.name, "wall clock corrected")
         self.clock.correctWall(start: Self.firstWallClock, at: self.simulator.now)
     }
 }
 
-/// How a machine's process dies.
-package enum SimulatedDeath: Sendable, Equatable {
+/// How a machine crashes: only its process dies, or it also loses its page cache.
+package enum CrashKind: Sendable, Equatable {
     case killed
     case powerCut
 }

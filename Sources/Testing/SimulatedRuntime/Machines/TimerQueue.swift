@@ -1,11 +1,11 @@
 import Primitives
 
-/// What waits for virtual time: a binary heap in which an entry can be taken back.
+/// A binary heap of cancellable timers in virtual time.
 ///
-/// Entries of one instant come out in an order that the seed decides, for on a real machine nothing
-/// orders them either.
+/// Timers with the same due time fire in a seeded random order, since a real machine doesn't order
+/// them either.
 struct TimerQueue {
-    /// Names an entry; a name is used once, so taking back what has fired does nothing.
+    /// Identifies a timer. Tickets are never reused, so cancelling a fired timer is harmless.
     struct Ticket: Hashable, Sendable {
         fileprivate let slot: Int
         fileprivate let generation: UInt32
@@ -15,7 +15,7 @@ struct TimerQueue {
         let due: Instant
         fileprivate let tieBreak: UInt64
         fileprivate let slot: Int
-        /// The process that the entry ends with; nil for what belongs to the world.
+        /// The process whose death cancels the timer, or `nil` if it belongs to the simulator.
         let owner: SimulatedEnvironment?
         let action: () -> Void
 
@@ -26,7 +26,7 @@ struct TimerQueue {
 
     private struct Slot {
         var generation: UInt32
-        /// Where in the heap the entry stands; -1 when the slot is free.
+        /// The entry's index in the heap, or -1 if the slot is free.
         var position: Int
     }
 

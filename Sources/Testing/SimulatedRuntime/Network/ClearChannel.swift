@@ -2,14 +2,14 @@ import Cryptography
 import IORuntime
 import Primitives
 
-/// A secure channel without encryption, for a world in which no process lies about its key. Each
-/// side sends its identity. This refuses every peer that TLS would refuse.
+/// A stand-in for TLS without encryption. Each side sends its identity, which the other believes.
+/// It rejects the same identities as TLS would.
 package struct ClearChannelSecurity: ChannelSecurity {
     /// The identity that this side sends.
     package let identity: PeerIdentity
-    /// The host names that this side's certificate would be valid for.
+    /// The host names for which this side's certificate would be valid.
     package let hostNames: [String]
-    /// Whether a server takes only clients that are nodes of its own cluster.
+    /// Whether a server accepts only nodes of its own cluster.
     package let requiresNode: Bool
 
     package init(identity: PeerIdentity, hostNames: [String] = [], requiresNode: Bool = false) {
@@ -24,8 +24,9 @@ package struct ClearChannelSecurity: ChannelSecurity {
         do throws(StreamError) {
             let peer =
                 switch role {
-                case .server: try await self.answer(stream, deadline)
-                case .client, .clientOfHost: try await self.introduce(stream, role, deadline)
+                case .server: try await self.handshakeAsServer(stream, deadline)
+                case .client, .clientOfHost:
+                    try await self.handshakeAsClient(stream, role, deadline)
                 }
             return ClearChannel(stream, peer)
         } catch {
@@ -36,33 +37,33 @@ package struct ClearChannelSecurity: ChannelSecurity {
 
     private var hello: ClearHello { ClearHello(identity: self.identity, hostNames: self.hostNames) }
 
-    private func introduce(
+    private func handshakeAsClient(
         _ stream: any ByteStream, _ role: ChannelRole, _ deadline: Instant
     ) async throws(StreamError) -> PeerIdentity {
         try await stream.write(self.hello.encoded, by: deadline)
-        let answer = try await Self.receive(stream, deadline)
+        let server = try await Self.receive(stream, deadline)
         switch role {
         case .client(let node):
-            guard case .node(node, let cluster) = answer.identity, self.isOwn(cluster) else {
-                throw .insecure("\(answer.identity) answered where node \(node) was called")
+            guard case .node(node, let cluster) = server.identity, self.isOwn(cluster) else {
+                throw .insecure("expected node \(node), but the peer is \(server.identity)")
             }
         case .clientOfHost(let name):
-            guard answer.hostNames.contains(name) else {
+            guard server.hostNames.contains(name) else {
                 throw .insecure("the certificate is not valid for \(name)")
             }
         case .server:
             break
         }
-        return answer.identity
+        return server.identity
     }
 
-    private func answer(
+    private func handshakeAsServer(
         _ stream: any ByteStream, _ deadline: Instant
     ) async throws(StreamError) -> PeerIdentity {
         let client = try await Self.receive(stream, deadline)
         if self.requiresNode {
             guard case .node(_, let cluster) = client.identity, self.isOwn(cluster) else {
-                throw .insecure("\(client.identity) is no node of this cluster")
+                throw .insecure("\(client.identity) is not a node of this cluster")
             }
         }
         try await stream.write(self.hello.encoded, by: deadline)
@@ -91,7 +92,7 @@ package struct ClearChannelSecurity: ChannelSecurity {
         _ parse: () throws(FormatError) -> Value
     ) throws(StreamError) -> Value {
         do throws(FormatError) { return try parse() } catch {
-            throw .insecure("no hello: \(error)")
+            throw .insecure("invalid hello: \(error)")
         }
     }
 
@@ -108,7 +109,7 @@ package struct ClearChannelSecurity: ChannelSecurity {
             }
             switch try result.get() {
             case nil: try await stream.readable(by: deadline)
-            case 0?: throw .insecure("the other side ended the handshake")
+            case 0?: throw .insecure("the peer closed during the handshake")
             case let arrived?: bytes += part[..<arrived]
             }
         }
@@ -117,11 +118,9 @@ package struct ClearChannelSecurity: ChannelSecurity {
 }
 
 /// A stream whose peer has sent its identity.
-///
-/// `Sendable` as the stream below it is: it holds nothing that changes.
 package final class ClearChannel: SecureChannel {
     package let peer: PeerIdentity
-    package var sealedPassage: (any SealedPassage)? { nil }
+    package var sealedRecords: (any SealedRecordTransport)? { nil }
     private let stream: any ByteStream
 
     init(_ stream: any ByteStream, _ peer: PeerIdentity) {

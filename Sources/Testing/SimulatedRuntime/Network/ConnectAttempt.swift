@@ -1,8 +1,8 @@
 import IORuntime
 import Primitives
 
-/// One `connect`: sends SYN until the other machine answers or the deadline passes (RFC 9293 §3.5;
-/// the first pause before sending again is one second, RFC 6298 §2).
+/// One `connect` call. It retransmits SYN until the peer replies or the deadline passes (RFC 9293
+/// §3.5), starting with a timeout of one second (RFC 6298 §2).
 final class ConnectAttempt {
     private let network: SimulatedNetwork
     private let process: SimulatedEnvironment
@@ -64,9 +64,9 @@ final class ConnectAttempt {
 
     private func arrived(at target: SimulatedNode, _ path: NetworkPath) {
         let listener = self.network.listener(on: target, port: self.address.port)
-        if let listener, !listener.hasRoom { return self.sendAgain(to: target) }
-        let answer = self.network.arrival(on: path.reversed, sizeBytes: 60)
-        self.simulator.schedule(at: answer, for: self.process) {
+        if let listener, !listener.hasBacklogSpace { return self.sendAgain(to: target) }
+        let replyTime = self.network.arrival(on: path.reversed, sizeBytes: 60)
+        self.simulator.schedule(at: replyTime, for: self.process) {
             guard self.continuation != nil else { return }
             if self.network.isBlocked(path.reversed) { return self.sendAgain(to: target) }
             if let listener, listener.process.isAlive {
@@ -77,7 +77,7 @@ final class ConnectAttempt {
         }
     }
 
-    /// The client has its answer. The server learns that one packet later.
+    /// Completes the handshake for the client. The server accepts one packet later.
     private func connected(to listener: ListeningSocket, _ path: NetworkPath) {
         let local = SocketAddress(
             host: self.process.node.host, port: self.network.nextEphemeralPort())

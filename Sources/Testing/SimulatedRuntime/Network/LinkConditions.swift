@@ -1,12 +1,12 @@
-/// Delay, loss and speed of packets from one machine to another.
+/// The latency, loss and bandwidth of a path between two machines.
 package struct LinkConditions: Sendable, Equatable {
-    /// The time of one packet on its way, drawn anew for each.
+    /// The one-way latency, drawn for each packet.
     package var delay: ClosedRange<Duration>
 
-    /// How often a packet is lost (0...1). TCP sends it again, so a loss shows as a delay.
+    /// The probability that a packet is lost (0...1). TCP retransmits it, so loss shows as delay.
     package var lossProbability: Double
 
-    /// The speed of the path; nil: unlimited.
+    /// The bandwidth, or `nil` if it is unlimited.
     package var bytesPerSecond: Int?
 
     package init(
@@ -17,14 +17,14 @@ package struct LinkConditions: Sendable, Equatable {
         self.bytesPerSecond = bytesPerSecond
     }
 
-    /// Machines in one place, without faults.
+    /// A healthy local network.
     package static let local = LinkConditions(delay: .microseconds(50)...(.microseconds(500)))
 
-    /// Inside one machine.
+    /// The path from a machine to itself.
     package static let loopback = LinkConditions(delay: .microseconds(5)...(.microseconds(50)))
 }
 
-/// One direction between two machines, by their positions in `Simulator.nodes`.
+/// One direction between two machines, identified by their indices in `Simulator.nodes`.
 struct NetworkPath: Hashable {
     let from: Int
     let to: Int

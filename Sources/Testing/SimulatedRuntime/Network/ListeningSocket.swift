@@ -1,9 +1,9 @@
 import IORuntime
 import Primitives
 
-/// A listening socket of a simulated process, as the kernel of its machine keeps it.
+/// The kernel's state of a listening socket.
 ///
-/// `@unchecked Sendable`: confined to the simulator's thread, see `Simulator`.
+/// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 final class ListeningSocket: @unchecked Sendable {
     let address: SocketAddress
     let process: SimulatedEnvironment
@@ -28,7 +28,7 @@ final class ListeningSocket: @unchecked Sendable {
         self.network.simulator.confine()
         let stream = await withUnsafeContinuation {
             (acceptor: UnsafeContinuation<StreamEnd?, Never>) in
-            // Looked at only here: a task may pass through the run queue on its way to suspension.
+            // Check the state only here, since other jobs may run before the task suspends.
             if self.isClosed {
                 acceptor.resume(returning: nil)
             } else if !self.waiting.isEmpty {
@@ -52,14 +52,14 @@ final class ListeningSocket: @unchecked Sendable {
         self.acceptors = []
     }
 
-    /// The last reference to the listener is gone, as with a stream.
+    /// Closes the socket when the last reference to its listener is released.
     func dropped() {
         if self.network.simulator.isConfined { self.close() }
     }
 
-    var hasRoom: Bool { self.waiting.count < SimulatedNetwork.backlogLimit }
+    var hasBacklogSpace: Bool { self.waiting.count < SimulatedNetwork.backlogLimit }
 
-    /// Passes a finished handshake to a task that accepts, or resets it if there is none.
+    /// Hands an established connection to `accept`, or resets it if the socket is closed.
     func arrived(_ stream: StreamEnd) {
         if self.isClosed || !self.process.isAlive {
             stream.abort()

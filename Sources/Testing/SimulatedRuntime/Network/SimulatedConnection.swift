@@ -1,7 +1,7 @@
 import IORuntime
 import Primitives
 
-/// Two ends and the two pipes between them.
+/// A TCP connection: two endpoints, and a pipe in each direction.
 final class SimulatedConnection {
     typealias End = (process: SimulatedEnvironment, loop: SimulatedLoop, address: SocketAddress)
 
@@ -35,7 +35,7 @@ final class SimulatedConnection {
         self.serverToClient.pathsChanged()
     }
 
-    /// Whether neither end can send or receive any more.
+    /// Whether both endpoints are closed and nothing is in flight.
     var isOver: Bool {
         self.client.isGone && self.server.isGone && self.clientToServer.isEmpty
             && self.serverToClient.isEmpty

@@ -1,24 +1,24 @@
 import IORuntime
 import Primitives
 
-/// The wires between the machines, and the TCP of their kernels.
+/// The network between the machines, including their TCP stacks.
 ///
-/// A connection never loses, repeats or reorders bytes. Loss causes delay, and bytes that cannot be
-/// delivered wait, or end with the connection. Messages on different connections can overtake each
-/// other. That, and retries after a reset, cause reordered and repeated messages.
+/// A connection never loses, duplicates or reorders bytes. Packet loss causes delay, and bytes that
+/// cannot be delivered wait until the path heals or the connection ends. Messages are reordered
+/// only across connections, and duplicated only by retries after a reset.
 ///
-/// `@unchecked Sendable`: confined to the simulator's thread, see `Simulator`.
+/// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 package final class SimulatedNetwork: @unchecked Sendable {
-    /// Delay, loss and speed of every path.
+    /// The conditions of every path between two machines.
     package var conditions = LinkConditions.local
 
-    /// Bytes that are sent and not read yet, in one direction of one connection.
+    /// The maximum number of unread bytes in one direction of a connection.
     package var streamBufferBytes = 256 << 10
 
-    /// How often a read or write takes only part of what it could (0...1).
+    /// The probability that a read or write transfers fewer bytes than it could (0...1).
     package var shortTransferProbability = 0.05
 
-    /// Connections that wait in a listener; a further one gets no answer.
+    /// The maximum length of a listener's accept queue. Further SYNs are dropped.
     package static let backlogLimit = 1024
 
     unowned let simulator: Simulator
@@ -29,7 +29,7 @@ package final class SimulatedNetwork: @unchecked Sendable {
     private var busyUntil: [NetworkPath: Instant] = [:]
     private var machines: [String: SimulatedNode] = [:]
     private var listeners: [ListeningPoint: [ListeningSocket]] = [:]
-    /// In the order they were made.
+    /// The connections in order of creation.
     private var connections: [SimulatedConnection] = []
     private var pruneAtCount = 64
     private var lastEphemeralPort: UInt16 = 32_767
@@ -61,17 +61,17 @@ package final class SimulatedNetwork: @unchecked Sendable {
 extension SimulatedNetwork {
     package enum Direction: Sendable, Equatable {
         case bothWays
-        /// Packets from the first to the second are lost; the others arrive.
+        /// Only packets from the first side to the second are blocked.
         case oneWay
     }
 
-    /// Cuts all paths from machines of the first list to machines of the second, silently.
+    /// Silently blocks all paths between two sets of machines.
     package func partition(
         _ first: [SimulatedNode], from second: [SimulatedNode], _ direction: Direction = .bothWays
     ) {
         let names = { (nodes: [SimulatedNode]) in nodes.map(\.name).joined(separator: ",") }
         let arrow = direction == .bothWays ? "<-/->" : "-/->"
-        self.simulator.note("network", "cut \(names(first)) \(arrow) \(names(second))")
+        self.simulator.note("network", "partition \(names(first)) \(arrow) \(names(second))")
         for a in first {
             for b in second where a !== b {
                 self.blocked.insert(NetworkPath(from: a.index, to: b.index))
@@ -82,12 +82,12 @@ extension SimulatedNetwork {
         }
     }
 
-    /// Cuts a machine off from all others.
+    /// Partitions a machine from all others.
     package func isolate(_ node: SimulatedNode) {
         self.partition([node], from: self.simulator.nodes.filter { $0 !== node })
     }
 
-    /// Repairs the paths between machines of the two lists.
+    /// Unblocks the paths between two sets of machines.
     package func heal(_ first: [SimulatedNode], _ second: [SimulatedNode]) {
         for a in first {
             for b in second {
@@ -95,11 +95,11 @@ extension SimulatedNetwork {
                 self.blocked.remove(NetworkPath(from: b.index, to: a.index))
             }
         }
-        self.simulator.note("network", "healed in part")
+        self.simulator.note("network", "partition healed")
         self.pathsChanged()
     }
 
-    /// Repairs every path.
+    /// Removes all partitions and clogs.
     package func heal() {
         self.blocked = []
         self.cloggedUntil = [:]
@@ -107,7 +107,7 @@ extension SimulatedNetwork {
         self.pathsChanged()
     }
 
-    /// Delays everything on one path until `span` has passed.
+    /// Holds back all packets on one path for `span`.
     package func clog(from: SimulatedNode, to: SimulatedNode, for span: Duration) {
         let path = NetworkPath(from: from.index, to: to.index)
         let end = self.simulator.now + span
@@ -119,21 +119,21 @@ extension SimulatedNetwork {
 
     /// Resets every connection between two machines, like a firewall that has lost its state.
     package func resetConnections(between a: SimulatedNode, and b: SimulatedNode) {
-        self.simulator.note("network", "reset all between \(a.name) and \(b.name)")
+        self.simulator.note("network", "reset connections between \(a.name) and \(b.name)")
         for connection in self.connections where connection.joins(a, b) {
             connection.client.resetArrived()
             connection.server.resetArrived()
         }
     }
 
-    /// How many connections exist.
+    /// The number of connections that are not fully closed.
     package var connectionCount: Int {
         self.prune()
         return self.connections.count
     }
 }
 
-// MARK: - What streams ask
+// MARK: - Packets and connections
 
 extension SimulatedNetwork {
     func isBlocked(_ path: NetworkPath) -> Bool {
@@ -145,8 +145,8 @@ extension SimulatedNetwork {
         return until > self.simulator.now
     }
 
-    /// When a packet that is sent now arrives. The seed decides how often it is lost. The pause
-    /// before TCP sends it again doubles from 200 ms.
+    /// Returns the arrival time of a packet sent now. Each loss adds a retransmission timeout,
+    /// which starts at 200 ms and doubles.
     func arrival(on path: NetworkPath, sizeBytes: Int) -> Instant {
         let conditions = self.conditions(of: path)
         var time = self.simulator.now
@@ -168,7 +168,7 @@ extension SimulatedNetwork {
         path.from == path.to ? .loopback : self.conditions
     }
 
-    /// How much of `count` bytes one call moves: all, or now and then fewer, at least one.
+    /// Returns how many of `count` bytes one call transfers: usually all, and at least one.
     func transferSize(of count: Int) -> Int {
         guard count > 1, self.generator.chance(self.shortTransferProbability) else { return count }
         return 1 + self.generator.below(count)
@@ -222,7 +222,7 @@ extension SimulatedNetwork {
         return listener
     }
 
-    /// A listener of the port, chosen by seed if several loops share it; nil if there is none.
+    /// Returns a listener on the port, chosen at random if several loops share it.
     func listener(on node: SimulatedNode, port: UInt16) -> ListeningSocket? {
         let point = ListeningPoint(machine: node.index, port: port)
         return self.generator.pick(self.listeners[point] ?? [])
@@ -236,15 +236,15 @@ extension SimulatedNetwork {
     }
 }
 
-// MARK: - What happens to machines
+// MARK: - Machine events
 
 extension SimulatedNetwork {
-    /// Lets what waited for a path go on, in the order the connections were made.
+    /// Resumes stalled connections, in order of creation.
     func pathsChanged() {
         for connection in self.connections { connection.pathsChanged() }
     }
 
-    /// The kernel ends the sockets of a dead process.
+    /// Closes the sockets of a dead process.
     func processDied(_ process: SimulatedEnvironment) {
         self.removeListeners(of: process)
         for connection in self.connections {
@@ -252,7 +252,7 @@ extension SimulatedNetwork {
         }
     }
 
-    /// The machine's kernel has lost its connections, and sends nothing.
+    /// Drops a machine's sockets without notifying their peers.
     func lostPower(_ node: SimulatedNode) {
         self.removeListeners(of: node.environment)
         for connection in self.connections {
@@ -261,7 +261,7 @@ extension SimulatedNetwork {
     }
 
     private func removeListeners(of process: SimulatedEnvironment) {
-        // Each point is handled for itself, so the dictionary's order decides nothing.
+        // The entries are independent, so the dictionary's order doesn't matter.
         for point in self.listeners.keys where point.machine == process.node.index {
             self.listeners[point] = nil
         }

@@ -1,29 +1,28 @@
 import Primitives
 
-/// One direction of a connection: bytes that are sent, and bytes that have arrived and wait for the
-/// reader.
+/// One direction of a connection.
 ///
-/// Has at most `capacityBytes` that are not confirmed: sent bytes, unread bytes, and bytes whose
-/// confirmation cannot return because the other direction is cut. Then the writer waits.
+/// The writer blocks once `capacityBytes` are unacknowledged. That includes bytes in flight, unread
+/// bytes, and bytes whose acknowledgement is blocked on the reverse path.
 final class SimulatedPipe {
     enum Segment {
         case bytes([UInt8])
-        /// The writer has finished (FIN).
+        /// A FIN.
         case end
-        /// The connection is reset (RST).
+        /// An RST.
         case reset
     }
 
     let path: NetworkPath
 
-    /// Called with the bytes that arrive, in order.
+    /// Called with each arriving segment, in order.
     var deliver: (Segment) -> Void = { _ in }
-    /// Called when a writer that found no room may try again.
-    var roomMade: () -> Void = {}
+    /// Called when a full pipe has space again.
+    var onSpaceAvailable: () -> Void = {}
 
     private let capacityBytes: Int
     private unowned let network: SimulatedNetwork
-    private var underWay: [(due: Instant, segment: Segment)] = []
+    private var inFlight: [(due: Instant, segment: Segment)] = []
     private var lastDue = Instant(nanoseconds: 0)
     private var isPumpScheduled = false
     private var isStalled = false
@@ -36,8 +35,8 @@ final class SimulatedPipe {
         self.capacityBytes = network.streamBufferBytes
     }
 
-    var roomBytes: Int { self.capacityBytes - self.occupiedBytes }
-    var isEmpty: Bool { self.underWay.isEmpty }
+    var availableBytes: Int { self.capacityBytes - self.occupiedBytes }
+    var isEmpty: Bool { self.inFlight.isEmpty }
 
     func send(_ segment: Segment) {
         var sizeBytes = 60
@@ -45,25 +44,23 @@ final class SimulatedPipe {
             sizeBytes += bytes.count
             self.occupiedBytes += bytes.count
         }
-        // What is sent later never overtakes.
+        // Segments never overtake each other.
         let arrival = self.network.arrival(on: self.path, sizeBytes: sizeBytes)
         self.lastDue = max(self.lastDue, arrival)
-        self.underWay.append((self.lastDue, segment))
+        self.inFlight.append((self.lastDue, segment))
         self.schedulePump()
     }
 
-    /// Sends a reset. The seed decides whether it overtakes the bytes before it, which are then
-    /// lost.
+    /// Sends a reset. At random, the segments still in flight are lost.
     func sendReset() {
-        if self.network.generator.chance(0.5) { self.underWay = [] }
+        if self.network.generator.chance(0.5) { self.inFlight = [] }
         self.send(.reset)
     }
 
-    /// Drops the bytes that are sent.
-    func clear() { self.underWay = [] }
+    /// Drops the segments in flight.
+    func clear() { self.inFlight = [] }
 
-    /// Bytes were read, or never will be. The writer may send as many more, once the confirmation
-    /// arrives.
+    /// Acknowledges bytes that were read or discarded, which frees their space for the writer.
     func confirm(_ count: Int) {
         self.unconfirmedBytes += count
         self.returnConfirmations()
@@ -71,25 +68,25 @@ final class SimulatedPipe {
 
     private func returnConfirmations() {
         guard self.unconfirmedBytes > 0, !self.network.isBlocked(self.path.reversed) else { return }
-        let wasFull = self.roomBytes == 0
+        let wasFull = self.availableBytes == 0
         self.occupiedBytes -= self.unconfirmedBytes
         self.unconfirmedBytes = 0
-        if wasFull { self.roomMade() }
+        if wasFull { self.onSpaceAvailable() }
     }
 
-    /// A path was cut or repaired. Waiting bytes are sent again after one more delay.
+    /// Retransmits stalled segments if their path has healed.
     func pathsChanged() {
         self.returnConfirmations()
         guard self.isStalled, !self.network.isBlocked(self.path) else { return }
         self.isStalled = false
         let arrival = self.network.arrival(on: self.path, sizeBytes: 60)
-        self.underWay = self.underWay.map { (max($0.due, arrival), $0.segment) }
+        self.inFlight = self.inFlight.map { (max($0.due, arrival), $0.segment) }
         self.lastDue = max(self.lastDue, arrival)
         self.schedulePump()
     }
 
     private func schedulePump() {
-        guard !self.isPumpScheduled, !self.isStalled, let first = self.underWay.first else {
+        guard !self.isPumpScheduled, !self.isStalled, let first = self.inFlight.first else {
             return
         }
         self.isPumpScheduled = true
@@ -99,12 +96,12 @@ final class SimulatedPipe {
     private func pump() {
         self.isPumpScheduled = false
         if self.network.isBlocked(self.path) {
-            self.isStalled = !self.underWay.isEmpty
+            self.isStalled = !self.inFlight.isEmpty
             return
         }
         let now = self.network.simulator.now
-        while let first = self.underWay.first, first.due <= now {
-            self.underWay.removeFirst()
+        while let first = self.inFlight.first, first.due <= now {
+            self.inFlight.removeFirst()
             self.deliver(first.segment)
         }
         self.schedulePump()

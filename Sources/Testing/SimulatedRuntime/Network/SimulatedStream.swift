@@ -1,8 +1,7 @@
 import IORuntime
 import Primitives
 
-/// A process's reference to a connection. It closes the connection when it is released, like a real
-/// one.
+/// A process's handle to a connection. Like a real stream, it closes when it is released.
 final class SimulatedStream: ByteStream {
     private let end: StreamEnd
 
@@ -32,7 +31,7 @@ final class SimulatedStream: ByteStream {
     var loop: any EventLoop { self.end.loop }
 }
 
-/// A process's reference to a listening socket, which it closes when it is released.
+/// A process's handle to a listening socket, which closes when it is released.
 final class SimulatedListener: Listener {
     private let socket: ListeningSocket
 

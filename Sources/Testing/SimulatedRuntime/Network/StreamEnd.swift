@@ -1,18 +1,17 @@
 import IORuntime
 import Primitives
 
-/// One end of a TCP connection between simulated processes, as the kernel of its machine keeps it.
+/// The kernel's state of one endpoint of a TCP connection.
 ///
-/// `@unchecked Sendable`: confined to the simulator's thread, see `Simulator`.
+/// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 final class StreamEnd: @unchecked Sendable {
-    /// The state of this end in the kernel.
     private enum State: Equatable {
         case open
-        /// The peer's reset arrived.
+        /// The peer reset the connection.
         case reset
         /// This side closed the stream, or its process died.
         case closed
-        /// The machine lost its power and the connection's state.
+        /// The machine lost power, and with it the connection's state.
         case vanished
     }
 
@@ -32,7 +31,7 @@ final class StreamEnd: @unchecked Sendable {
 
     private struct Waiter {
         let continuation: UnsafeContinuation<StreamError?, Never>
-        /// Nil for a task that waits without a limit.
+        /// The deadline's timer, or `nil` if there is no deadline.
         let ticket: TimerQueue.Ticket?
     }
 
@@ -47,12 +46,12 @@ final class StreamEnd: @unchecked Sendable {
         self.incoming = incoming
         self.outgoing = outgoing
         incoming.deliver = { [weak self] in self?.arrived($0) }
-        outgoing.roomMade = { [weak self] in self?.wakeWriter() }
+        outgoing.onSpaceAvailable = { [weak self] in self?.wakeWriter() }
     }
 
     func readNow(into buffer: UnsafeMutableRawBufferPointer) throws(StreamError) -> Int? {
         self.network.simulator.confine()
-        invariant(!buffer.isEmpty, "a read asks for something, as 0 means the end")
+        invariant(!buffer.isEmpty, "the read buffer is not empty")
         if self.state == .closed { throw .closed }
         if !self.received.isEmpty {
             let wanted = min(buffer.count, self.received.count)
@@ -67,17 +66,17 @@ final class StreamEnd: @unchecked Sendable {
 
     func readable(by deadline: Instant) async throws(StreamError) {
         self.network.simulator.confine()
-        let fault = await withUnsafeContinuation {
+        let error = await withUnsafeContinuation {
             (continuation: UnsafeContinuation<StreamError?, Never>) in
-            // Looked at only here: a task may pass through the run queue on its way to suspension.
+            // Check the state only here, since other jobs may run before the task suspends.
             if self.state == .closed { return continuation.resume(returning: .closed) }
             if self.state != .open || self.hasPeerEnded || !self.received.isEmpty {
                 return continuation.resume(returning: nil)
             }
-            invariant(self.reader == nil, "one reader of a stream waits at a time")
+            invariant(self.reader == nil, "at most one reader waits on a stream")
             self.reader = self.waiter(continuation, by: deadline) { self.wakeReader($0) }
         }
-        if let fault { throw fault }
+        if let error { throw error }
     }
 
     func writeNow(_ buffers: [UnsafeRawBufferPointer]) throws(StreamError) -> Int {
@@ -87,13 +86,13 @@ final class StreamEnd: @unchecked Sendable {
         case .reset: throw .reset
         case .closed, .vanished: throw .closed
         }
-        // EPIPE, which says the same as the peer's reset.
+        // EPIPE, which is reported as a reset.
         if self.hasFinishedWriting { throw .reset }
         let offered = buffers.reduce(0) { $0 + $1.count }
-        let room = min(offered, self.outgoing.roomBytes)
-        guard room > 0 else { return 0 }
-        guard self.process.node.takes(.messageSent) else { throw .closed }
-        let count = self.network.transferSize(of: room)
+        let available = min(offered, self.outgoing.availableBytes)
+        guard available > 0 else { return 0 }
+        guard self.process.node.survives(.messageSent) else { throw .closed }
+        let count = self.network.transferSize(of: available)
         var bytes: [UInt8] = []
         bytes.reserveCapacity(count)
         for buffer in buffers where bytes.count < count {
@@ -105,17 +104,17 @@ final class StreamEnd: @unchecked Sendable {
 
     func writable(by deadline: Instant) async throws(StreamError) {
         self.network.simulator.confine()
-        let fault = await withUnsafeContinuation {
+        let error = await withUnsafeContinuation {
             (continuation: UnsafeContinuation<StreamError?, Never>) in
-            // Looked at only here: a task may pass through the run queue on its way to suspension.
+            // Check the state only here, since other jobs may run before the task suspends.
             if self.state == .closed { return continuation.resume(returning: .closed) }
-            if self.state != .open || self.hasFinishedWriting || self.outgoing.roomBytes > 0 {
+            if self.state != .open || self.hasFinishedWriting || self.outgoing.availableBytes > 0 {
                 return continuation.resume(returning: nil)
             }
-            invariant(self.writer == nil, "one writer of a stream waits at a time")
+            invariant(self.writer == nil, "at most one writer waits on a stream")
             self.writer = self.waiter(continuation, by: deadline) { self.wakeWriter($0) }
         }
-        if let fault { throw fault }
+        if let error { throw error }
     }
 
     func finishWriting() {
@@ -125,8 +124,7 @@ final class StreamEnd: @unchecked Sendable {
         self.outgoing.send(.end)
     }
 
-    /// Closes like Linux: with a reset if there are unread bytes, otherwise with an end after the
-    /// written bytes.
+    /// Closes as Linux does: with an RST if there are unread bytes, and otherwise with a FIN.
     func close() {
         self.network.simulator.confine()
         guard self.state != .closed else { return }
@@ -142,28 +140,28 @@ final class StreamEnd: @unchecked Sendable {
 }
 
 extension StreamEnd {
-    /// Whether no task can read anything more from this end.
+    /// Whether the endpoint is closed or reset.
     var isGone: Bool { self.state != .open }
 
-    /// The last reference to the stream is gone. Outside the simulator's thread this does nothing.
+    /// Closes the endpoint when its stream is released, unless that happens on another thread.
     func dropped() {
         if self.network.simulator.isConfined { self.close() }
     }
 
-    /// Ends the connection with a reset.
+    /// Closes the connection with a reset.
     func abort() {
         guard self.state == .open else { return }
         self.outgoing.sendReset()
         self.enter(.closed)
     }
 
-    /// The machine loses its power: what is under way from it is lost, and it forgets.
+    /// Drops the endpoint and its outgoing segments after a power cut.
     func vanish() {
         self.outgoing.clear()
         self.enter(.vanished)
     }
 
-    /// A reset arrives, from the peer or from the network.
+    /// Handles a reset from the peer or from the network.
     func resetArrived() {
         guard self.state == .open else { return }
         self.outgoing.clear()
@@ -176,15 +174,15 @@ extension StreamEnd {
             self.incoming.confirm(self.received.count)
             self.received = ReceivedBytes()
         }
-        let fault: StreamError? = state == .closed ? .closed : nil
-        self.wakeReader(fault)
-        self.wakeWriter(fault)
+        let error: StreamError? = state == .closed ? .closed : nil
+        self.wakeReader(error)
+        self.wakeWriter(error)
     }
 
     private func arrived(_ segment: SimulatedPipe.Segment) {
-        // A machine that dies now answers as a dead one; what comes behind finds it so.
+        // If the machine crashes at this step, this segment and later ones find a closed socket.
         if case .bytes = segment, self.state == .open {
-            _ = self.process.node.takes(.messageArrived)
+            _ = self.process.node.survives(.messageArrived)
         }
         self.network.simulator.trace.fold(UInt64(self.incoming.path.to) + 1)
         switch (segment, self.state) {
@@ -193,7 +191,7 @@ extension StreamEnd {
             self.received.append(bytes)
             self.wakeReader()
         case (.bytes(let bytes), .closed), (.bytes(let bytes), .vanished):
-            // This connection no longer exists, and the kernel says so.
+            // The connection no longer exists, so the kernel replies with a reset.
             self.incoming.confirm(bytes.count)
             self.outgoing.sendReset()
         case (.bytes(let bytes), .reset):
@@ -222,20 +220,20 @@ extension StreamEnd {
         return Waiter(continuation: continuation, ticket: ticket)
     }
 
-    private func wakeReader(_ fault: StreamError? = nil) {
+    private func wakeReader(_ error: StreamError? = nil) {
         guard let waiter = self.reader.take() else { return }
         if let ticket = waiter.ticket { self.network.simulator.cancel(ticket) }
-        waiter.continuation.resume(returning: fault)
+        waiter.continuation.resume(returning: error)
     }
 
-    private func wakeWriter(_ fault: StreamError? = nil) {
+    private func wakeWriter(_ error: StreamError? = nil) {
         guard let waiter = self.writer.take() else { return }
         if let ticket = waiter.ticket { self.network.simulator.cancel(ticket) }
-        waiter.continuation.resume(returning: fault)
+        waiter.continuation.resume(returning: error)
     }
 }
 
-/// Bytes that arrived and wait to be read, oldest first.
+/// A FIFO buffer of received bytes.
 private struct ReceivedBytes {
     private var bytes: [UInt8] = []
     private var head = 0
@@ -252,7 +250,7 @@ private struct ReceivedBytes {
         }
     }
 
-    /// Moves the oldest `count` bytes out; what was read is given back when it is the larger half.
+    /// Moves out the oldest `count` bytes, and compacts the buffer once over half is consumed.
     mutating func move(_ count: Int, into buffer: UnsafeMutableRawBufferPointer) {
         buffer.copyBytes(from: self.bytes[self.head..<self.head + count])
         self.head += count

@@ -2,22 +2,22 @@ import IORuntime
 import OrderedStorage
 import Primitives
 
-/// An ordered store of one simulated process; see `StoreMedium` for what a death leaves of it.
+/// An ordered store of a simulated process. `StoreMedium` defines what survives a crash.
 ///
-/// `@unchecked Sendable`: confined to the simulator's thread, see `Simulator`.
+/// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 package final class SimulatedStore: OrderedStore, @unchecked Sendable {
-    /// What one lookup reads.
+    /// The size of the disk read for one lookup.
     static let blockBytes = 4096
 
     private let files: SimulatedFileSystem
     private let medium: StoreMedium
     private let options: StoreOptions
-    /// Where each family stands in the medium.
+    /// The index of each family in the medium.
     private let positions: [Int]
     private var isClosed = false
-    /// Snapshots and cursors that are alive.
+    /// The number of live snapshots and cursors.
     fileprivate var views = 0
-    /// Set by a fault after which the store refuses to write: what is on disk is unknown.
+    /// Set after an I/O error. The disk's state is then unknown, so all later writes fail.
     private var isBroken = false
 
     init(_ files: SimulatedFileSystem, _ medium: StoreMedium, _ options: StoreOptions) {
@@ -89,7 +89,7 @@ package final class SimulatedStore: OrderedStore, @unchecked Sendable {
         try self.sync(sizeBytes: Int(clamping: self.medium.sizeBytes))
     }
 
-    /// Deleted pairs take no space here.
+    /// Does nothing, because deleted pairs take no space here.
     package func reclaim() throws(StoreError) {}
 
     package func checkpoint(into directory: String) throws(StoreError) {
@@ -118,7 +118,7 @@ package final class SimulatedStore: OrderedStore, @unchecked Sendable {
 }
 
 extension SimulatedStore {
-    /// What every blocking call begins with; nothing may happen when the process is dead.
+    /// Starts a blocking call, and throws if the store is closed or the process is dead.
     func begin(_ operation: SimulatedDisk.Operation) throws(StoreError) {
         if self.isClosed { throw .usedAfterClose }
         guard self.files.beginStoreOperation(operation) else {
@@ -134,7 +134,7 @@ extension SimulatedStore {
         }
     }
 
-    /// A store that has failed once refuses every later change.
+    /// Injects write errors, and throws if any write or sync has failed.
     private func beginChange() throws(StoreError) {
         let disk = self.files.disk
         if disk.generator.chance(disk.conditions.writeFailureProbability) { self.isBroken = true }
@@ -147,9 +147,9 @@ extension SimulatedStore {
     }
 }
 
-/// A frozen view of a simulated store.
+/// An immutable view of a simulated store.
 ///
-/// `@unchecked Sendable`: confined to the simulator's thread, see `Simulator`.
+/// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 private final class SimulatedSnapshot: OrderedSnapshot, @unchecked Sendable {
     private let store: SimulatedStore
     private let options: StoreOptions
@@ -180,37 +180,38 @@ private final class SimulatedSnapshot: OrderedSnapshot, @unchecked Sendable {
     }
 }
 
-/// Walks the pairs as they were when it was made.
+/// A cursor over the pairs as they were at its creation.
 private final class SimulatedCursor: OrderedCursor {
-    /// Pairs that one access of the disk brings.
+    /// The number of pairs per simulated disk read.
     private static let pairsPerRead = 64
 
     private let store: SimulatedStore
-    private let fault: StoreError?
-    private var walk: OrderedMap<[UInt8]>.Walk
+    private let error: StoreError?
+    private var cursor: OrderedMap<[UInt8]>.Cursor
     private var pairsUntilRead = 0
 
-    init(_ store: SimulatedStore, _ walk: OrderedMap<[UInt8]>.Walk, _ fault: StoreError? = nil) {
+    init(_ store: SimulatedStore, _ cursor: OrderedMap<[UInt8]>.Cursor, _ error: StoreError? = nil)
+    {
         self.store = store
-        self.walk = walk
-        self.fault = fault
+        self.cursor = cursor
+        self.error = error
         store.views += 1
     }
 
     deinit { self.store.views -= 1 }
 
     func next() throws(StoreError) -> KeyValue? {
-        if let fault { throw fault }
+        if let error { throw error }
         if self.pairsUntilRead == 0 {
             self.pairsUntilRead = Self.pairsPerRead
             try self.store.beginRead()
         }
         self.pairsUntilRead -= 1
-        return self.walk.next().map { KeyValue(key: $0.key, value: $0.value) }
+        return self.cursor.next().map { KeyValue(key: $0.key, value: $0.value) }
     }
 
     func seek(_ key: [UInt8]) {
-        self.walk.seek(key)
+        self.cursor.seek(key)
         self.pairsUntilRead = 0
     }
 }

@@ -2,7 +2,7 @@ import IORuntime
 import OrderedStorage
 import Primitives
 
-/// Opens simulated stores on the disk of a machine, for the process that runs there.
+/// Opens simulated stores on a machine's disk, for its current process.
 package struct SimulatedStoreFactory: StoreFactory {
     private let node: SimulatedNode
     private var files: SimulatedFileSystem { self.node.environment.fileSystem }
@@ -15,34 +15,34 @@ package struct SimulatedStoreFactory: StoreFactory {
         try options.check()
         let medium = try self.medium(in: directory)
         if medium.holderGeneration == self.files.generation {
-            throw .device("the store in \(directory) is open already")
+            throw .device("the store in \(directory) is already open")
         }
         return SimulatedStore(self.files, medium, options)
     }
 
-    /// The store that rests in the directory, one read from a checkpoint's files, or a new one.
+    /// Returns the directory's existing store, or loads a checkpoint, or creates an empty store.
     private func medium(in directory: String) throws(StoreError) -> StoreMedium {
         let hadMarker = try self.prepare(directory)
-        guard let place = self.files.disk.tree.directory(directory) else {
-            throw .device("\(directory) is gone")
+        guard let entry = self.files.disk.tree.directory(directory) else {
+            throw .device("\(directory) is missing")
         }
-        // Without its marker a directory is no store, whatever is left in it.
-        if let medium = place.store, hadMarker {
-            // A power cut may have torn the files that the pairs were read from.
+        // A directory without a marker is not a store, whatever else it contains.
+        if let medium = entry.store, hadMarker {
+            // A power cut may have torn the checkpoint's files.
             if medium.mustCheckFiles, try self.contents(of: directory) == nil {
-                throw .corrupt("\(directory) has lost its pairs")
+                throw .corrupt("\(directory) has lost its data file")
             }
             return medium
         }
         let contents = try self.contents(of: directory)
         let medium = contents.map { StoreMedium($0) } ?? StoreMedium()
         self.files.disk.tree.storeChanged(
-            fromBytes: place.store?.sizeBytes ?? 0, toBytes: medium.sizeBytes)
-        place.store = medium
+            fromBytes: entry.store?.sizeBytes ?? 0, toBytes: medium.sizeBytes)
+        entry.store = medium
         return medium
     }
 
-    /// Makes the directory and its marker where they are missing; says whether the marker was.
+    /// Creates the directory and its marker if needed, and returns whether the marker existed.
     private func prepare(_ directory: String) throws(StoreError) -> Bool {
         do throws(FileError) {
             try self.files.makeDirectory(directory)
@@ -56,7 +56,7 @@ package struct SimulatedStoreFactory: StoreFactory {
         }
     }
 
-    /// The pairs of a checkpoint's files; nil where the directory is not from a checkpoint.
+    /// Reads a checkpoint, or returns `nil` if the directory doesn't contain one.
     private func contents(of directory: String) throws(StoreError) -> StoreContents? {
         let path = "\(directory)/\(StoreFormat.pairsName)"
         let bytes: [UInt8]

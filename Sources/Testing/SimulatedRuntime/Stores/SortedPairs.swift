@@ -1,8 +1,8 @@
 import OrderedStorage
 
-/// The pairs of one family, and how many bytes they take.
+/// The key-value pairs of one family, and their total size.
 struct SortedPairs: Sendable {
-    /// What a pair takes beside its key and value.
+    /// The space that a pair takes in addition to its key and value.
     private static let overheadBytes = 16
 
     private(set) var map = OrderedMap<[UInt8]>()
@@ -20,8 +20,8 @@ struct SortedPairs: Sendable {
     }
 
     mutating func delete(in range: KeyRange) {
-        var walk = OrderedMap.Walk(over: self.map, in: range)
-        while let (key, value) = walk.next() { self.sizeBytes -= Self.sizeBytes(key, value) }
+        var cursor = OrderedMap.Cursor(over: self.map, in: range)
+        while let (key, value) = cursor.next() { self.sizeBytes -= Self.sizeBytes(key, value) }
         self.map.remove(in: range)
     }
 

@@ -1,12 +1,12 @@
 import OrderedStorage
 import Primitives
 
-/// All pairs of a store, family by family.
+/// All pairs of a store, by family.
 struct StoreContents {
     var families: [(name: String, pairs: SortedPairs)]
 }
 
-/// The bytes of a simulated store's checkpoint, in one file.
+/// The format of a simulated store's checkpoint file.
 ///
 ///     magic     8 bytes  "hfsimkv" and 0
 ///     version   u16      1
@@ -16,7 +16,7 @@ struct StoreContents {
 ///
 /// Little-endian throughout.
 enum StoreFormat {
-    /// The file that makes a directory a store.
+    /// The file that marks a directory as a store.
     static let markerName = "CURRENT"
     static let pairsName = "PAIRS"
     static let version: UInt16 = 1
@@ -32,8 +32,8 @@ enum StoreFormat {
         writer.writeArray(contents.families) { writer, family in
             writer.writeString(family.name)
             writer.write(UInt64(family.pairs.map.count))
-            var walk = OrderedMap.Walk(over: family.pairs.map, in: .all)
-            while let (key, value) = walk.next() {
+            var cursor = OrderedMap.Cursor(over: family.pairs.map, in: .all)
+            while let (key, value) = cursor.next() {
                 writer.writeBytes(key)
                 writer.writeBytes(value)
             }

@@ -1,49 +1,48 @@
 import OrderedStorage
 import Primitives
 
-/// A store's data on its disk, and in its process's memory.
+/// A store's data: the durable pairs, and the ordered batches written since.
 ///
-/// It has the durable pairs, and the batches after them in order. The durable pairs survive a
-/// death, with a first part of the batches, each whole.
+/// A crash keeps the durable pairs and a prefix of the batches. Each batch is atomic.
 final class StoreMedium {
-    /// Batches kept behind the durable pairs. At the limit the older half becomes durable, as a
-    /// store's own flushes and the system's write-back do.
+    /// The maximum number of pending batches. At the limit the older half becomes durable, as with
+    /// a real store's flushes and the kernel's writeback.
     static let pendingLimit = 4096
 
     private(set) var familyNames: [String]
     private(set) var current: [SortedPairs]
     private(set) var durable: [SortedPairs]
-    private var pending: [PlacedBatch] = []
+    private var pending: [ResolvedBatch] = []
 
-    /// How the store was opened last, and by which process.
+    /// Whether the store was last opened with a write-ahead log.
     private(set) var isLogged = true
     private(set) var holderGeneration: Int?
 
-    /// A checkpoint was opened, and the power went since: its files must be looked at again.
+    /// Whether the checkpoint's files must be read again, because the power was cut since they were
+    /// loaded.
     private(set) var mustCheckFiles = false
-    private let cameFromFiles: Bool
+    private let isFromCheckpoint: Bool
 
-    /// A batch, with the position here of each change's family.
-    typealias PlacedBatch = [(position: Int, change: WriteBatch.Change)]
+    /// A batch in which each change carries the index of its family.
+    typealias ResolvedBatch = [(position: Int, change: WriteBatch.Change)]
 
     init() {
         self.familyNames = []
         self.current = []
         self.durable = []
-        self.cameFromFiles = false
+        self.isFromCheckpoint = false
     }
 
     init(_ contents: StoreContents) {
         self.familyNames = contents.families.map(\.name)
         self.current = contents.families.map(\.pairs)
         self.durable = self.current
-        self.cameFromFiles = true
+        self.isFromCheckpoint = true
     }
 
     var sizeBytes: UInt64 { UInt64(self.current.reduce(0) { $0 + $1.sizeBytes }) }
 
-    /// Takes the store for a process, with families that are made where they are missing. Says
-    /// where each opened family stands.
+    /// Opens the store for a process, creates missing families, and returns each family's index.
     func open(_ families: [Family], isLogged: Bool, generation: Int) -> [Int] {
         self.isLogged = isLogged
         self.holderGeneration = generation
@@ -58,24 +57,24 @@ final class StoreMedium {
     }
 
     func close() {
-        // A store that is closed in order leaves nothing in its process's memory.
+        // A clean shutdown flushes the memtables.
         if !self.isLogged { self.makeDurable() }
         self.holderGeneration = nil
     }
 
-    func write(_ batch: PlacedBatch) {
+    func write(_ batch: ResolvedBatch) {
         Self.apply(batch, to: &self.current)
         self.pending.append(batch)
         if self.pending.count >= Self.pendingLimit { self.advance(by: Self.pendingLimit / 2) }
     }
 
-    /// Everything written so far survives from here on.
+    /// Makes all batches durable.
     func makeDurable() {
         self.durable = self.current
         self.pending = []
     }
 
-    /// Frees the pairs. The store may not be used afterwards.
+    /// Frees the pairs. The store must not be used afterwards.
     func discard() {
         self.current = []
         self.durable = []
@@ -92,7 +91,7 @@ final class StoreMedium {
         self.pending.removeFirst(count)
     }
 
-    private static func apply(_ batch: PlacedBatch, to families: inout [SortedPairs]) {
+    private static func apply(_ batch: ResolvedBatch, to families: inout [SortedPairs]) {
         for (position, change) in batch {
             switch change {
             case .put(_, let key, let value): families[position].put(key, value)
@@ -103,23 +102,23 @@ final class StoreMedium {
     }
 }
 
-// MARK: - Deaths
+// MARK: - Crashes
 
 extension StoreMedium {
-    /// The log of a logged store is in the system's memory and survives the process; an unlogged
-    /// store loses what its process had not flushed.
+    /// An unlogged store loses unflushed batches. The log of a logged store is in the page cache,
+    /// and survives.
     func processDied(_ generator: inout SeededGenerator) {
         self.holderGeneration = nil
-        if !self.isLogged { self.loseSome(&generator) }
+        if !self.isLogged { self.dropUnsyncedSuffix(&generator) }
     }
 
     func powerCut(_ generator: inout SeededGenerator) {
         self.holderGeneration = nil
-        self.mustCheckFiles = self.cameFromFiles
-        self.loseSome(&generator)
+        self.mustCheckFiles = self.isFromCheckpoint
+        self.dropUnsyncedSuffix(&generator)
     }
 
-    private func loseSome(_ generator: inout SeededGenerator) {
+    private func dropUnsyncedSuffix(_ generator: inout SeededGenerator) {
         let survivors = generator.chance(0.25) ? 0 : generator.below(self.pending.count + 1)
         self.advance(by: survivors)
         self.pending = []

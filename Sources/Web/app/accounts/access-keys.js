@@ -1,11 +1,11 @@
-// The card with the user's keys for programs that speak S3.
+// The account card for S3 access keys.
 
-import {accessKeys, createAccessKey, deleteAccessKey} from "../core/accounts.js";
+import {accessKeys, createAccessKey, deleteAccessKey} from "../api/accounts.js";
+import {currentEdge} from "../api/edges.js";
+import {copyField} from "../components/copy-field.js";
+import {showConfirmDialog, openDialog} from "../components/dialog.js";
+import {toast, showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
-import {currentEdge} from "../core/edges.js";
-import {copyField} from "../parts/copy-field.js";
-import {ask, openDialog} from "../parts/dialog.js";
-import {notify, report} from "../parts/notices.js";
 
 export class AccessKeyCard {
     element = element("section", {class: "card"});
@@ -19,16 +19,16 @@ export class AccessKeyCard {
         const keys = await accessKeys();
         this.element.replaceChildren(
             element("div", {class: "card-head"}, element("h2", {}, "Access keys"),
-                button("Create a key", () => this.#create(), {icon: "key"})),
-            element("p", {class: "hint"}, "Programs that speak S3 open your files with such a key. "
-                + `They find them in the bucket “${this.#drive.name}” at ${currentEdge().origin}.`),
-            element("ul", {class: "plain-list"}, keys.map(key => this.#makeKey(key))));
+                button("Create key", () => this.#create(), {icon: "key"})),
+            element("p", {class: "hint"}, "S3 clients use access keys to reach your files. "
+                + `Use the bucket “${this.#drive.name}” and the endpoint ${currentEdge().origin}.`),
+            element("ul", {class: "plain-list"}, keys.map(key => this.#createRow(key))));
     }
 
-    #makeKey(key) {
+    #createRow(key) {
         return element("li", {}, icon("key"),
             element("div", {}, element("strong", {}, key.id),
-                key.active ? null : element("small", {}, "Opens nothing: an administrator has disabled it")),
+                key.active ? null : element("small", {}, "Disabled by an administrator")),
             button("Delete", () => this.#delete(key), {"aria-label": `Delete the key ${key.id}`}));
     }
 
@@ -38,29 +38,30 @@ export class AccessKeyCard {
             await this.load();
             const opened = openDialog({
                 title: "Your new access key",
-                content: element("div", {class: "made"}, copyField("Key", id), copyField("Secret", secret),
-                    element("p", {class: "hint"}, "Copy the secret now. Nobody can see it again.")),
+                content: element("div", {class: "result"},
+                    copyField("Access key ID", id), copyField("Secret key", secret),
+                    element("p", {class: "hint"}, "Copy the secret key now. It won’t be shown again.")),
                 buttons: [button("Done", () => opened.close(null), {kind: "primary"})],
-                isLasting: true,
+                isPersistent: true,
             });
         } catch (error) {
-            report(error, "There is no new key");
+            showError(error, "Couldn’t create an access key");
         }
     }
 
     async #delete(key) {
-        const answer = await ask("Delete this access key?",
-            element("p", {}, `Programs that use ${key.id} can’t open your files any more.`), [
+        const choice = await showConfirmDialog("Delete this access key?",
+            element("p", {}, `Apps that use ${key.id} will lose access to your files.`), [
                 {text: "Cancel", outcome: null},
-                {text: "Delete the key", outcome: "delete", kind: "primary danger"},
+                {text: "Delete key", outcome: "delete", kind: "primary danger"},
             ]);
-        if (answer !== "delete") return;
+        if (choice !== "delete") return;
         try {
             await deleteAccessKey(key);
-            notify("The access key is deleted");
+            toast("Access key deleted");
             await this.load();
         } catch (error) {
-            report(error, "The key still works");
+            showError(error, "Couldn’t delete the access key");
         }
     }
 }

@@ -1,25 +1,25 @@
-// Makes a password for a program that knows no other way to sign in, such as a file manager or a phone's app.
+// Creates app passwords for clients such as file managers and phone apps.
 
-import {send} from "../core/api.js";
+import {send} from "../api/client.js";
+import {edgeURL} from "../api/edges.js";
+import {copyField} from "../components/copy-field.js";
+import {showFormDialog, openDialog} from "../components/dialog.js";
+import {field, labelled, select} from "../components/form.js";
 import {button, element} from "../core/dom.js";
-import {edgeURL} from "../core/edges.js";
-import {copyField} from "../parts/copy-field.js";
-import {askForm, openDialog} from "../parts/dialog.js";
-import {field, labelled, select} from "../parts/form.js";
-import {codeField} from "./second-factor.js";
+import {codeField} from "./two-factor.js";
 
 const roles = [
-    {key: "manager", title: "Everything with your files"},
-    {key: "viewer", title: "Only read your files"},
+    {key: "manager", title: "Full access to files"},
+    {key: "viewer", title: "Read-only access to files"},
 ];
 
-/** @returns whether there is another one */
+/** @returns whether a password was created */
 export async function createAppPassword({username}, {needsCode}) {
-    const made = await askForm({
+    const created = await showFormDialog({
         title: "New app password", action: "Create",
         content: [
-            field("What is it for?", "label", {required: true, maxlength: 60, placeholder: "Files on my phone"}),
-            labelled("The app may do", select(roles, roles[0].key, {name: "role"})),
+            field("App or device name", "label", {required: true, maxlength: 60, placeholder: "Files on my phone"}),
+            labelled("Access", select(roles, roles[0].key, {name: "role"})),
             field("Your password", "password",
                 {type: "password", autocomplete: "current-password", required: true, maxlength: 200}),
             needsCode && codeField(),
@@ -27,15 +27,15 @@ export async function createAppPassword({username}, {needsCode}) {
         save: ({label, role, password, code}) => send("POST", "sessions",
             {body: {username, password, label, code: code?.trim(), scope: {role}}}),
     });
-    if (!made) return false;
+    if (!created) return false;
     const opened = openDialog({
         title: "Your app password",
-        content: element("div", {class: "made"}, copyField("Server (WebDAV)", edgeURL("/dav/")),
-            copyField("Username", username), copyField("App password", made.token),
-            element("p", {class: "hint"}, "Copy the password now. Nobody can see it again. "
-                + "End it in the list of devices when you don’t need it any more.")),
+        content: element("div", {class: "result"}, copyField("Server (WebDAV)", edgeURL("/dav/")),
+            copyField("Username", username), copyField("App password", created.token),
+            element("p", {class: "hint"}, "Copy the password now. It won’t be shown again. "
+                + "You can revoke it under “Devices and apps”.")),
         buttons: [button("Done", () => opened.close(null), {kind: "primary"})],
-        isLasting: true,
+        isPersistent: true,
     });
     await opened.finished;
     return true;

@@ -1,23 +1,23 @@
-// Changes and confirms the password of the user who is signed in.
+// Dialogs that change or confirm the user's password.
 
+import {changePassword, isTwoFactorEnabled, reauthenticate} from "../api/session.js";
+import {showFormDialog} from "../components/dialog.js";
+import {field} from "../components/form.js";
+import {newPassword, newPasswordFields} from "../components/new-password.js";
+import {toast} from "../components/toasts.js";
 import {element} from "../core/dom.js";
-import {changePassword, hasSecondFactor, reauthenticate} from "../core/session.js";
-import {askForm} from "../parts/dialog.js";
-import {field} from "../parts/form.js";
-import {newPassword, newPasswordFields} from "../parts/new-password.js";
-import {notify} from "../parts/notices.js";
-import {codeField} from "./second-factor.js";
+import {codeField} from "./two-factor.js";
 
 /** @returns whether it was changed */
-export async function askForPassword({username}, {needsCode}) {
-    const isChanged = await askForm({
+export async function showPasswordDialog({username}, {needsCode}) {
+    const isChanged = await showFormDialog({
         title: "Change your password", action: "Change",
         content: [
             field("Current password", "current_password",
                 {type: "password", autocomplete: "current-password", required: true, maxlength: 200}),
-            needsCode && codeField("Or one of your recovery codes"),
+            needsCode && codeField("Or enter a recovery code"),
             ...newPasswordFields(),
-            // Browsers keep the password under this name.
+            // Password managers save the password under this username.
             element("input", {type: "text", autocomplete: "username", value: username, hidden: true}),
             element("p", {class: "hint"},
                 `This signs out ${needsCode ? "all your" : "your other"} devices and revokes your access keys.`),
@@ -28,7 +28,7 @@ export async function askForPassword({username}, {needsCode}) {
             return true;
         },
     });
-    if (isChanged) notify("Your password is changed");
+    if (isChanged) toast("Password changed");
     return isChanged === true;
 }
 
@@ -38,14 +38,14 @@ export async function askForPassword({username}, {needsCode}) {
  * @returns false if the user cancels
  */
 export async function confirmPassword() {
-    const needsCode = await hasSecondFactor();
-    const isConfirmed = await askForm({
+    const needsCode = await isTwoFactorEnabled();
+    const isConfirmed = await showFormDialog({
         title: "Confirm your password", action: "Confirm",
         content: [
             element("p", {}, "This is a sensitive action. You won’t be asked again for ten minutes."),
             field("Password", "password",
                 {type: "password", autocomplete: "current-password", required: true, maxlength: 200}),
-            needsCode && codeField("Or one of your recovery codes"),
+            needsCode && codeField("Or enter a recovery code"),
         ],
         save: ({password, code}) => reauthenticate(password, code?.trim()).then(() => true, explain),
     });
@@ -53,7 +53,7 @@ export async function confirmPassword() {
 }
 
 function explain(error) {
-    if (error.kind === "code-needed") error.message = "The code is wrong, or was already used";
-    else if (error.status === 401) error.message = "The current password is wrong";
+    if (error.kind === "code-needed") error.message = "The code is invalid or was already used";
+    else if (error.status === 401) error.message = "Incorrect password";
     throw error;
 }

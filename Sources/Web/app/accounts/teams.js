@@ -1,25 +1,25 @@
-// What administrators do with teams. Each function returns when it is done or was cancelled.
+// Dialogs for administering teams. Each resolves when it is finished or cancelled.
 
-import {drivesOf} from "../core/cluster.js";
+import {drivesOf} from "../api/cluster.js";
+import {createDrive, createTeam, removeMember, removeTeam, setMember, teams} from "../api/teams.js";
+import {showFormDialog, openDialog} from "../components/dialog.js";
+import {field, createForm} from "../components/form.js";
+import {RoleList} from "../components/role-list.js";
+import {toast, showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
 import {roles} from "../core/roles.js";
-import {createDrive, createTeam, removeMember, removeTeam, setMember, teams} from "../core/teams.js";
-import {askForm, openDialog} from "../parts/dialog.js";
-import {field, makeForm} from "../parts/form.js";
-import {notify, report} from "../parts/notices.js";
-import {RoleList} from "../parts/role-list.js";
-import {bytesOf, commandHint, describeUse, heirField, quotaField, setQuota} from "./actions.js";
+import {bytesOf, commandHint, describeUsage, heirField, quotaField, setQuota} from "./users.js";
 
 const nameRules = {required: true, minlength: 3, maxlength: 40, pattern: "[a-z0-9\\-]+",
     autocapitalize: "none", spellcheck: "false"};
 
 /** @returns the new team's name, or null */
 export function create() {
-    return askForm({
+    return showFormDialog({
         title: "New team", action: "Create",
         content: [
             field("Name", "name",
-                {...nameRules, hint: "3 to 40 of a-z, 0-9 and -. The team gets a drive of this name"}),
+                {...nameRules, hint: "3–40 characters: a–z, 0–9 and hyphens. Also names the team’s drive"}),
             quotaField(),
             commandHint("holdfast team create NAME"),
         ],
@@ -30,66 +30,66 @@ export function create() {
     });
 }
 
-/** @param users who can be added, as the API describes them */
+/** @param users the users who can be added */
 export async function changeMembers(team, users) {
     const load = async () => {
         try {
             const {members} = (await teams()).find(({name}) => name === team.name);
             list.show(members.map(({username, role}) => ({name: username, role})));
         } catch (error) {
-            report(error, "The members can’t be shown");
+            showError(error, "Couldn’t load members");
         }
     };
     const list = new RoleList({
         label: "Username", action: "Add", roles, load,
-        ending: name => `Take ${name} out of the team`,
+        removeLabel: name => `Remove ${name} from the team`,
         set: (name, role) => setMember(team, name, role),
         remove: name => removeMember(team, name),
     });
     list.suggest(users.map(({username: name, display_name: displayName}) => ({name, displayName})));
     const hint = element("p", {class: "hint"},
-        "Roles hold for the team’s drive, and for what is shared with the team.");
+        "Roles apply to the team’s drives and to items shared with the team.");
     const opened = openDialog({title: `Members of ${team.name}`, kind: "sharing", content: [list.element, hint]});
     list.focus();
     await load();
     await opened.finished;
 }
 
-/** Shows what the team's drives hold and may hold, and adds others. */
+/** Lists the team's drives with their usage and quotas, and creates new ones. */
 export async function changeDrives(team) {
     const list = element("ul", {class: "plain-list"});
     const load = async () => list.replaceChildren(...(await drivesOf(team.name)).map(drive =>
         element("li", {}, icon("space"), element("div", {}, element("strong", {}, drive.name),
-            element("small", {}, describeUse(drive))),
-        button("Limit", async () => {
+            element("small", {}, describeUsage(drive))),
+        button("Set quota", async () => {
             await setQuota(drive);
             await load();
-        }, {"aria-label": `Limit the space of ${drive.name}`}))));
-    const form = makeForm({
-        content: [field("Name of another drive", "name", nameRules)], action: "Add",
+        }, {"aria-label": `Set quota for ${drive.name}`}))));
+    const form = createForm({
+        content: [field("New drive name", "name", nameRules)], action: "Add",
         send: async ({name}) => {
             await createDrive(team, name);
             form.reset();
             await load();
         },
     });
-    form.classList.add("in-line");
+    form.classList.add("inline-form");
     const opened = openDialog({title: `Drives of ${team.name}`, kind: "sharing", content: [list, form]});
-    await load().catch(error => report(error, "The drives can’t be shown"));
+    await load().catch(error => showError(error, "Couldn’t load drives"));
     await opened.finished;
 }
 
-/** @param heirs the names of users and teams who may get the files */
+/** @param heirs the users and teams who can receive the files */
 export async function remove(team, heirs) {
-    await askForm({
-        title: `Remove the team ${team.name} for good?`, action: "Remove", kind: "primary danger",
+    await showFormDialog({
+        title: `Permanently delete the team ${team.name}?`, action: "Delete", kind: "primary danger",
         content: [
-            element("p", {}, "Its members lose what is shared with the team. Nobody can undo this."),
-            heirField("Who gets the team’s files?", heirs),
+            element("p", {}, "Members will lose access to items shared with the team. This can’t be undone."),
+            heirField("Transfer files to", heirs),
         ],
         save: async ({heir}) => {
             await removeTeam(team, heir);
-            notify(`The team ${team.name} is removed`);
+            toast(`Deleted the team ${team.name}`);
             return true;
         },
     });

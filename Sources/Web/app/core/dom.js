@@ -1,26 +1,26 @@
-// Makes elements from code alone, so that the name of a file can never become markup.
+// Builds DOM nodes without parsing HTML, so that a file name can never become markup.
 
 /**
- * Attributes that are functions, named `on…`, listen for events; `true` sets an attribute without a value.
- * Attributes and children that are `null` or `false` are left out.
+ * Creates an element. Function-valued `on…` attributes become event listeners, and `true` sets an empty attribute.
+ * Attributes and children that are `null` or `false` are omitted.
  */
 export function element(tag, attributes = {}, ...children) {
-    const made = document.createElement(tag);
-    setAttributes(made, attributes);
+    const node = document.createElement(tag);
+    setAttributes(node, attributes);
     const parts = children.flat().filter(child => child !== null && child !== false);
-    made.append(...parts.map(part => typeof part === "string" ? visible(part) : part));
-    if (parts.length === 1 && blank.test(parts[0])) made.textContent = "␣";
-    return made;
+    node.append(...parts.map(part => typeof part === "string" ? visible(part) : part));
+    if (parts.length === 1 && blank.test(parts[0])) node.textContent = "␣";
+    return node;
 }
 
-/** They reverse the text behind them, so that a program could look like a picture. */
-const turns = /[\u202a-\u202e\u2066-\u2069]/g;
-/** Such a name of a file could not be seen, nor clicked. */
+/** Bidirectional control characters, which could disguise an executable as an image. */
+const bidiControls = /[\u202a-\u202e\u2066-\u2069]/g;
+/** Matches text that would be invisible and impossible to click. */
 const blank = /^[\p{White_Space}\p{Default_Ignorable_Code_Point}\u2800]+$/u;
 
-/** A text with a mark in place of each character that would make it look like another one. */
+/** Replaces bidirectional control characters with U+FFFD. */
 export function visible(text) {
-    return text.replace(turns, "\ufffd");
+    return text.replace(bidiControls, "\ufffd");
 }
 
 export function setAttributes(target, attributes) {
@@ -36,16 +36,16 @@ export function setAttributes(target, attributes) {
     }
 }
 
-/** Copying an icon is much quicker than a reference to the document's symbol: a list has thousands. */
+/** Cloning is much faster than `<use>`, which matters in lists with thousands of icons. */
 const icons = new Map();
 
-/** An icon of the document. It says nothing to screen readers: the control around it has a name. */
+/** Returns an icon from index.html. It is hidden from screen readers, so label the control around it. */
 export function icon(name) {
-    if (!icons.has(name)) icons.set(name, makeIcon(name));
+    if (!icons.has(name)) icons.set(name, createIcon(name));
     return icons.get(name).cloneNode(true);
 }
 
-function makeIcon(name) {
+function createIcon(name) {
     const symbol = document.querySelector(`#icons > [id="${name}"]`);
     const image = document.createElementNS("http://www.w3.org/2000/svg", "svg");
     image.setAttribute("class", `icon icon-${name}`);
@@ -55,7 +55,7 @@ function makeIcon(name) {
     return image;
 }
 
-/** A button with an icon alone. Its label is its name and its tooltip. */
+/** Creates an icon-only button. `label` is its accessible name and its tooltip. */
 export function iconButton(name, label, onclick, attributes = {}) {
     return element("button", {
         type: "button", class: "icon-button", "aria-label": label, title: label, onclick,
@@ -63,7 +63,7 @@ export function iconButton(name, label, onclick, attributes = {}) {
     }, icon(name));
 }
 
-/** A button with a text, and an icon before it unless that is null. */
+/** Creates a text button with an optional icon. */
 export function button(text, onclick, {icon: name = null, kind = "plain", ...attributes} = {}) {
     return element("button", {type: "button", class: `button ${kind}`, onclick, ...attributes},
         name && icon(name), element("span", {}, text));

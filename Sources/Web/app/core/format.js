@@ -1,8 +1,8 @@
-// Turns sizes, times and counts into short English.
+// Formats sizes, dates and counts.
 
 const sizeUnits = ["KB", "MB", "GB", "TB", "PB"];
 
-/** Sizes above 2^53 come from the server as text. */
+/** Formats a size in decimal units. The API sends sizes above 2^53 as strings. */
 export function size(bytes) {
     let amount = Number(bytes);
     if (amount < 1000) return `${amount} B`;
@@ -14,7 +14,7 @@ export function size(bytes) {
     return `${amount < 9.95 ? amount.toFixed(1) : Math.round(amount)} ${sizeUnits[unit]}`;
 }
 
-/** The browser's own formats take a twentieth of a second to load, before anything is shown. */
+/** `Intl.DateTimeFormat` would delay the first render by about 50 ms. */
 const months = ["January", "February", "March", "April", "May", "June", "July", "August", "September", "October",
     "November", "December"];
 
@@ -26,7 +26,7 @@ function dayOfYear(time) {
     return `${time.getDate()} ${months[time.getMonth()].slice(0, 3)}`;
 }
 
-/** The time for today, and the date for other days. */
+/** The time of day for today, and the date for other days. */
 export function date(text) {
     const time = new Date(text);
     const now = new Date();
@@ -44,7 +44,7 @@ export function fullDate(text) {
     return `${time.getDate()} ${months[time.getMonth()]} ${time.getFullYear()} at ${clock(time)}`;
 }
 
-/** With the second. */
+/** The date and time, including seconds. */
 export function exactDate(text) {
     const time = new Date(text);
     return `${day(text)} at ${clock(time)}:${String(time.getSeconds()).padStart(2, "0")}`;
@@ -65,7 +65,7 @@ export function duration(seconds) {
     return `${Math.floor(seconds / 3600)} h ${Math.round(seconds % 3600 / 60)} min`;
 }
 
-/** "a.txt", or "3 items". */
+/** The quoted name of a single file, or a count such as "3 items". */
 export function items(files) {
     return files.length === 1 ? `“${files[0].name}”` : count(files.length, "item");
 }

@@ -1,8 +1,8 @@
-// What users may do with a file or folder.
+// Roles and their permissions.
 
 export const roles = [
     {key: "viewer", title: "Can view"},
-    {key: "uploader", title: "Can only add files", isForFolders: true},
+    {key: "uploader", title: "Can upload only", isForFolders: true},
     {key: "editor", title: "Can edit"},
     {key: "manager", title: "Can edit and share"},
 ];
@@ -15,15 +15,15 @@ export function titleOfRole(key) {
     return roles.find(role => role.key === key).title;
 }
 
-/** Uploaders see nothing of the folder. */
-export function mayRead({role}) {
+/** Uploaders can't see the folder's content. */
+export function canRead({role}) {
     return role !== "uploader";
 }
 
-export function mayChange({role}) {
+export function canEdit({role}) {
     return role === "editor" || role === "manager";
 }
 
-export function mayShare({role}) {
+export function canShare({role}) {
     return role === "manager";
 }

@@ -1,25 +1,25 @@
-// The place that the URL names: `#/files/ada/photos` is the view "files" with a path.
+// Hash-based routing: `#/files/ada/photos` is the view "files" with the path `ada/photos`.
 
-/** The parts of the current place, decoded. The first one names the view. */
+/** The decoded segments of the current route. The first one names the view. */
 export function currentRoute() {
-    const words = location.hash.replace(/^#\/?/, "").split("/").filter(word => word !== "");
+    const segments = location.hash.replace(/^#\/?/, "").split("/").filter(segment => segment !== "");
     try {
-        return words.map(decodeURIComponent);
+        return segments.map(decodeURIComponent);
     } catch {
         return [];
     }
 }
 
-export function linkTo(...words) {
-    return "#/" + words.map(encodeURIComponent).join("/");
+export function linkTo(...segments) {
+    return "#/" + segments.map(encodeURIComponent).join("/");
 }
 
-/** The place of a file or folder, by its path in the API: `ada/photos/a.jpg`. */
+/** The route of a file or folder, by its API path such as `ada/photos/a.jpg`. */
 export function linkToPath(path) {
     return linkTo("files", ...path.split("/"));
 }
 
-export function go(link, {replace = false} = {}) {
+export function navigate(link, {replace = false} = {}) {
     if (!replace) {
         location.hash = link;
         return;

@@ -1,22 +1,22 @@
-// The title of the tab: how far the uploads are, and which place is shown.
+// The tab's title: upload progress and the current location.
 
 import {visible} from "./dom.js";
 
-let place = "";
+let title = "";
 let progress = null;
 
-export function showPlaceInTitle(name) {
-    place = visible(name);
+export function setTitle(name) {
+    title = visible(name);
     write();
 }
 
-/** @param share from 0 to 1; null while nothing is uploaded */
-export function showProgressInTitle(share) {
-    progress = share;
+/** @param fraction from 0 to 1, or null while nothing is uploading */
+export function setTitleProgress(fraction) {
+    progress = fraction;
     write();
 }
 
 function write() {
-    const percent = progress === null ? "" : `${Math.floor(progress * 100)} % · `;
-    document.title = `${percent}${place} – Holdfast`;
+    const percent = progress === null ? "" : `${Math.floor(progress * 100)}% · `;
+    document.title = `${percent}${title} – Holdfast`;
 }

@@ -1,30 +1,33 @@
-// What users do with files: each action says what it did, and can be undone where that makes sense.
+// File operations with their dialogs, progress, confirmations and undo.
 
-import * as drive from "../core/drive.js";
-import {downloadURL, pause} from "../core/api.js";
-import {mostTogether} from "../core/batch.js";
+import {maxPendingChanges} from "../api/batch.js";
+import {downloadURL, sleep} from "../api/client.js";
+import * as drive from "../api/drive.js";
+import {save} from "../api/edges.js";
+import {showConfirmDialog, promptForName} from "../components/dialog.js";
+import {toast, showError} from "../components/toasts.js";
 import {element} from "../core/dom.js";
-import {save} from "../core/edges.js";
 import * as format from "../core/format.js";
-import {folderName, placeOf} from "../core/places.js";
-import {ask, askName} from "../parts/dialog.js";
-import {notify, report} from "../parts/notices.js";
-import {folded, freeName} from "./names.js";
+import {folderName, locationOf} from "../core/locations.js";
+import {pickFolder} from "./folder-picker.js";
+import {waitForJob} from "./jobs.js";
+import {foldName, uniqueName} from "./names.js";
+import {showVersions} from "./versions.js";
 
-/** Browsers open six connections to a host. The others are for the list, and for what has changed. */
-const requestsAtOnce = 4;
-/** Fewer files need no progress. */
-const longCount = 5;
-/** Whoever starts with more files may not look when it is over, so the result stays in sight. */
-const veryLongCount = 100;
+/** Browsers open six connections per host. Two remain for listings and the change feed. */
+const maxConcurrentRequests = 4;
+/** Operations on more files show progress. */
+const progressThreshold = 5;
+/** After operations on more files, the result stays visible, because the user may have looked away. */
+const persistentThreshold = 100;
 const progressMilliseconds = 2_000;
-/** Half a minute, in which the cluster replaces a node that has died. */
-const mostAttempts = 10;
-const longestPauseMilliseconds = 4_000;
+/** About half a minute of retries, enough for the cluster to replace a failed node. */
+const maxAttempts = 10;
+const maxBackoffMilliseconds = 4_000;
 const maxListedLinks = 100;
 
-/** What was deleted on this page: `{drive, since, until}`, with times as the server has them. Nobody needs a warning. */
-export const deletionsHere = [];
+/** Deletions made in this tab, which need no mass deletion warning: `{drive, since, until}` in server time. */
+export const ownDeletions = [];
 
 export class FileActions {
     #feed;
@@ -34,39 +37,39 @@ export class FileActions {
     }
 
     async createFolder(parent) {
-        return askName({
+        return promptForName({
             title: "New folder", label: "Name", name: "New folder", action: "Create",
             save: async name => {
                 const folder = await drive.createFolder(parent, name);
-                this.#feed.report({kind: "changed", file: folder});
+                this.#feed.publish({kind: "changed", file: folder});
                 return folder;
             },
         });
     }
 
-    /** @returns whether the file has the name now */
+    /** @returns whether the file now has the name */
     async rename(file, name) {
         if (name === file.name) return true;
         try {
             this.#changed(await drive.rename(file, name));
             return true;
         } catch (error) {
-            report(error, `“${file.name}” keeps its name`);
+            showError(error, `Couldn’t rename “${file.name}”`);
             return false;
         }
     }
 
     async remove(files) {
-        // No time is later than "9", until the first and the last are known.
+        // "9" sorts after every timestamp. It is a placeholder until the real times are known.
         const deletion = {drive: drive.driveOf(files[0]), since: "9", until: "9"};
-        deletionsHere.push(deletion);
+        ownDeletions.push(deletion);
         let last = "";
         const removed = await this.#each(files, "Deleting", async file => {
             let time = null;
             try {
-                time = await repeating(() => drive.remove(file), isGone);
+                time = await withRetries(() => drive.remove(file), isGone);
             } catch (error) {
-                // Somebody else was faster, and may take it back themselves.
+                // Another client deleted it first, so it isn't ours to undo.
                 if (!isGone(error)) throw error;
             }
             this.#left(file);
@@ -74,68 +77,69 @@ export class FileActions {
             if (time < deletion.since) deletion.since = time;
             if (time > last) last = time;
             return true;
-        }, mostTogether);
+        }, maxPendingChanges);
         deletion.until = last;
         if (removed.length === 0) return;
-        notify(`${format.items(removed)} moved to the trash`,
-            {action: {text: "Undo", run: () => this.restore(removed)}, stays: removed.length > veryLongCount});
+        toast(`Moved ${format.items(removed)} to trash`, {
+            action: {text: "Undo", run: () => this.restore(removed)},
+            isPersistent: removed.length > persistentThreshold,
+        });
     }
 
-    /** Brings files back from the trash. If a name is taken by now, the file gets another. */
+    /** Restores files from the trash, renaming those whose names are taken. */
     async restore(files) {
         const restored = [];
         const restore = async file => {
-            restored.push(await repeating(() => drive.restore(file)));
+            restored.push(await withRetries(() => drive.restore(file)));
         };
-        // A folder takes back what was deleted from it before, so the latest one comes first, and files come last.
+        // Restore in reverse order of deletion, folders first, so that items return into their restored parents.
         const folders = files.filter(file => file.kind === "folder" && file.deleted_at)
             .sort((one, two) => one.deleted_at < two.deleted_at ? 1 : -1);
         await this.#each(folders, "Restoring", restore, 1);
-        await this.#each(files.filter(file => !folders.includes(file)), "Restoring", restore, mostTogether);
-        this.#feed.report(...restored.map(file => ({kind: "changed", file})));
-        if (restored.length === 1) notify(`“${restored[0].name}” restored to ${placeOf(restored[0])}`);
-        else if (restored.length > 1) notify(`${format.items(restored)} restored`);
+        await this.#each(files.filter(file => !folders.includes(file)), "Restoring", restore, maxPendingChanges);
+        this.#feed.publish(...restored.map(file => ({kind: "changed", file})));
+        if (restored.length === 1) toast(`Restored “${restored[0].name}” to ${locationOf(restored[0])}`);
+        else if (restored.length > 1) toast(`Restored ${format.items(restored)}`);
     }
 
-    /** Nobody can undo this. */
-    async deleteForGood(files) {
+    async deletePermanently(files) {
         const deleted = await this.#each(files, "Deleting",
-            file => repeating(() => drive.deleteForGood(file), isGone), mostTogether);
-        if (deleted.length > 0) notify(`${format.items(deleted)} deleted for good`);
+            file => withRetries(() => drive.deletePermanently(file), isGone), maxPendingChanges);
+        if (deleted.length > 0) toast(`Permanently deleted ${format.items(deleted)}`);
     }
 
     async chooseAndMove(files) {
         const title = `Move ${format.items(files)} to`;
-        const {chooseFolder} = await import("./folder-chooser.js");
-        const folder = await chooseFolder({title, action: "Move here", start: files[0], without: files});
+        const folder = await pickFolder({title, action: "Move here", start: files[0], excluded: files});
         if (folder) await this.move(files, folder);
     }
 
     async move(files, folder) {
         const moving = files.filter(file => file.parent_id !== folder.id && file.id !== folder.id);
-        if (!await this.#mayRevokeLinks(moving.filter(file => !drive.areInDriveOf(folder, [file])), folder)) return;
-        // Another drive gives them other ids.
-        const placedIDs = new Map();
+        const crossDrive = moving.filter(file => !drive.areInDriveOf(folder, [file]));
+        if (!await this.#confirmCrossDriveMove(crossDrive, folder)) return;
+        // Files get new IDs in another drive.
+        const newIDs = new Map();
         const replaced = new Map();
-        const moved = await this.#place(moving, folder, "Moving", async (file, options) => {
-            // A file that replaces another is gone, so a repeated request doesn't find it.
-            const placed = await transferred(file, folder, () => drive.move(file, folder, options),
+        const moved = await this.#transferAll(moving, folder, "Moving", async (file, options) => {
+            // A file that has replaced another is gone, so a retry doesn't find it.
+            const result = await transfer(file, folder, () => drive.move(file, folder, options),
                 error => options.replace && isGone(error)) ?? await drive.get(options.replaced.id);
-            placedIDs.set(file, placed.id);
+            newIDs.set(file, result.id);
             if (options.replaced) replaced.set(file, options.replaced);
             this.#left(file);
-            this.#changed(placed);
+            this.#changed(result);
         });
         if (moved.length === 0) return;
         const undo = async () => {
-            await this.#moveBack(moved.filter(file => !replaced.has(file)), placedIDs);
+            await this.#moveBack(moved.filter(file => !replaced.has(file)), newIDs);
             await this.#each([...replaced.keys()], "Moving back", file => this.#undoReplace(file, replaced.get(file)));
         };
-        notify(`${format.items(moved)} moved to “${folderName(folder)}”`, {action: {text: "Undo", run: undo}});
+        toast(`Moved ${format.items(moved)} to “${folderName(folder)}”`, {action: {text: "Undo", run: undo}});
     }
 
-    /** A move to another drive revokes links. If these files have any, lists them and asks first. */
-    async #mayRevokeLinks(files, folder) {
+    /** A move to another drive deletes links. If these files have any, lists them and asks for confirmation. */
+    async #confirmCrossDriveMove(files, folder) {
         let count = 0;
         const links = [];
         const checked = await this.#each(files, "Preparing to move", async file => {
@@ -144,12 +148,12 @@ export class FileActions {
             links.push(...found.links);
         });
         if (checked.length < files.length) return false;
-        return count === 0 || await askAboutLinks(count, links.slice(0, maxListedLinks), folder) === "move";
+        return count === 0 || await confirmLinkDeletion(count, links.slice(0, maxListedLinks), folder) === "move";
     }
 
-    /** Brings back a file that was moved over another, and gives the other one its former content. */
+    /** Restores a file that was moved over another, and reverts the other to its previous version. */
     async #undoReplace(file, replaced) {
-        // Only a file with history, shares or links of its own went to the trash.
+        // Only a file with its own history, shares or links went to the trash.
         this.#changed(await drive.restore(file).catch(error => {
             if (!isGone(error)) throw error;
             return finished(drive.copy(replaced, {id: file.parent_id}, {name: file.name}));
@@ -157,100 +161,95 @@ export class FileActions {
         this.#changed(await drive.restoreVersion(replaced, {version_id: replaced.version_id}));
     }
 
-    async #moveBack(files, placedIDs) {
-        const areNear = files.every(file => drive.areInDriveOf({id: file.parent_id}, [{id: placedIDs.get(file)}]));
+    async #moveBack(files, newIDs) {
+        const isSameDrive = files.every(file => drive.areInDriveOf({id: file.parent_id}, [{id: newIDs.get(file)}]));
         await this.#each(files, "Moving back", async file => {
-            const id = placedIDs.get(file);
+            const id = newIDs.get(file);
             const moved = {...file, id};
             const back = {id: file.parent_id};
-            const move = options => transferred(moved, back, () => drive.move(moved, back, options));
-            const placed = await move({}).catch(error => {
+            const move = options => transfer(moved, back, () => drive.move(moved, back, options));
+            const result = await move({}).catch(error => {
                 if (error.kind !== "name-taken") throw error;
-                return move({name: freeName(file.name, new Set([folded(file.name)]))});
+                return move({name: uniqueName(file.name, new Set([foldName(file.name)]))});
             });
-            this.#feed.report({kind: "left", id, parent_id: null}, {kind: "changed", file: placed});
-        }, areNear ? mostTogether : requestsAtOnce);
+            this.#feed.publish({kind: "left", id, parent_id: null}, {kind: "changed", file: result});
+        }, isSameDrive ? maxPendingChanges : maxConcurrentRequests);
     }
 
     async chooseAndCopy(files) {
         const title = `Copy ${format.items(files)} to`;
-        const {chooseFolder} = await import("./folder-chooser.js");
-        const folder = await chooseFolder({title, action: "Copy here", start: files[0], without: []});
+        const folder = await pickFolder({title, action: "Copy here", start: files[0], excluded: []});
         if (folder) await this.copy(files, folder);
     }
 
     async copy(files, folder) {
-        const copied = await this.#place(files, folder, "Copying", async (file, options) => {
+        const copied = await this.#transferAll(files, folder, "Copying", async (file, options) => {
             const copy = () => drive.copy(file, folder, options);
-            const made = await transferred(file, folder, copy, ({kind}) => kind === "name-taken");
-            if (made) this.#changed(made);
+            const created = await transfer(file, folder, copy, ({kind}) => kind === "name-taken");
+            if (created) this.#changed(created);
         });
-        if (copied.length > 0) notify(`${format.items(copied)} copied to “${folderName(folder)}”`);
+        if (copied.length > 0) toast(`Copied ${format.items(copied)} to “${folderName(folder)}”`);
     }
 
-    async showVersions(file) {
-        const {showVersions} = await import("./versions.js");
-        await showVersions(file, this.#feed);
+    showVersions(file) {
+        return showVersions(file, this.#feed);
     }
 
-    /** Folders come as zip archives. */
+    /** Downloads files, and folders as zip archives. */
     download(files) {
-        // Browsers drop downloads that begin in the same moment.
+        // Browsers drop downloads that start at the same time.
         files.forEach((file, index) => setTimeout(() => {
             save(downloadURL(file), file.kind === "folder" ? `${folderName(file)}.zip` : file.name);
         }, index * 300));
     }
 
     /**
-     * Puts files into a folder. Names that are taken there are asked about once, for all of them. Copies
-     * beside the files get names of their own.
+     * Moves or copies files into a folder, and prompts once for all name conflicts. Copies within the same folder get
+     * unique names without a prompt.
      *
-     * @returns the files that were put there
+     * @returns the files that were transferred
      */
-    async #place(files, folder, verb, run) {
-        const taken = files.filter(file => file.parent_id === folder.id);
-        const areBeside = taken.length > 0;
+    async #transferAll(files, folder, verb, run) {
+        const conflicts = files.filter(file => file.parent_id === folder.id);
+        const isSameFolder = conflicts.length > 0;
         const others = files.filter(file => file.parent_id !== folder.id);
-        const atOnce = drive.areInDriveOf(folder, files) ? mostTogether : requestsAtOnce;
-        const placed = await this.#each(others, verb, async file => {
+        const concurrency = drive.areInDriveOf(folder, files) ? maxPendingChanges : maxConcurrentRequests;
+        const result = await this.#each(others, verb, async file => {
             try {
                 await run(file, {});
             } catch (error) {
                 if (error.kind !== "name-taken") throw error;
-                taken.push(file);
+                conflicts.push(file);
                 return false;
             }
             return true;
-        }, atOnce);
-        if (taken.length === 0) return placed;
-        const answer = areBeside ? "keep" : await askAboutTaken(taken, folder);
-        if (answer === null || answer === "skip") return placed;
+        }, concurrency);
+        if (conflicts.length === 0) return result;
+        const choice = isSameFolder ? "keep" : await promptForConflict(conflicts, folder);
+        if (choice === null || choice === "skip") return result;
         const children = await drive.childrenOf(folder);
-        const names = new Set(children.map(child => folded(child.name)));
-        const renamed = await this.#each(taken, verb, async file => {
-            if (answer === "replace" && file.kind !== "folder") {
-                const replaced = children.find(child => folded(child.name) === folded(file.name));
+        const names = new Set(children.map(child => foldName(child.name)));
+        const renamed = await this.#each(conflicts, verb, async file => {
+            if (choice === "replace" && file.kind !== "folder") {
+                const replaced = children.find(child => foldName(child.name) === foldName(file.name));
                 return run(file, {replace: true, replaced});
             }
-            const name = freeName(file.name, names);
-            names.add(folded(name));
+            const name = uniqueName(file.name, names);
+            names.add(foldName(name));
             return run(file, {name});
-        }, atOnce);
-        return [...placed, ...renamed];
+        }, concurrency);
+        return [...result, ...renamed];
     }
 
-    /**
-     * Runs something for each file, several at once, and returns those for which it worked. It shows how far it is, and
-     * what is left if somebody stops it.
-     */
-    async #each(files, verb, run, atOnce = requestsAtOnce) {
+    /** Runs an operation on files concurrently, with progress and a Stop button. Returns those that succeeded. */
+    async #each(files, verb, run, concurrency = maxConcurrentRequests) {
         const finished = [];
         const failed = [];
         let waiting = [...files];
-        const stopShowing = files.length > longCount ? this.#showProgress(files, verb, finished, () => {
-            const left = waiting;
+        const stopShowing = files.length > progressThreshold ? this.#showProgress(files, verb, finished, () => {
+            const skipped = waiting;
             waiting = [];
-            notify(`Stopped. ${share(left, files)} stay as they are`, {stays: true});
+            toast(`Stopped. Skipped ${describePart(skipped, files)}`, {isPersistent: true});
         }) : null;
         const work = async () => {
             for (let file = waiting.shift(); file; file = waiting.shift()) {
@@ -258,115 +257,110 @@ export class FileActions {
                     if (await run(file) !== false) finished.push(file);
                 } catch (error) {
                     failed.push({file, error});
-                    // Nobody is signed in any more.
+                    // The session has expired, so the rest would fail too.
                     if (error.status === 401) failed.push(...waiting.splice(0).map(other => ({file: other, error})));
                 }
             }
         };
-        await Promise.all(Array.from({length: atOnce}, work));
+        await Promise.all(Array.from({length: concurrency}, work));
         stopShowing?.();
         if (failed.length > 0) {
-            report(failed[0].error, `${verb} ${share(failed.map(({file}) => file), files)} failed`);
+            showError(failed[0].error, `${verb} ${describePart(failed.map(({file}) => file), files)} failed`);
         }
         return finished;
     }
 
-    /** Returns a function that ends the notice. */
+    /** Returns a function that closes the toast. */
     #showProgress(files, verb, finished, stop) {
-        const notice = notify(`${verb} ${format.items(files)}…`, {kind: "busy", action: {text: "Stop", run: stop}});
+        const progress = toast(`${verb} ${format.items(files)}…`, {kind: "busy", action: {text: "Stop", run: stop}});
         const timer = setInterval(() => {
-            notice.say(`${verb} ${format.items(files)}… ${Math.floor(finished.length / files.length * 100)} %`);
+            progress.setText(`${verb} ${format.items(files)}… ${Math.floor(finished.length / files.length * 100)}%`);
         }, progressMilliseconds);
         return () => {
             clearInterval(timer);
-            notice();
+            progress();
         };
     }
 
     #changed(file) {
-        this.#feed.report({kind: "changed", file});
+        this.#feed.publish({kind: "changed", file});
     }
 
     #left(file) {
-        this.#feed.report({kind: "left", id: file.id, name: file.name, parent_id: file.parent_id});
+        this.#feed.publish({kind: "left", id: file.id, name: file.name, parent_id: file.parent_id});
     }
 }
 
 /** "“a.txt”", "7 items", or "5 of 10,000 items". */
-function share(some, files) {
-    const isPart = some.length < files.length && files.length > longCount;
-    return isPart ? `${format.count(some.length, "of", "of")} ${format.items(files)}` : format.items(some);
+function describePart(some, files) {
+    const isPart = some.length < files.length && files.length > progressThreshold;
+    return isPart ? `${format.number(some.length)} of ${format.items(files)}` : format.items(some);
 }
 
-/** What was deleted before, by a request whose answer was lost. */
+/** After a retry, this means that the first request succeeded but its response was lost. */
 function isGone({status}) {
     return status === 404;
 }
 
 /**
- * Repeats a request while the server doesn't answer.
+ * Retries a request after transient errors.
  *
- * @param isDone tells by the error of a repeated request that an earlier one has worked
- * @returns the answer; undefined if it was lost
+ * @param isDone returns whether a retry's error means that an earlier attempt succeeded
+ * @returns the response, or undefined if it was lost
  */
-async function repeating(ask, isDone = () => false) {
+async function withRetries(request, isDone = () => false) {
     for (let attempts = 1; ; attempts += 1) {
         try {
-            return await ask();
+            return await request();
         } catch (error) {
             if (attempts > 1 && isDone(error)) return undefined;
-            if (!error.isPassing || attempts === mostAttempts) throw error;
+            if (!error.isTransient || attempts === maxAttempts) throw error;
         }
-        await pause(Math.min(250 * 2 ** attempts, longestPauseMilliseconds));
+        await sleep(Math.min(250 * 2 ** attempts, maxBackoffMilliseconds));
     }
 }
 
-/**
- * Moves or copies a file, and returns it as it is then. Within a drive a request may be repeated, as with `repeating`. Jobs
- * go on by themselves.
- */
-function transferred(file, folder, send, isDone) {
-    return drive.areInDriveOf(folder, [file]) ? repeating(() => finished(send()), isDone) : finished(send());
+/** Moves or copies a file and returns the result. Retries only within a drive, since jobs recover by themselves. */
+function transfer(file, folder, send, isDone) {
+    return drive.areInDriveOf(folder, [file]) ? withRetries(() => finished(send()), isDone) : finished(send());
 }
 
-/** The file that an operation leaves. It may answer with a job, which then goes on. */
+/** Returns the file that an operation produces, waiting for its job if it started one. */
 async function finished(operation) {
-    const answer = await operation;
-    if (answer.total_items === undefined) return answer;
-    const {finish} = await import("./jobs.js");
-    return finish(answer);
+    const response = await operation;
+    return response.total_items === undefined ? response : waitForJob(response);
 }
 
 /**
  * @param links those of the `count` links that the user may see
  * @returns "move", or null
  */
-function askAboutLinks(count, links, folder) {
+function confirmLinkDeletion(count, links, folder) {
     const rows = links.map(link => element("li", {}, element("div", {},
         element("strong", {}, link.file.name),
-        element("small", {}, [link.label, `created by ${link.created_by}`, `in ${placeOf(link.file)}`]
+        element("small", {}, [link.label, `created by ${link.created_by}`, `in ${locationOf(link.file)}`]
             .filter(Boolean).join(" · ")))));
     const unlisted = count - links.length;
-    return ask(`${format.count(count, "link")} will stop working`, [
-        element("p", {}, `“${folderName(folder)}” is in another drive. Moving there revokes links permanently, `
-            + "and shares stay behind."),
+    return showConfirmDialog(`${format.count(count, "link")} will stop working`, [
+        element("p", {}, `“${folderName(folder)}” is in another drive. Moving there permanently deletes the links, `
+            + "and sharing settings aren’t carried over."),
         rows.length > 0 && element("ul", {class: "plain-list"}, rows),
         rows.length > 0 && unlisted > 0 && element("p", {class: "hint"}, `And ${format.number(unlisted)} more.`),
     ], [
         {text: "Cancel", outcome: null},
-        {text: "Move and revoke links", outcome: "move", kind: "primary danger"},
+        {text: "Move and delete links", outcome: "move", kind: "primary danger"},
     ]);
 }
 
 /** @returns "replace", "keep", "skip", or null */
-export function askAboutTaken(files, folder) {
+export function promptForConflict(files, folder) {
     const isOne = files.length === 1;
-    const title = isOne ? `“${files[0].name}” is already there`
-        : `${format.count(files.length, "name")} are already taken`;
+    const title = isOne ? `“${files[0].name}” already exists`
+        : `${format.count(files.length, "item")} already exist`;
     const examples = files.slice(0, 3).map(({name}) => `“${name}”`).join(", ") + (files.length > 3 ? " and more" : "");
-    const text = `“${folderName(folder)}” has ${isOne ? "this name" : examples} already. `
-        + "What you replace can be restored for 30 days. Folders are never replaced.";
-    return ask(title, element("p", {}, text), [
+    const text = `“${folderName(folder)}” already contains ${isOne ? "an item with this name" : examples}. `
+        + "Replaced files can be restored for 30 days. Folders are never replaced.";
+    return showConfirmDialog(title, element("p", {}, text), [
         {text: "Skip", outcome: "skip"},
         {text: "Keep both", outcome: "keep"},
         {text: "Replace", outcome: "replace", kind: "primary"},

@@ -1,20 +1,20 @@
-// The way from the drive, or from what others share, to the folder that is shown.
+// The path from the drive or shared folder to the current folder.
 
 import {element, icon, visible} from "../core/dom.js";
-import {isOwn, titleOfTop} from "../core/places.js";
+import {isOwn, titleOfRoot} from "../core/locations.js";
 import {linkTo} from "../core/route.js";
-import {showPlaceInTitle} from "../core/title.js";
+import {setTitle} from "../core/title.js";
 
 export class Breadcrumbs {
     element;
     names = [];
     #list = element("ol");
-    #heading = element("h1", {class: "unseen"});
+    #heading = element("h1", {class: "visually-hidden"});
     #dragging;
 
     constructor(dragging) {
         this.#dragging = dragging;
-        this.element = element("nav", {class: "crumbs", "aria-label": "Folder"}, this.#heading, this.#list);
+        this.element = element("nav", {class: "breadcrumbs", "aria-label": "Folder"}, this.#heading, this.#list);
     }
 
     get parentLink() {
@@ -28,18 +28,18 @@ export class Breadcrumbs {
 
     show(path) {
         this.names = path.split("/");
-        const links = this.names.map((name, index) => this.#makeLink(index));
+        const links = this.names.map((name, index) => this.#createLink(index));
         if (!this.#isOwn) links.unshift(element("a", {href: linkTo("shared")}, "Shared with me"));
         this.#list.replaceChildren(...links.map((link, index) =>
             element("li", {}, index > 0 ? icon("chevron-right") : null, link)));
         const title = this.#titleAt(this.names.length - 1);
         this.#heading.textContent = visible(title);
-        showPlaceInTitle(title);
-        // Until the next frame the place of the last one is unknown, and asking for it costs time.
+        setTitle(title);
+        // Wait for the next frame, to avoid a forced layout.
         requestAnimationFrame(() => this.#list.lastElementChild.scrollIntoView({inline: "end", block: "nearest"}));
     }
 
-    #makeLink(index) {
+    #createLink(index) {
         const isLast = index === this.names.length - 1;
         const folders = this.names.slice(0, index + 1);
         const title = this.#titleAt(index);
@@ -50,6 +50,6 @@ export class Breadcrumbs {
     }
 
     #titleAt(index) {
-        return index === 0 ? titleOfTop(this.names[0]) : this.names[index];
+        return index === 0 ? titleOfRoot(this.names[0]) : this.names[index];
     }
 }

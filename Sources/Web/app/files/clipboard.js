@@ -1,8 +1,8 @@
-// Carries files of the drive on the clipboard, so that they can be pasted in another folder or tab.
+// Copy, cut and paste of drive files between folders and tabs.
 
 const ownType = "application/x-holdfast-files";
 
-/** Puts files on the clipboard of a copy or cut event. Other programs get their names. */
+/** Writes files to the clipboard of a copy or cut event. Other applications get their names. */
 export function writeFiles(event, files) {
     const described = files.map(({id, name, kind, parent_id, path}) => ({id, name, kind, parent_id, path}));
     event.clipboardData.setData(ownType, JSON.stringify({isCut: event.type === "cut", files: described}));

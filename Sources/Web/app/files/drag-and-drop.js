@@ -1,16 +1,16 @@
-// Dragging: entries of the list into folders, and files of the device into the page.
+// Drag and drop: list items onto folders, and local files onto the app.
 
-import * as drive from "../core/drive.js";
+import * as drive from "../api/drive.js";
+import {toast, showError} from "../components/toasts.js";
 import {element} from "../core/dom.js";
 import * as format from "../core/format.js";
-import {notify, report} from "../parts/notices.js";
 import {filesOfTransfer} from "../uploads/sources.js";
 
 const ownType = "application/x-holdfast-files";
 
 /**
- * Options: `move(files, folder)`, `upload(source, folder)`, `selected()` returns the selected files, and
- * `folder()` the folder that is shown, or null if the user may not change it.
+ * Options: `move(files, folder)`; `upload(source, folder)`; `selected()`, which returns the selected files; and
+ * `folder()`, which returns the current folder, or null if it is read-only.
  */
 export class DragAndDrop {
     #options;
@@ -20,7 +20,7 @@ export class DragAndDrop {
         this.#options = options;
     }
 
-    /** Makes a row draggable, and a place to drop things if it is a folder. */
+    /** Makes a row draggable, and a drop target if it is a folder. */
     decorate(row, file) {
         if (!this.#options.folder()) return;
         row.draggable = true;
@@ -29,12 +29,12 @@ export class DragAndDrop {
         if (file.kind === "folder") this.#accept(row, () => file, true);
     }
 
-    /** Makes a link to a folder a place to drop entries of the list. */
+    /** Makes a breadcrumb a drop target for list items. */
     acceptFilesOfDrive(link, path) {
         this.#accept(link, () => drive.find(path), false);
     }
 
-    /** Files of the device that are dropped anywhere else go to the folder that is shown. */
+    /** Uploads local files that are dropped anywhere else to the current folder. */
     acceptFiles(view) {
         let depth = 0;
         const takes = event => hasFiles(event) && this.#options.folder() !== null;
@@ -48,11 +48,11 @@ export class DragAndDrop {
         view.addEventListener("drop", event => {
             mark(-Infinity);
             if (event.defaultPrevented || !hasFiles(event)) return;
-            // Otherwise the browser leaves the page and opens the file.
+            // Otherwise the browser navigates to the file.
             event.preventDefault();
             const folder = this.#options.folder();
             if (folder) this.#options.upload(filesOfTransfer(event.dataTransfer), folder);
-            else notify("You can’t add files here", {kind: "problem"});
+            else toast("You don’t have permission to upload here", {kind: "problem"});
         });
     }
 
@@ -83,14 +83,14 @@ export class DragAndDrop {
             if (!fits(event)) return;
             event.preventDefault();
             const files = this.#dragged;
-            // What was dropped must be read before anything is awaited.
+            // `dataTransfer` is only readable before the first await.
             const source = hasFiles(event) ? filesOfTransfer(event.dataTransfer) : null;
             try {
                 const folder = await findFolder();
                 if (source) this.#options.upload(source, folder);
                 else this.#options.move(files, folder);
             } catch (error) {
-                report(error);
+                showError(error);
             }
         });
     }

@@ -1,14 +1,14 @@
-// The list of what is in a folder: sorted, searched, and with names that lead somewhere.
+// The sortable, filterable list of a folder's content.
 
-import {downloadURL} from "../core/api.js";
+import {downloadURL} from "../api/client.js";
+import {Grid} from "../components/grid.js";
+import {openMenu} from "../components/menu.js";
 import {element} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {linkToPath} from "../core/route.js";
-import {Grid} from "../parts/grid.js";
-import {openMenu} from "../parts/menu.js";
-import {viewerOf} from "./kinds.js";
-import {changedAt, matching, orders, sorted} from "./order.js";
-import {pictureOf} from "./pictures.js";
+import {viewerOf} from "./file-types.js";
+import {changedAt, matching, orders, sorted} from "./sorting.js";
+import {thumbnailOf} from "./thumbnails.js";
 
 const orderKey = "holdfast.order";
 const tilesKey = "holdfast.tiles";
@@ -16,7 +16,7 @@ const tilesKey = "holdfast.tiles";
 /** Options: `onSelect`, `onMenu`, `onKey` and `decorate`, as for `Grid`. */
 export class FileList {
     grid;
-    /** What is shown, in its order. */
+    /** The visible files, in order. */
     shown = [];
     #files = [];
     #text = "";
@@ -25,7 +25,7 @@ export class FileList {
     constructor(options) {
         this.grid = new Grid({
             ...options, label: "Files", columns, areTiles: this.areTiles,
-            picture: pictureOf,
+            preview: thumbnailOf,
             onSort: key => this.#sortBy(key),
         });
     }
@@ -44,14 +44,14 @@ export class FileList {
         this.#refresh();
     }
 
-    /** Shows only the files whose names have the words of a text. */
+    /** Filters the list by the words of a text. */
     find(text) {
         this.#text = text;
         this.grid.element.scrollTop = 0;
         this.#refresh();
     }
 
-    openOrders(place) {
+    openSortMenu(place) {
         openMenu(orders.map(({key, title}) => {
             const isCurrent = key === this.#order.key;
             const direction = this.#order.isDescending ? "arrow-down" : "arrow-up";
@@ -59,7 +59,7 @@ export class FileList {
         }), place, "Sort");
     }
 
-    /** Names begin with A; the newest and the largest come first. The second time it is the other way. */
+    /** Sizes and dates start descending, and other columns ascending. Sorting again reverses the order. */
     #sortBy(key) {
         const isSame = this.#order.key === key;
         const isDescending = isSame ? !this.#order.isDescending : key === "modified" || key === "size";
@@ -76,30 +76,30 @@ export class FileList {
 }
 
 const columns = [
-    {key: "name", title: "Name", sorts: true, cell: makeName},
+    {key: "name", title: "Name", sorts: true, cell: nameCell},
     {key: "modified", title: "Modified", sorts: true, cell: file => element("span",
         {title: format.fullDate(changedAt(file))}, format.date(changedAt(file)))},
     {key: "size", title: "Size", sorts: true, cell: file => format.size(file.size)},
-    {key: "user", title: "Changed by", sorts: true, cell: file => element("span", {}, file.uploaded_by)},
+    {key: "user", title: "Modified by", sorts: true, cell: file => element("span", {}, file.uploaded_by)},
 ];
 
-/** Folders and what the page can show are places. Other files are downloaded. */
-function makeName(file) {
-    const isPlace = file.kind === "folder" || viewerOf(file) !== null;
+/** Links to folders and previewable files open them. Other links download. */
+function nameCell(file) {
+    const opensInApp = file.kind === "folder" || viewerOf(file) !== null;
     const link = element("a", {
-        href: isPlace ? linkToPath(file.path) : downloadURL(file),
-        download: isPlace ? null : file.name, tabindex: -1, draggable: "false", title: file.name,
+        href: opensInApp ? linkToPath(file.path) : downloadURL(file),
+        download: opensInApp ? null : file.name, tabindex: -1, draggable: "false", title: file.name,
     }, file.name);
     return element("div", {class: "names"}, link,
         element("small", {}, `${format.date(changedAt(file))} · ${format.size(file.size)}`));
 }
 
 function readOrder() {
-    const usual = {key: "name", isDescending: false};
+    const fallback = {key: "name", isDescending: false};
     try {
         const order = JSON.parse(localStorage.getItem(orderKey));
-        return orders.some(({key}) => key === order?.key) ? order : usual;
+        return orders.some(({key}) => key === order?.key) ? order : fallback;
     } catch {
-        return usual;
+        return fallback;
     }
 }

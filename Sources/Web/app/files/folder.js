@@ -1,18 +1,17 @@
-// A folder that is shown, and what is in it. It stays current by the changes that the feed reports.
+// The model of the current folder and its children, kept up to date by the change feed.
 
-import * as drive from "../core/drive.js";
+import * as drive from "../api/drive.js";
 
-/** A page is shown when the list has grown by this factor: each time all entries are sorted. */
+/** While loading, render only when the list has grown by this factor, because each render sorts all of it. */
 const growth = 40;
 
 export class Folder {
-    /** The folder itself. */
     file;
     isComplete = false;
     #files = new Map();
-    /** Changes that came while the folder was read. The listing may be older than they are. */
-    #meanwhile = [];
-    /** Counts the calls of `load`. An answer that comes after a later call is out of date. */
+    /** Changes that arrived during loading. They may be newer than the listing. */
+    #pendingChanges = [];
+    /** Counts calls of `load`, to discard the responses of earlier ones. */
     #loads = 0;
 
     constructor(file) {
@@ -23,35 +22,35 @@ export class Folder {
         return [...this.#files.values()];
     }
 
-    /** Reads what is in it. Calls back after the first page, which is seen at once, and now and then until the last. */
+    /** Loads the children. Calls `onPage` after the first page, after the last, and occasionally in between. */
     async load(onPage, options) {
         let shownCount = 0;
         const files = new Map();
         const number = this.#loads += 1;
-        const meanwhile = this.#meanwhile = [];
+        const pendingChanges = this.#pendingChanges = [];
         for await (const page of drive.pagesOf(this.file, options)) {
             if (number !== this.#loads) return;
             for (const file of page.files) files.set(file.id, file);
             const isLast = page.next_cursor === null;
-            // Until all is read again, what was known before stays in sight.
+            // On a reload, keep the old listing until the new one is complete.
             if (!isLast && (this.isComplete || files.size < shownCount * growth)) continue;
             shownCount = files.size;
             this.#files = files;
             this.isComplete ||= isLast;
-            this.#apply(meanwhile);
+            this.#apply(pendingChanges);
             onPage();
         }
-        this.#meanwhile = [];
+        this.#pendingChanges = [];
     }
 
     /**
-     * Takes changes of any drive.
+     * Applies changes, ignoring those of other drives.
      *
-     * @returns whether entries have changed (`isChanged`), whether the folder itself has another name or
-     * place or is gone (`isMoved`), and whether other folders have changed (`isChangedElsewhere`)
+     * @returns whether children changed (`isChanged`), whether the folder itself was renamed, moved or deleted
+     * (`isMoved`), and whether other folders changed (`isChangedElsewhere`)
      */
     apply(changes) {
-        this.#meanwhile.push(...changes);
+        this.#pendingChanges.push(...changes);
         return this.#apply(changes);
     }
 
@@ -60,7 +59,7 @@ export class Folder {
         for (const change of changes) {
             const id = change.file?.id ?? change.id;
             const parent = change.file?.parent_id ?? change.parent_id;
-            if (driveOf(id) !== driveOf(this.file.id)) continue;
+            if (drive.driveOf({id}) !== drive.driveOf(this.file)) continue;
             if (id === this.file.id) {
                 found.isMoved ||= change.kind === "left" || change.file.name !== this.file.name
                     || BigInt(change.file.change) > BigInt(this.file.change) && parent !== this.file.parent_id;
@@ -68,28 +67,24 @@ export class Folder {
                 found.isChangedElsewhere ||= parent !== this.file.id;
                 found.isChanged = this.#drop(id, change.file) || found.isChanged;
             } else {
-                found.isChanged = this.#take(change.file) || found.isChanged;
+                found.isChanged = this.#upsert(change.file) || found.isChanged;
             }
         }
         return found;
     }
 
-    /** Removes an entry that was deleted, or that is now `moved` in another folder. */
+    /** Removes a child that was deleted, or `moved` to another folder. */
     #drop(id, moved) {
         const known = this.#files.get(id);
         if (!known || moved && BigInt(known.change) >= BigInt(moved.change)) return false;
         return this.#files.delete(id);
     }
 
-    #take(file) {
+    #upsert(file) {
         const known = this.#files.get(file.id);
         if (known && BigInt(known.change) >= BigInt(file.change)) return false;
-        // Changes know neither the names of the folders above nor the user's role.
+        // Changes include neither the path nor the user's role.
         this.#files.set(file.id, {...file, path: `${this.file.path}/${file.name}`, role: this.file.role});
         return true;
     }
-}
-
-function driveOf(id) {
-    return id.split(":")[0];
 }

@@ -1,32 +1,32 @@
-// Copies and moves that the server goes on with by itself, also when the page is closed.
+// Copy and move jobs, which run on the server even after the tab is closed.
 
-import {Problem, pause, send} from "../core/api.js";
-import * as drive from "../core/drive.js";
+import {Problem, sleep, send} from "../api/client.js";
+import * as drive from "../api/drive.js";
+import {toast, showError} from "../components/toasts.js";
 import * as format from "../core/format.js";
-import {notify, report} from "../parts/notices.js";
 
-const firstPauseMilliseconds = 100;
-const longestPauseMilliseconds = 800;
-/** Whoever waits no longer than this needs no notice. */
-const quietLooks = 2;
+const minBackoffMilliseconds = 100;
+const maxBackoffMilliseconds = 800;
+/** Jobs that finish within this many polls show no toast. */
+const silentPolls = 2;
 
-/** Shows how far a job is until it has ended. Returns the copy. */
-export async function finish(job) {
-    let notice = null;
+/** Polls a job and shows its progress. Returns the resulting file. */
+export async function waitForJob(job) {
+    let progress = null;
     try {
-        for (let looks = 0; job.status === "running"; looks += 1) {
-            if (looks > quietLooks) {
-                notice ??= notify("", {kind: "busy"});
-                notice.say(describe(job));
+        for (let polls = 0; job.status === "running"; polls += 1) {
+            if (polls > silentPolls) {
+                progress ??= toast("", {kind: "busy"});
+                progress.setText(describe(job));
             }
-            await pause(Math.min(firstPauseMilliseconds * 2 ** looks, longestPauseMilliseconds));
+            await sleep(Math.min(minBackoffMilliseconds * 2 ** polls, maxBackoffMilliseconds));
             job = await send("GET", `jobs/${job.id}`).catch(error => {
-                if (error.isPassing) return job;
+                if (error.isTransient) return job;
                 throw error;
             });
         }
     } finally {
-        notice?.();
+        progress?.();
     }
     if (job.status === "failed") throw new Problem(409, {detail: job.detail});
     return drive.get(job.file_id);
@@ -38,12 +38,12 @@ function describe({kind, name, items, total_items: total}) {
     return `${verb} “${name}”${done}`;
 }
 
-/** Goes on showing the jobs that this user began before. An edge that died in one is replaced now. */
-export async function showRunning() {
+/** Shows the progress of the user's earlier jobs. Polling also restarts a job whose edge has died. */
+export async function showRunningJobs() {
     const {jobs} = await send("GET", "jobs");
     for (const job of jobs.filter(({status}) => status === "running")) {
-        finish(job).then(
-            file => notify(`“${file.name}” ${job.kind === "move" ? "moved" : "copied"}`),
-            error => report(error, `“${job.name}” wasn’t ${job.kind === "move" ? "moved" : "copied"}`));
+        waitForJob(job).then(
+            file => toast(`${job.kind === "move" ? "Moved" : "Copied"} “${file.name}”`),
+            error => showError(error, `Couldn’t ${job.kind === "move" ? "move" : "copy"} “${job.name}”`));
     }
 }

@@ -1,166 +1,127 @@
-// Shows Markdown as elements: headings, lists, quotes, code, tables, links, pictures and emphasis. What the file has of
-// HTML stays text, so nothing in it can run.
+// Renders Markdown as DOM nodes built from markdown-it's tokens. HTML in the file stays text, so nothing in it can run.
 
 import {element} from "../core/dom.js";
-import {MarkdownText} from "./markdown-text.js";
+import {loadLibraries} from "../vendor/load.js";
 
-/** What a line begins with, and the function that takes the block from the lines. */
-const blocks = [
-    [/^ {0,3}(```|~~~)/, takeCode],
-    [/^ {0,3}#{1,6}(\s|$)/, takeHeading],
-    [/^ {0,3}([-*_])( *\1){2,} *$/, lines => {
-        lines.shift();
-        return element("hr");
-    }],
-    [/^ {0,3}>/, takeQuote],
-    [/^ *([-*+]|\d{1,9}[.)])\s+/, takeList],
-];
-const underline = /^ {0,3}(=+|-+) *$/;
-const rowBelowHead = /^ *\|?( *:?-+:? *\|)+( *:?-+:?)? *$/;
-const definition = /^ {0,3}\[([^\]^][^\]]*)\]: *<?([^\s>]+)>?( +["'(].*)?$/;
+/** Longer paragraphs stay plain text, because markdown-it's inline rules take quadratic time on hostile input. */
+const maxParagraphLength = 10_000;
 
 /**
- * @param path of the file: its links and pictures may name others in its folder
- * @param places `linkTo(path)` and `pictureAt(path)` return the URLs of such files
+ * @param path the file's path; relative links and images are resolved against its folder
+ * @param urls `linkURL(path)` and `imageURL(path)` return the URLs of other files in the drive
  */
-export function renderMarkdown(content, path, places) {
-    const text = new MarkdownText(path, places);
-    const lines = prepared(content.replace(/\r\n?/g, "\n").split("\n"), text);
-    return element("article", {class: "markdown", tabindex: 0}, blocksOf(lines, text));
+export async function renderMarkdown(content, path, urls) {
+    const {MarkdownIt} = await loadLibraries();
+    const tokens = createParser(MarkdownIt).parse(content, {});
+    const context = {...urls, folder: path.split("/").slice(0, -1), isInLink: false};
+    return element("article", {class: "markdown", tabindex: 0}, render(tokens.values(), context));
 }
 
-/** Takes out the addresses that links name, and makes tabs in front of a line spaces. */
-function prepared(lines, text) {
-    const kept = [];
-    let fence = null;
-    for (const line of lines) {
-        const mark = /^\s*(`{3,}|~{3,})/.exec(line)?.[1];
-        const wasCode = fence !== null;
-        if (!wasCode) fence = mark ?? null;
-        else if (mark?.startsWith(fence)) fence = null;
-        const defined = !wasCode && definition.exec(line);
-        if (defined) text.define(defined[1], defined[2]);
-        else kept.push(wasCode ? line : line.replace(/^[ \t]+/, space => space.replaceAll("\t", "    ")));
-    }
-    return kept;
+function createParser(MarkdownIt) {
+    const parser = new MarkdownIt({html: false, linkify: true});
+    // Only text that begins with http:// or https:// becomes a link by itself.
+    parser.linkify.set({fuzzyLink: false, fuzzyEmail: false}).add("ftp:", null).add("//", null).add("mailto:", null);
+    // `createLink` decides which URLs are safe.
+    parser.validateLink = () => true;
+    parser.normalizeLink = parser.normalizeLinkText = url => url;
+    parser.core.ruler.before("inline", "holdfast", ({tokens}) => tokens.forEach(prepare));
+    return parser;
 }
 
-function blocksOf(lines, text) {
-    const made = [];
-    while (lines.length > 0) {
-        if (lines[0].trim() === "") lines.shift();
-        else if (lines[0].startsWith("    ")) made.push(takeIndentedCode(lines));
-        else made.push((blockAt(lines) ?? takeParagraph)(lines, text));
-    }
-    return made;
-}
-
-function blockAt(lines) {
-    const isTable = lines[0].includes("|") && rowBelowHead.test(lines[1] ?? "");
-    return isTable ? takeTable : blocks.find(([start]) => start.test(lines[0]))?.[1];
-}
-
-function takeParagraph(lines, text) {
-    const taken = [lines.shift().trimStart()];
-    while (lines.length > 0 && lines[0].trim() !== "") {
-        const line = underline.exec(lines[0]);
-        if (line) {
-            lines.shift();
-            return element(line[1][0] === "=" ? "h1" : "h2", {}, text.parts(taken.join("\n")));
+/** Finds task list items, which markdown-it doesn't support, and applies `maxParagraphLength`. */
+function prepare(token, index, tokens) {
+    if (token.type !== "inline") return;
+    const [item, paragraph] = [tokens[index - 2], tokens[index - 1]];
+    if (item?.type === "list_item_open" && paragraph.type === "paragraph_open") {
+        // The first paragraph shares its line with the bullet or checkbox.
+        paragraph.hidden = true;
+        const task = /^\[([ xX])\]\s+/.exec(token.content);
+        if (task) {
+            item.meta = {isDone: task[1] !== " "};
+            token.content = token.content.slice(task[0].length);
         }
-        if (blockAt(lines)) break;
-        taken.push(lines.shift().trimStart());
     }
-    return element("p", {}, text.parts(taken.join("\n")));
+    if (token.content.length > maxParagraphLength) token.type = "text";
 }
 
-function takeHeading(lines, text) {
-    const [, marks, title] = /^ *(#+)\s*(.*?)(?:(?:^|\s+)#+)?\s*$/.exec(lines.shift());
-    return element(`h${marks.length}`, {}, text.parts(title));
-}
-
-function takeCode(lines) {
-    const [, margin, fence] = /^( *)(`{3,}|~{3,})/.exec(lines.shift());
-    const code = [];
-    while (lines.length > 0 && !lines[0].trim().startsWith(fence)) {
-        const line = lines.shift();
-        code.push(line.slice(Math.min(margin.length, Math.max(0, line.search(/\S/)))));
+/** Consumes tokens from an iterator up to the next unmatched closing token, and returns nodes and strings. */
+function render(tokens, context) {
+    const nodes = [];
+    for (let token = tokens.next().value; token && token.nesting >= 0; token = tokens.next().value) {
+        nodes.push(token.nesting > 0 ? renderContainer(token, tokens, context) : renderLeaf(token, context));
     }
-    lines.shift();
-    return makeCode(code);
+    return nodes.flat().filter(node => node !== "");
 }
 
-function takeIndentedCode(lines) {
-    const code = [];
-    while (lines.length > 0 && /^( {4}|\s*$)/.test(lines[0])) code.push(lines.shift().slice(4));
-    while (code.at(-1).trim() === "") code.pop();
-    return makeCode(code);
-}
-
-function makeCode(lines) {
-    return element("pre", {tabindex: 0}, element("code", {}, lines.join("\n")));
-}
-
-function takeQuote(lines, text) {
-    const inside = [];
-    while (lines.length > 0 && /^\s*>/.test(lines[0])) inside.push(lines.shift().replace(/^\s*> ?/, ""));
-    return element("blockquote", {}, blocksOf(inside, text));
-}
-
-function takeList(lines, text) {
-    const start = /^( *)([-*+]|\d+[.)])(\s+)/;
-    const [, margin, mark] = start.exec(lines[0]);
-    const isOrdered = /\d/.test(mark);
-    const entries = [];
-    for (let next = start.exec(lines[0] ?? ""); next && next[1].length >= margin.length
-        && /\d/.test(next[2]) === isOrdered; next = start.exec(lines[0] ?? "")) {
-        const width = next[0].length;
-        const inside = [lines.shift().slice(width)];
-        // What is further in belongs to the entry.
-        while (lines.length > 0 && (lines[0].search(/\S/) > margin.length
-            || (lines[0].trim() === "" && lines[1]?.search(/\S/) > margin.length))) {
-            const line = lines.shift();
-            inside.push(line.slice(Math.min(width, Math.max(0, line.search(/\S/)))));
-        }
-        entries.push(makeEntry(inside, text));
-        if (lines[0]?.trim() === "" && start.test(lines[1] ?? "")) lines.shift();
+function renderContainer(token, tokens, context) {
+    const children = render(tokens, token.tag === "a" ? {...context, isInLink: true} : context);
+    if (token.hidden) return children;
+    if (token.tag === "a") {
+        const url = token.attrGet("href");
+        return createLink(url, children.length > 0 ? children : url, context);
     }
-    const first = isOrdered && parseInt(mark, 10) !== 1 ? parseInt(mark, 10) : null;
-    return element(isOrdered ? "ol" : "ul", {start: first}, entries);
-}
-
-function makeEntry(lines, text) {
-    const task = /^\[([ xX])\]\s+/.exec(lines[0]);
-    if (task) lines[0] = lines[0].slice(task[0].length);
-    const inside = blocksOf(lines, text);
-    // An entry of one paragraph needs no space around it.
-    if (inside[0]?.tagName === "P") inside.splice(0, 1, ...inside[0].childNodes);
-    return element("li", {class: task && "task"},
-        task && element("input", {type: "checkbox", disabled: true, checked: task[1] !== " ", "aria-label": "Done"}),
-        inside);
-}
-
-function takeTable(lines, text) {
-    const head = cellsOf(lines.shift());
-    const sides = cellsOf(lines.shift()).map(cell => cell.endsWith(":") ? cell.startsWith(":") ? "center" : "end" : "");
-    const makeRow = (cells, tag) => element("tr", {}, head.map((_, column) => {
-        const cell = element(tag, {}, text.parts(cells[column] ?? ""));
-        cell.style.textAlign = sides[column] ?? "";
-        return cell;
-    }));
-    const rows = [];
-    while (lines.length > 0 && lines[0].trim() !== "" && !blockAt(lines)) rows.push(cellsOf(lines.shift()));
-    return element("table", {}, element("thead", {}, makeRow(head, "th")),
-        element("tbody", {}, rows.map(row => makeRow(row, "td"))));
-}
-
-/** A line that is escaped or in code separates no cells. */
-function cellsOf(row) {
-    const cells = [""];
-    for (const [piece] of row.trim().replace(/^\|/, "").matchAll(/(`+)[^`]+\1|\\.|[^]/g)) {
-        if (piece === "|") cells.push("");
-        else cells[cells.length - 1] += piece.replaceAll("\\|", "|");
+    if (token.tag === "li" && token.meta) {
+        const checkbox = {type: "checkbox", disabled: true, checked: token.meta.isDone, "aria-label": "Done"};
+        return element("li", {class: "task"}, element("input", checkbox), children);
     }
-    if (cells.length > 1 && cells.at(-1).trim() === "") cells.pop();
-    return cells.map(cell => cell.trim());
+    const node = element(token.tag, {start: token.attrGet("start")}, children);
+    // The Content Security Policy forbids the style attribute that markdown-it gives to table cells.
+    node.style.textAlign = token.attrGet("style")?.split(":")[1] ?? "";
+    return node;
+}
+
+function renderLeaf(token, context) {
+    switch (token.type) {
+    case "inline":
+        return render(token.children.values(), context);
+    case "fence":
+    case "code_block":
+        return element("pre", {tabindex: 0}, element("code", {}, token.content.replace(/\n$/, "")));
+    case "code_inline":
+        return element("code", {}, token.content);
+    case "hr":
+    case "hardbreak":
+        return element(token.tag);
+    case "softbreak":
+        return "\n";
+    case "image":
+        return createImage(token.attrGet("src"), token.content, context);
+    default:
+        return token.content;
+    }
+}
+
+/** External images become links, because loading them would reveal who reads the file. */
+function createImage(url, description, context) {
+    const path = resolve(url, context.folder);
+    const alt = description.trim() || decodeName(url.split("/").findLast(name => name !== "") ?? url);
+    return path ? element("img", {src: context.imageURL(path), alt, loading: "lazy"}) : createLink(url, alt, context);
+}
+
+/** Links only to files in the drive, web pages and email addresses. Any other URL could run a script. */
+function createLink(url, children, {folder, linkURL, isInLink}) {
+    if (isInLink) return children;
+    const path = resolve(url, folder);
+    if (path) return element("a", {href: linkURL(path)}, children);
+    if (!/^(https?:|mailto:)/i.test(url)) return element("span", {title: url}, children);
+    return element("a", {href: url, target: "_blank", rel: "noopener noreferrer"}, children);
+}
+
+/** Resolves a relative URL to a path. Returns null for other URLs, and for those that leave the drive or share. */
+function resolve(url, folder) {
+    if (/^([a-z][a-z\d+.-]*:|[/#?]|$)/i.test(url)) return null;
+    const names = [...folder];
+    for (const name of url.replace(/[?#].*$/, "").split("/").flatMap(part => decodeName(part).split("/"))) {
+        if (name === "..") names.pop();
+        else if (name !== "." && name !== "") names.push(name);
+    }
+    return names.length > 1 && names[0] === folder[0] ? names.join("/") : null;
+}
+
+function decodeName(name) {
+    try {
+        return decodeURIComponent(name);
+    } catch {
+        return name;
+    }
 }

@@ -1,14 +1,14 @@
-// Tells users when a program has deleted many files at once, and brings the files back.
+// Warns when a client has deleted many files at once, and offers to restore them.
 
-import {send} from "../core/api.js";
+import {send} from "../api/client.js";
+import {toast, showError} from "../components/toasts.js";
 import * as format from "../core/format.js";
-import {titleOfTop} from "../core/places.js";
-import {notify, report} from "../parts/notices.js";
-import {deletionsHere} from "./actions.js";
+import {titleOfRoot} from "../core/locations.js";
+import {ownDeletions} from "./actions.js";
 
 const seenKey = "holdfast.deletions-seen";
 const restoreLimitSeconds = 600;
-/** The notices that are on the page, by the deletions that they are about. */
+/** The visible toasts by deletion. */
 const shown = new Map();
 
 export async function showMassDeletions() {
@@ -16,7 +16,7 @@ export async function showMassDeletions() {
     const known = new Set(deletions.map(keyOf));
     for (const [key, close] of shown) {
         if (known.has(key)) continue;
-        // Somebody has restored it.
+        // It has been restored in the meantime.
         close();
         shown.delete(key);
     }
@@ -30,21 +30,21 @@ function keyOf({drive, since}) {
 function show(deletion) {
     const key = keyOf(deletion);
     if (seen().includes(key) || wasHere(deletion)) return;
-    // While it goes on, each look finds more of it.
-    if (shown.has(key)) return shown.get(key).say(describe(deletion));
-    shown.set(key, notify(describe(deletion), {
-        kind: "lasting",
+    // A deletion in progress grows with each check.
+    if (shown.has(key)) return shown.get(key).setText(describe(deletion));
+    shown.set(key, toast(describe(deletion), {
+        kind: "warning",
         action: {text: "Restore all", run: () => restore(deletion, key)},
         onDismiss: () => localStorage.setItem(seenKey, JSON.stringify([key, ...seen()].slice(0, 50))),
     }));
 }
 
 function wasHere({drive, since, until}) {
-    return deletionsHere.some(known => known.drive === drive && known.since <= since && until <= known.until);
+    return ownDeletions.some(known => known.drive === drive && known.since <= since && until <= known.until);
 }
 
 function describe({items, drive, since, deleted_by: users}) {
-    return `${format.count(items, "item")} deleted in “${titleOfTop(drive)}” by ${users.join(", ")}, `
+    return `${format.count(items, "item")} deleted in “${titleOfRoot(drive)}” by ${users.join(", ")}, `
         + format.date(since);
 }
 
@@ -57,18 +57,18 @@ function seen() {
 }
 
 async function restore({drive, since}, key) {
-    const end = notify("Restoring…", {kind: "busy"});
+    const end = toast("Restoring…", {kind: "busy"});
     try {
-        // It may have gone on since the page heard of it.
+        // More may have been deleted since the toast was shown.
         const {deletions} = await send("GET", "trash/mass-deletions");
         const whole = deletions.find(known => known.drive === drive && known.since === since);
         const {restored, failed} = !whole ? {restored: 0, failed: 0} : await send("POST", "trash/restore",
             {body: {drive, since, until: whole.until}, waitSeconds: restoreLimitSeconds});
-        if (failed > 0) notify(`${format.count(failed, "item")} could not be restored. Look into the trash`,
+        if (failed > 0) toast(`Couldn’t restore ${format.count(failed, "item")}. Check the trash`,
             {kind: "problem"});
-        else notify(restored > 0 ? "Everything is back" : "Somebody has restored it already");
+        else toast(restored > 0 ? "All items restored" : "These items were already restored");
     } catch (error) {
-        report(error, "Not everything is restored. Try again");
+        showError(error, "Couldn’t restore all items");
     } finally {
         shown.delete(key);
         end();

@@ -1,36 +1,38 @@
-// Rules for names: which two are the same to a folder, and which one is free.
+// Compares file names and generates unique ones.
 
-/** Names that differ only in case or in how accents are written are one name to a folder. */
-export function folded(name) {
+/** Names that differ only in case or Unicode normalization conflict within a folder. */
+export function foldName(name) {
     return name.normalize("NFC").toLowerCase();
 }
 
-/** "a.txt" in "a" and ".txt"; a name that only begins with a dot has no ending. */
+/** Splits "a.txt" into "a" and ".txt". A leading dot doesn't start an extension. */
 export function splitName(name) {
     const dot = name.lastIndexOf(".");
     return dot > 0 ? [name.slice(0, dot), name.slice(dot)] : [name, ""];
 }
 
-const mostBytes = 255;
+const maxNameBytes = 255;
 
-/** Shortens the stem of a name until the whole fits into a drive. */
-function fitted(stem, ending) {
-    const letters = [...stem];
-    while (letters.length > 1 && new TextEncoder().encode(letters.join("") + ending).length > mostBytes) letters.pop();
-    return letters.join("") + ending;
+/** Shortens the stem until the name fits into `maxNameBytes`. */
+function truncated(stem, suffix) {
+    const characters = [...stem];
+    while (characters.length > 1 && new TextEncoder().encode(characters.join("") + suffix).length > maxNameBytes) {
+        characters.pop();
+    }
+    return characters.join("") + suffix;
 }
 
 /**
- * The name itself, or the first of "a (2).txt", "a (3).txt", … that nothing has.
+ * Returns the name, or the first of "a (2).txt", "a (3).txt", … that is free.
  *
- * @param taken a set of folded names
+ * @param taken a set of names from `foldName`
  */
-export function freeName(name, taken) {
-    if (!taken.has(folded(name))) return name;
-    const [stem, ending] = splitName(name);
+export function uniqueName(name, taken) {
+    if (!taken.has(foldName(name))) return name;
+    const [stem, suffix] = splitName(name);
     const base = stem.replace(/ \(\d+\)$/, "");
     for (let number = 2; ; number += 1) {
-        const other = fitted(base, ` (${number})${ending}`);
-        if (!taken.has(folded(other))) return other;
+        const other = truncated(base, ` (${number})${suffix}`);
+        if (!taken.has(foldName(other))) return other;
     }
 }

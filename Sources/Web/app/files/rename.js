@@ -1,31 +1,28 @@
-// Renames a file where its name stands.
+// Inline renaming.
 
 import {element} from "../core/dom.js";
 import {splitName} from "./names.js";
 
-/**
- * Returns when the field is closed. `save(name)` returns whether the file has the name now. If it hasn't, the
- * field stays open with what was typed.
- */
+/** Shows the field and resolves when it closes. If `save(name)` returns false, the field stays open. */
 export async function editName(row, file, save) {
-    // A refused name may still stand there.
+    // The field may still be open after a rejected name.
     if (row.dataset.keep !== undefined) return row.querySelector(".names input").focus();
     const link = row.querySelector(".names a");
     const input = element("input", {
-        type: "text", value: file.name, "aria-label": `New name of ${file.name}`, maxlength: 255,
+        type: "text", value: file.name, "aria-label": `New name for ${file.name}`, maxlength: 255,
         autocomplete: "off", spellcheck: "false",
     });
-    // The list keeps the row, whatever changes meanwhile.
+    // Stops the virtual list from recreating the row.
     row.dataset.keep = "";
     row.draggable = false;
     link.replaceWith(input);
     input.focus();
     input.setSelectionRange(0, file.kind === "folder" ? file.name.length : splitName(file.name)[0].length);
     return new Promise(resolve => {
-        /** What the server refused. Only Enter sends it again. */
+        /** The name that the server rejected. Only Enter submits it again. */
         let refused = null;
         const close = () => {
-            // Its removal takes the focus away, which must not save again.
+            // Removing the field fires `blur`, which must not save again.
             input.readOnly = true;
             delete row.dataset.keep;
             row.draggable = true;
@@ -36,7 +33,7 @@ export async function editName(row, file, save) {
             if (input.readOnly) return;
             input.readOnly = true;
             const name = input.value.trim();
-            // The row is gone if somebody scrolled far away or went to another folder.
+            // The row is gone if the user has scrolled far away or left the folder.
             if (name === "" || await save(name) || !input.isConnected) return close();
             refused = input.value;
             input.readOnly = false;

@@ -1,21 +1,22 @@
-// Shows pictures, videos, sound, documents and text, one after the other.
+// The full-screen viewer for images, video, audio, PDF, Markdown and text.
 
-import {contentURL, downloadURL, readContent} from "../core/api.js";
+import {contentURL, downloadURL, readContent} from "../api/client.js";
+import {checkEdge, currentEdge, edgeURL} from "../api/edges.js";
+import {queryString} from "../api/queries.js";
 import {element, icon, iconButton, visible} from "../core/dom.js";
-import {checkEdge, currentEdge, edgeURL} from "../core/edges.js";
 import * as format from "../core/format.js";
-import {queryText} from "../core/queries.js";
 import {linkToPath} from "../core/route.js";
-import {viewerOf} from "./kinds.js";
-import {decodeText} from "./text.js";
+import {viewerOf} from "./file-types.js";
+import {renderMarkdown} from "./markdown.js";
+import {decodeText} from "./text-encoding.js";
 
-const textLimitBytes = 1_000_000;
-/** Browsers take seconds to lay out many more. */
-const textLimitLines = 20_000;
-/** The page holds the whole document. */
-const documentLimitBytes = 200_000_000;
+const maxTextBytes = 1_000_000;
+/** Browsers take seconds to lay out much more. */
+const maxTextLines = 20_000;
+/** The whole PDF is held in memory. */
+const maxPDFBytes = 200_000_000;
 
-/** Options: `onShow(file)` after somebody goes to the next file, and `onClose()`. */
+/** Options: `onShow(file)`, called when the user steps to another file, and `onClose()`. */
 export class Viewer {
     #options;
     #dialog;
@@ -27,8 +28,8 @@ export class Viewer {
     #next;
     #file = null;
     #files = [];
-    /** The address of the document that the browser shows. */
-    #copy = null;
+    /** The object URL of the current PDF. */
+    #blobURL = null;
 
     constructor(options) {
         this.#options = options;
@@ -38,7 +39,7 @@ export class Viewer {
             {class: "icon-button previous"});
         this.#next = iconButton("chevron-right", "Next", () => this.#step(1), {class: "icon-button next"});
         this.#dialog = element("dialog", {
-            class: "viewer", "aria-label": "Viewer", onkeydown: event => this.#press(event),
+            class: "viewer", "aria-label": "Viewer", onkeydown: event => this.#handleKey(event),
             oncancel: event => {
                 event.preventDefault();
                 this.#options.onClose();
@@ -54,8 +55,8 @@ export class Viewer {
     }
 
     /**
-     * @param file with `isOlder` if others took the place of its version
-     * @param files what the arrow keys go through
+     * @param file has `isOlder` if it is a previous version
+     * @param files the files that the arrow keys step through
      */
     show(file, files) {
         this.#file = file;
@@ -67,8 +68,8 @@ export class Viewer {
         const at = this.#index;
         this.#previous.hidden = at <= 0;
         this.#next.hidden = at >= files.length - 1;
-        this.#forgetCopy();
-        this.#stage.replaceChildren(this.#makeContent(file));
+        this.#revokeBlob();
+        this.#stage.replaceChildren(this.#createContent(file));
         if (this.isOpen) return;
         document.body.append(this.#dialog);
         this.#dialog.showModal();
@@ -76,15 +77,15 @@ export class Viewer {
 
     hide() {
         if (!this.isOpen) return;
-        this.#forgetCopy();
+        this.#revokeBlob();
         this.#stage.replaceChildren();
         this.#dialog.close();
         this.#dialog.remove();
     }
 
-    #forgetCopy() {
-        if (this.#copy) URL.revokeObjectURL(this.#copy);
-        this.#copy = null;
+    #revokeBlob() {
+        if (this.#blobURL) URL.revokeObjectURL(this.#blobURL);
+        this.#blobURL = null;
     }
 
     get #index() {
@@ -96,7 +97,7 @@ export class Viewer {
         if (file) this.#options.onShow(file);
     }
 
-    #press(event) {
+    #handleKey(event) {
         const isPlaying = event.target.closest("video, audio") !== null;
         const step = {ArrowLeft: -1, ArrowRight: 1}[event.key];
         if (!step || isPlaying) return;
@@ -104,18 +105,18 @@ export class Viewer {
         this.#step(step);
     }
 
-    #makeContent(file) {
-        // The version in the URL makes the browser ask again after a change.
+    #createContent(file) {
+        // The version in the URL bypasses the browser's cache after a change.
         const path = contentURL(file.path)
-            + queryText({[file.isOlder ? "version_id" : "version"]: file.version_id});
+            + queryString({[file.isOlder ? "version_id" : "version"]: file.version_id});
         const edge = currentEdge();
         const url = edge.origin + path;
         const onerror = async ({target}) => {
-            const hasMoved = await checkEdge(edge);
+            const hasFailedOver = await checkEdge(edge);
             if (!target.isConnected) return;
-            const other = hasMoved ? this.#makeContent(file) : makeFailure();
-            // Films and music go on where they were.
-            if (hasMoved && target.currentTime) other.currentTime = target.currentTime;
+            const other = hasFailedOver ? this.#createContent(file) : noPreview();
+            // Resume playback at the same position.
+            if (hasFailedOver && target.currentTime) other.currentTime = target.currentTime;
             this.#stage.replaceChildren(other);
         };
         switch (viewerOf(file)) {
@@ -126,49 +127,47 @@ export class Viewer {
         case "audio":
             return element("audio", {src: url, controls: true, autoplay: true, onerror});
         case "pdf":
-            return this.#makeDocument(path, file);
+            return this.#createPDF(path, file);
         case "markdown":
-            return this.#makeText(path, file, content => import("./markdown.js")
-                .then(({renderMarkdown}) => renderMarkdown(content, file.path, {
-                    linkTo: linkToPath, pictureAt: path => edgeURL(contentURL(path)),
-                })));
+            return this.#createText(path, file, content => renderMarkdown(content, file.path,
+                {linkURL: linkToPath, imageURL: path => edgeURL(contentURL(path))}));
         default:
-            return this.#makeText(path, file);
+            return this.#createText(path, file);
         }
     }
 
-    /** The browser's own viewer shows it. The type of the copy is fixed, so that it can be nothing but a PDF. */
-    #makeDocument(path, file) {
-        if (!navigator.pdfViewerEnabled || Number(file.size) > documentLimitBytes) return makeFailure();
-        const place = element("div", {class: "message", role: "status"}, "Loading…");
-        readContent(path, answer => answer.blob()).then(content => {
-            const copy = URL.createObjectURL(new Blob([content], {type: "application/pdf"}));
-            if (!place.isConnected) return URL.revokeObjectURL(copy);
-            place.replaceWith(element("iframe", {src: copy, title: file.name}));
-            this.#copy = copy;
-        }).catch(() => place.replaceWith(makeFailure()));
-        return place;
+    /** Embeds the browser's PDF viewer. The blob's type is fixed, so the content can't be treated as HTML. */
+    #createPDF(path, file) {
+        if (!navigator.pdfViewerEnabled || Number(file.size) > maxPDFBytes) return noPreview();
+        const placeholder = element("div", {class: "message", role: "status"}, "Loading…");
+        readContent(path, response => response.blob()).then(content => {
+            const blobURL = URL.createObjectURL(new Blob([content], {type: "application/pdf"}));
+            if (!placeholder.isConnected) return URL.revokeObjectURL(blobURL);
+            placeholder.replaceWith(element("iframe", {src: blobURL, title: file.name}));
+            this.#blobURL = blobURL;
+        }).catch(() => placeholder.replaceWith(noPreview()));
+        return placeholder;
     }
 
-    /** @param render makes something else of the text than the text */
-    #makeText(path, file, render = null) {
+    /** @param render converts the text to an element, unless it is truncated */
+    #createText(path, file, render = null) {
         const text = element("pre", {tabindex: 0, "aria-label": file.name});
-        const isWhole = Number(file.size) <= textLimitBytes;
-        const headers = isWhole ? {} : {Range: `bytes=0-${textLimitBytes - 1}`};
-        readContent(path, answer => answer.arrayBuffer(), headers).then(async bytes => {
+        const isComplete = Number(file.size) <= maxTextBytes;
+        const headers = isComplete ? {} : {Range: `bytes=0-${maxTextBytes - 1}`};
+        readContent(path, response => response.arrayBuffer(), headers).then(async bytes => {
             const content = decodeText(bytes);
-            if (content === null) return text.replaceWith(makeFailure());
-            const shown = content.split("\n", textLimitLines).join("\n");
-            const isCut = !isWhole || shown.length < content.length;
-            if (render && !isCut) return text.replaceWith(await render(content));
+            if (content === null) return text.replaceWith(noPreview());
+            const shown = content.split("\n", maxTextLines).join("\n");
+            const isTruncated = !isComplete || shown.length < content.length;
+            if (render && !isTruncated) return text.replaceWith(await render(content));
             text.textContent = shown;
-            if (isCut) text.append(`\n\n… The file is longer. Download it to read on.`);
-        }).catch(() => text.replaceWith(makeFailure()));
+            if (isTruncated) text.append(`\n\n… Preview truncated. Download the file to see all of it.`);
+        }).catch(() => text.replaceWith(noPreview()));
         return text;
     }
 }
 
-function makeFailure() {
+function noPreview() {
     return element("div", {class: "message"}, icon("warning"),
-        element("h2", {}, "This file can’t be shown here"), element("p", {}, "Download it to open it."));
+        element("h2", {}, "No preview available"), element("p", {}, "Download the file to view it."));
 }

@@ -1,13 +1,13 @@
-// The dialog in which a manager of a file or folder shares it.
+// The share dialog.
 
-import {openDialog} from "../parts/dialog.js";
-import {LinksOfFile} from "./links.js";
-import {UsersOfFile} from "./users.js";
+import {openDialog} from "../components/dialog.js";
+import {LinksSection} from "./links.js";
+import {UsersSection} from "./users.js";
 
-/** Returns when the dialog is closed. */
-export async function openSharing(file, user) {
-    const users = new UsersOfFile(file, user);
-    const links = new LinksOfFile(file);
+/** Resolves when the dialog closes. */
+export async function openShareDialog(file, user) {
+    const users = new UsersSection(file, user);
+    const links = new LinksSection(file);
     const opened = openDialog({
         title: `Share “${file.name}”`, kind: "sharing", content: [users.element, links.element],
     });

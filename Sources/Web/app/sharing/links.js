@@ -1,60 +1,60 @@
-// The links that open a file or folder without an account.
+// The share dialog's section for links.
 
+import {edgeURL} from "../api/edges.js";
+import {updateLink, createLink, deleteLink, linksTo} from "../api/sharing.js";
+import {copyField} from "../components/copy-field.js";
+import {showConfirmDialog} from "../components/dialog.js";
+import {checkbox, field, labelled, createForm, select} from "../components/form.js";
+import {toast, showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
-import {edgeURL} from "../core/edges.js";
 import * as format from "../core/format.js";
-import {changeLink, createLink, endLink, linksTo} from "../core/sharing.js";
-import {copyField} from "../parts/copy-field.js";
-import {ask} from "../parts/dialog.js";
-import {checkbox, field, labelled, makeForm, select} from "../parts/form.js";
-import {notify, report} from "../parts/notices.js";
 
-const millisecondsOfDay = 86_400_000;
-/** The server ends links after ten years at the latest. */
-const mostDays = 3_649;
+const millisecondsPerDay = 86_400_000;
+/** The server allows a lifetime of at most ten years. */
+const maxDays = 3_649;
 
-/** The server counts from when the request arrives, by its own clock. */
+/** Allows for latency and clock skew, since the server counts from when the request arrives. */
 const marginSeconds = 300;
 
-const mostDownloads = 1_000;
-const linkUses = [
-    {key: "viewer", title: "Open and download"},
-    {key: "uploader", title: "Only send files: collect files"},
+const maxDownloads = 1_000;
+const linkRoles = [
+    {key: "viewer", title: "Can view and download"},
+    {key: "uploader", title: "Can upload only (file request)"},
 ];
 
-export class LinksOfFile {
+export class LinksSection {
     element;
     #file;
     #new = element("div");
     #list = element("ul", {class: "plain-list"});
-    /** The link whose form is open, or whose address is shown. */
+    /** The link whose form or URL is shown. */
     #edited = null;
 
     constructor(file) {
         this.#file = file;
         this.element = element("section", {},
             element("h3", {}, "Links"),
-            element("p", {class: "hint"}, "Everybody who has a link can use it, also without an account."),
+            element("p", {class: "hint"}, "Anyone with a link can use it without signing in."),
             this.#list, this.#new);
-        this.#offer();
+        this.#showCreateButton();
     }
 
     async load() {
         try {
-            this.#list.replaceChildren(...(await linksTo(this.#file)).map(link => this.#makeLink(link)));
+            this.#list.replaceChildren(...(await linksTo(this.#file)).map(link => this.#createRow(link)));
         } catch (error) {
-            report(error, "The links can’t be shown");
+            showError(error, "Couldn’t load links");
         }
     }
 
-    #offer() {
+    #showCreateButton() {
         this.#edited = null;
-        this.#new.replaceChildren(button("Create a link", () => this.#edit(null), {icon: "link"}));
+        this.#new.replaceChildren(button("Create link", () => this.#edit(null), {icon: "link"}));
     }
 
-    /** Closes the form. The next key goes on where it was opened. */
+    /** Closes the form and returns the focus to the button that opened it. */
     #close(link = null) {
-        this.#offer();
+        this.#showCreateButton();
         this.#focus(link);
     }
 
@@ -65,29 +65,29 @@ export class LinksOfFile {
 
     #edit(link) {
         this.#edited = link;
-        const form = this.#makeForm(link);
+        const form = this.#createForm(link);
         this.#new.replaceChildren(form);
         form.elements.label.focus();
         form.scrollIntoView({block: "nearest"});
     }
 
-    /** @param link null for a new one */
-    #makeForm(link) {
-        const downloads = field("Most downloads", "mostDownloads", {type: "number", min: 1, max: mostDownloads,
-            value: link?.max_downloads ?? "", hint: "Optional. Later ones are refused"});
-        // Only a folder can collect files.
-        const uses = link?.role === "editor" ? [...linkUses, {key: "editor", title: "Open and change"}] : linkUses;
-        const use = select(uses, link?.role ?? "viewer", {
-            name: "role", onchange: () => { downloads.hidden = use.value === "uploader"; },
+    /** @param link null to create a link */
+    #createForm(link) {
+        const downloads = field("Download limit", "downloadLimit", {type: "number", min: 1, max: maxDownloads,
+            value: link?.max_downloads ?? "", hint: "Optional"});
+        // The form doesn't offer "editor", but keeps it for links that have it.
+        const roles = link?.role === "editor" ? [...linkRoles, {key: "editor", title: "Can edit"}] : linkRoles;
+        const roleSelect = select(roles, link?.role ?? "viewer", {
+            name: "role", onchange: () => { downloads.hidden = roleSelect.value === "uploader"; },
         });
-        downloads.hidden = use.value === "uploader";
-        const form = makeForm({
+        downloads.hidden = roleSelect.value === "uploader";
+        const form = createForm({
             content: [
                 field("Label", "label", {maxlength: 60, value: link?.label ?? "",
-                    hint: "Optional. Only managers see it"}),
-                this.#file.kind === "folder" && labelled("Visitors", use),
-                makeLastDay(link),
-                makePassword(link),
+                    hint: "Optional. Not shown to visitors"}),
+                this.#file.kind === "folder" && labelled("Anyone with the link", roleSelect),
+                expiryField(link),
+                passwordField(link),
                 downloads,
             ],
             action: link ? "Save" : "Create",
@@ -100,111 +100,112 @@ export class LinksOfFile {
 
     async #change(link, values) {
         const options = optionsOf({role: link.role, ...values});
-        if (!options.password && !values.open) delete options.password;
-        // It may end within the day.
-        if (values.lastDay === lastDayOf(link)) delete options.lifetime_seconds;
-        await changeLink(this.#file, link, options);
+        if (!options.password && !values.removePassword) delete options.password;
+        // If the date is unchanged, keep the exact expiry time.
+        if (values.expiryDate === expiryDateOf(link)) delete options.lifetime_seconds;
+        await updateLink(this.#file, link, options);
         await this.load();
         this.#close(link);
     }
 
     async #create(options) {
-        const made = await createLink(this.#file, options);
-        this.#edited = made;
-        // The path, at the address that this user uses: it is one that works.
-        const url = edgeURL(made.path);
-        const shown = copyField("Address of the link", url);
-        this.#new.replaceChildren(element("div", {class: "made"}, shown,
-            element("p", {class: "hint"}, "Copy it now. Nobody can see it again."),
+        const created = await createLink(this.#file, options);
+        this.#edited = created;
+        // Use the origin that works for this user.
+        const url = edgeURL(created.path);
+        const shown = copyField("Link URL", url);
+        this.#new.replaceChildren(element("div", {class: "result"}, shown,
+            element("p", {class: "hint"}, "Copy the link now. It won’t be shown again."),
             button("Done", () => this.#close())));
         shown.querySelector("button").focus();
         await this.load();
     }
 
-    #makeLink(link) {
-        const name = link.label || "Link without a label";
+    #createRow(link) {
+        const name = link.label || "Untitled link";
         const details = [
-            `By ${link.created_by} on ${format.day(link.created_at)}`,
-            link.ends_at && `ends on ${format.day(link.ends_at)}`,
-            link.password && "needs a password",
-            link.role === "uploader" && "collects files",
+            `Created by ${link.created_by} on ${format.day(link.created_at)}`,
+            link.expires_at && `expires on ${format.day(link.expires_at)}`,
+            link.password && "password protected",
+            link.role === "uploader" && "file request",
             link.max_downloads && `${link.downloads} of ${format.count(link.max_downloads, "download")}`,
-            link.detail && `doesn’t work: ${link.detail}`,
+            link.detail && `inactive: ${link.detail}`,
         ];
         return element("li", {"data-id": link.id}, icon("link"),
             element("div", {}, element("strong", {}, name),
                 element("small", {}, details.filter(Boolean).join(" · "))),
-            button("Change", () => this.#edit(link), {"aria-label": `Change “${name}”`}),
-            button("End", () => this.#end(link, name), {"aria-label": `End “${name}”`}));
+            button("Edit", () => this.#edit(link), {"aria-label": `Edit “${name}”`}),
+            button("Delete", () => this.#delete(link, name), {"aria-label": `Delete “${name}”`}));
     }
 
-    async #end(link, name) {
-        const answer = await ask(`End “${name}”?`,
-            element("p", {}, "Its address opens nothing from then on. Nobody can undo this."), [
+    async #delete(link, name) {
+        const choice = await showConfirmDialog(`Delete “${name}”?`,
+            element("p", {}, "The link will stop working. This can’t be undone."), [
                 {text: "Cancel", outcome: null},
-                {text: "End the link", outcome: "end", kind: "primary danger"},
+                {text: "Delete link", outcome: "delete", kind: "primary danger"},
             ]);
-        if (answer !== "end") return;
+        if (choice !== "delete") return;
         try {
-            await endLink(this.#file, link);
-            notify(`“${name}” has ended`);
-            if (this.#edited?.id === link.id) this.#offer();
+            await deleteLink(this.#file, link);
+            toast(`Deleted “${name}”`);
+            if (this.#edited?.id === link.id) this.#showCreateButton();
         } catch (error) {
-            report(error, `“${name}” still works`);
+            showError(error, `Couldn’t delete “${name}”`);
         }
         await this.load();
         this.#focus(link);
     }
 }
 
-/** A link that has ended keeps its day until somebody chooses another one. */
-function makeLastDay(link) {
-    const dayAfter = days => dayOf(new Date(Date.now() + days * millisecondsOfDay));
-    const kept = lastDayOf(link);
+/** An expired link may keep its past date until the user picks another. */
+function expiryField(link) {
+    const dayAfter = days => dayOf(new Date(Date.now() + days * millisecondsPerDay));
+    const kept = expiryDateOf(link);
     const today = dayAfter(0);
     const earliest = day => day !== "" && day === kept && day < today ? day : today;
-    return field("Last day", "lastDay", {
-        type: "date", value: kept, min: earliest(kept), max: dayAfter(mostDays),
-        hint: "Optional. Then the link ends by itself",
+    return field("Expiry date", "expiryDate", {
+        type: "date", value: kept, min: earliest(kept), max: dayAfter(maxDays),
+        hint: "Optional. Includes this day",
         oninput: ({target}) => { target.min = earliest(target.value); },
     });
 }
 
-/** A link with a password gets another one, or none. */
-function makePassword(link) {
+/** An existing password can be kept, replaced or removed. */
+function passwordField(link) {
     const password = field("Password", "password", {maxlength: 200,
-        hint: link?.password ? "Empty: it stays the same" : "Optional. Send it by another way"});
+        hint: link?.password ? "Leave empty to keep the current password"
+            : "Optional. Share it separately"});
     if (!link?.password) return password;
-    const open = checkbox("No password from now on", "open");
+    const remove = checkbox("Remove password", "removePassword");
     const input = password.querySelector("input");
-    open.addEventListener("change", ({target}) => {
+    remove.addEventListener("change", ({target}) => {
         input.disabled = target.checked;
         if (target.checked) input.value = "";
     });
-    password.append(open);
+    password.append(remove);
     return password;
 }
 
-/** What the server asks for. Null means none. */
-function optionsOf({label, role = "viewer", lastDay, password, mostDownloads: most}) {
+/** Converts form values to the API's options, in which null clears a setting. */
+function optionsOf({label, role = "viewer", expiryDate, password, downloadLimit}) {
     return {
         label: label.trim() || null, role, password: password || null,
-        max_downloads: role !== "uploader" && most ? Number(most) : null,
-        lifetime_seconds: lastDay ? secondsUntilEndOf(lastDay) : null,
+        max_downloads: role !== "uploader" && downloadLimit ? Number(downloadLimit) : null,
+        lifetime_seconds: expiryDate ? secondsUntilEndOf(expiryDate) : null,
     };
 }
 
-function lastDayOf(link) {
-    return link?.ends_at ? dayOf(new Date(link.ends_at)) : "";
+function expiryDateOf(link) {
+    return link?.expires_at ? dayOf(new Date(link.expires_at)) : "";
 }
 
-/** The day in the user's time zone, as fields for dates write it. */
+/** The local date in the format of date inputs. */
 function dayOf(time) {
     const two = number => String(number).padStart(2, "0");
     return `${time.getFullYear()}-${two(time.getMonth() + 1)}-${two(time.getDate())}`;
 }
 
-/** Some minutes less, so that the link ends on this day in any case. */
+/** Subtracts a margin, so that the link never expires on the following day. */
 function secondsUntilEndOf(day) {
     const left = (new Date(`${day}T23:59:59`) - Date.now()) / 1000;
     return Math.max(1, Math.floor(Math.max(left - marginSeconds, left / 2)));

@@ -1,14 +1,14 @@
-// Who has a role on a file or folder. Managers add users and teams, and change or end their roles.
+// The share dialog's section for users and teams and their roles.
 
-import {allUsers} from "../core/accounts.js";
-import {folderName} from "../core/places.js";
+import {allUsers} from "../api/accounts.js";
+import {grant, grantsOn, revoke} from "../api/sharing.js";
+import {teams} from "../api/teams.js";
+import {RoleList} from "../components/role-list.js";
+import {toast, showError} from "../components/toasts.js";
+import {folderName} from "../core/locations.js";
 import {rolesFor} from "../core/roles.js";
-import {grant, grantsOn, revoke} from "../core/sharing.js";
-import {teams} from "../core/teams.js";
-import {notify, report} from "../parts/notices.js";
-import {RoleList} from "../parts/role-list.js";
 
-export class UsersOfFile {
+export class UsersSection {
     #file;
     #user;
     #list;
@@ -18,11 +18,11 @@ export class UsersOfFile {
         this.#user = user;
         this.#list = new RoleList({
             label: "User or team", action: "Share", roles: rolesFor(file),
-            ending: name => `Stop sharing with ${name}`,
+            removeLabel: name => `Stop sharing with ${name}`,
             set: (name, role) => grant(file, name, role),
             remove: async name => {
                 await revoke(file, name);
-                notify(`“${file.name}” is no longer shared with ${name}`);
+                toast(`“${file.name}” is no longer shared with ${name}`);
             },
             load: () => this.load(),
         });
@@ -52,11 +52,11 @@ export class UsersOfFile {
                 isTeam: teamNames.includes(entry.name),
             })));
         } catch (error) {
-            report(error, "The users can’t be shown");
+            showError(error, "Couldn’t load sharing settings");
         }
     }
 
-    /** Administrators know everybody, and others the members of their teams. */
+    /** Administrators get all users as suggestions, and others the members of their teams. */
     #suggest(teamNames, users, displayNames) {
         const names = new Set([...teamNames, ...users.map(({username}) => username)]);
         names.delete(this.#user.username);
@@ -68,12 +68,12 @@ export class UsersOfFile {
         return name === this.#user.username ? `${title} (you)` : title;
     }
 
-    /** A role on a folder above can only be changed there, and one's own only by others. */
+    /** Inherited roles are changed on the ancestor, and users can't change their own role. */
     #describe({username, role, through}) {
         const isInherited = through.id !== this.#file.id;
         return {
             name: username, role, isFixed: isInherited || username === this.#user.username,
-            detail: isInherited ? `Through the folder “${folderName(through)}”` : "",
+            detail: isInherited ? `Inherited from “${folderName(through)}”` : "",
         };
     }
 }

@@ -1,24 +1,23 @@
-// Sends a large file in chunks. The server keeps them, so an upload goes on where it was interrupted.
+// Uploads a large file in chunks. The server keeps them, so an interrupted upload can resume.
 
-import {pause, send} from "../core/api.js";
-import * as drive from "../core/drive.js";
-import {checkEdge, currentEdge, edgeForChunks} from "../core/edges.js";
+import {sleep, send} from "../api/client.js";
+import * as drive from "../api/drive.js";
+import {checkEdge, currentEdge, edgeForChunks} from "../api/edges.js";
 import {modifiedAt, sendBytes} from "./transfer.js";
 
-/** Files above this size go in chunks. */
-export const largeBytes = 8 << 20;
+/** Larger files are uploaded in chunks. */
+export const chunkedThresholdBytes = 8 << 20;
 
-/** As many chunks of a file are sent at the same time. */
-const chunksAtOnce = 4;
-/** After so many failures of a chunk, the upload pauses when the others have arrived or failed. */
-const mostAttempts = 4;
-/** While only edges of other hosts answer, an upload that pauses could not go on. */
-const mostAttemptsElsewhere = 16;
-const pauseMilliseconds = 500;
-/** Before another edge is tried. */
-const changeMilliseconds = 100;
+/** Per file. */
+const maxConcurrentChunks = 4;
+/** After this many failures of a chunk, the upload backs off once the other chunks have settled. */
+const maxAttempts = 4;
+/** Higher, because an upload that backs off can't resume while only edges on other hosts respond. */
+const maxAttemptsOnFallback = 16;
+const retryDelayMilliseconds = 500;
+const failoverDelayMilliseconds = 100;
 
-/** Begins an upload, and returns it as the API describes it. */
+/** Creates an upload and returns it. */
 export function openUpload(file, path, isNew) {
     return send("POST", "uploads", {body: {
         path, parents: true, keep_both: isNew, size: file.size, modified_at: modifiedAt(file),
@@ -27,21 +26,21 @@ export function openUpload(file, path, isNew) {
 }
 
 /**
- * Sends the chunks that the server doesn't have yet.
+ * Sends the chunks that the server is missing.
  *
- * @param id of the upload
- * @param options `path`, where the file goes if its folder was deleted; `turns`; `signal`;
- * `onStart(bytes)` with what the server has; `onProgress(bytes)` with what it has then
+ * @param id the upload's ID
+ * @param options `path`, the destination if the folder was deleted; `semaphore`; `signal`; `onStart(bytes)` with the
+ * bytes already on the server; `onProgress(bytes)` with the total so far
  */
-export async function sendChunks(file, id, {path, turns, signal, onStart, onProgress}) {
+export async function sendChunks(file, id, {path, semaphore, signal, onStart, onProgress}) {
     const upload = await send("GET", `uploads/${id}`, {signal});
     if (upload.status === "uploaded") return;
     const missing = upload.chunks.filter(({url}) => url !== null);
-    const sending = new ChunkSending(file, upload, {turns, signal, onProgress});
-    onStart(sending.sentBytes);
+    const sender = new ChunkSender(file, upload, {semaphore, signal, onProgress});
+    onStart(sender.sentBytes);
     try {
-        if (await sending.run(missing)) return;
-        // The answer with the file was lost, or only this step is missing.
+        if (await sender.run(missing)) return;
+        // Either the final response was lost, or only the completion is missing.
         const {status} = await send("GET", `uploads/${id}`, {signal});
         if (status !== "uploaded") await send("POST", `uploads/${id}/complete`, {signal});
     } catch (error) {
@@ -51,18 +50,18 @@ export async function sendChunks(file, id, {path, turns, signal, onStart, onProg
     }
 }
 
-class ChunkSending {
+class ChunkSender {
     #file;
     #chunkBytes;
     #options;
-    /** What the server has of the file, and what is on its way. */
+    /** The bytes on the server or in flight. */
     sentBytes = 0;
-    /** How much of it belongs to each chunk that is sent now, by its number. */
+    /** The bytes sent by chunk number. */
     #sent = new Map();
-    /** Why a chunk can't be sent now. */
+    /** The first error that retries didn't resolve. */
     #problem = null;
-    /** Ends the other chunks when the server refuses one. */
-    #ending = new AbortController();
+    /** Aborts the other chunks when the server rejects one. */
+    #lifetime = new AbortController();
 
     constructor(file, upload, options) {
         this.#file = file;
@@ -71,18 +70,18 @@ class ChunkSending {
         for (const {size, url} of upload.chunks) if (url === null) this.sentBytes += Number(size);
     }
 
-    /** @returns whether the server has made the file */
+    /** @returns whether the server has completed the file */
     async run(chunks) {
         const waiting = [...chunks];
-        const signal = AbortSignal.any([this.#options.signal, this.#ending.signal]);
+        const signal = AbortSignal.any([this.#options.signal, this.#lifetime.signal]);
         let isFinished = false;
         const work = async () => {
             for (let chunk = waiting.shift(); chunk; chunk = waiting.shift()) {
-                const answer = await this.#send(chunk, signal);
-                isFinished ||= Boolean(answer.file);
+                const response = await this.#send(chunk, signal);
+                isFinished ||= Boolean(response.file);
             }
         };
-        await Promise.allSettled(Array.from({length: chunksAtOnce}, work));
+        await Promise.allSettled(Array.from({length: maxConcurrentChunks}, work));
         if (this.#problem) throw this.#problem;
         return isFinished;
     }
@@ -96,20 +95,20 @@ class ChunkSending {
             const edge = edgeForChunks();
             try {
                 const send = () => sendBytes(bytes, edge, pathname + search, {attempts, signal, onProgress});
-                const answer = await this.#options.turns.run(send, signal);
+                const response = await this.#options.semaphore.run(send, signal);
                 this.#progressed(chunk, bytes.size);
-                return answer;
+                return response;
             } catch (error) {
                 this.#progressed(chunk, 0);
                 if (error.status === 0) await checkEdge(edge);
-                const isElsewhere = edgeForChunks() !== currentEdge();
-                const isOver = attempts >= (isElsewhere ? mostAttemptsElsewhere : mostAttempts);
-                if (signal.aborted || !error.isPassing || isOver) {
+                const isOnFallback = edgeForChunks() !== currentEdge();
+                const isExhausted = attempts >= (isOnFallback ? maxAttemptsOnFallback : maxAttempts);
+                if (signal.aborted || !error.isTransient || isExhausted) {
                     this.#problem ??= error;
-                    if (!error.isPassing) this.#ending.abort();
+                    if (!error.isTransient) this.#lifetime.abort();
                     throw error;
                 }
-                await pause(edge === edgeForChunks() ? pauseMilliseconds * attempts : changeMilliseconds);
+                await sleep(edge === edgeForChunks() ? retryDelayMilliseconds * attempts : failoverDelayMilliseconds);
             }
         }
     }

@@ -1,59 +1,59 @@
-// The panel that shows the uploads, and the progress in the tab's title.
+// The upload panel, and the progress in the tab's title.
 
+import {VirtualList} from "../components/virtual-list.js";
 import {button, element, icon, iconButton, setAttributes} from "../core/dom.js";
 import * as format from "../core/format.js";
-import {showProgressInTitle} from "../core/title.js";
-import {VirtualList} from "../parts/virtual-list.js";
+import {setTitleProgress} from "../core/title.js";
 import {UnsentList} from "./unsent-list.js";
 
 const refreshMilliseconds = 200;
-/** When everything has arrived, the panel stays for this time. */
-const endMilliseconds = 6_000;
+/** How long the panel stays open after all uploads have finished. */
+const autoCloseMilliseconds = 6_000;
 
 export class UploadPanel {
     element;
     #queue;
     #title = element("h2");
     #detail = element("p");
-    #bar = element("progress", {max: 1, value: 0, "aria-label": "Progress of the uploads"});
+    #bar = element("progress", {max: 1, value: 0, "aria-label": "Upload progress"});
     #reason = element("p");
-    /** Why uploads have failed, with a way to repeat them. */
+    /** The error message and the Retry button. */
     #failure;
-    /** Why uploads have failed, if there is one reason for all. Then their rows have room for other things. */
+    /** The error message if all failed uploads have the same. Their rows then omit it. */
     #sharedReason = null;
     #pause = iconButton("pause", "Pause", () => this.#togglePause());
     #cancel;
     #interrupted;
     #unsent;
-    /** Whether somebody has closed it since the last upload. */
+    /** Whether the panel was closed since the last upload. */
     #isClosed = false;
     #list;
     #timer = null;
-    #endTimer = null;
+    #closeTimer = null;
 
-    /** @param signal ends the panel. The queue may outlive it */
+    /** @param signal disposes of the panel; the queue may outlive it */
     constructor(queue, uploader, signal) {
         this.#queue = queue;
         this.#failure = element("div", {class: "failure", hidden: true}, this.#reason,
             button("Retry", () => queue.retryFailed(), {icon: "retry"}));
         this.#cancel = button("Cancel", () => queue.cancelAll());
         this.#interrupted = element("div", {class: "interrupted"},
-            element("p", {}, "Choose the same files again to go on where their uploads stopped."),
+            element("p", {}, "Choose the same files again to resume uploading."),
             button("Choose files", () => uploader.chooseAgain()));
         this.#unsent = new UnsentList(uploader, signal, () => this.#refreshSoon());
         const rows = element("div", {class: "rows", role: "list"});
         const scroller = element("div", {class: "uploads", tabindex: 0, role: "group",
             "aria-label": "Files being uploaded"}, rows);
-        // On a phone it would cover half of the list.
+        // Start collapsed on phones, where the panel would cover half of the list.
         const isSmall = matchMedia("(max-width: 720px)").matches;
         this.element = element("section",
-            {class: `upload-panel${isSmall ? " folded" : ""}`, hidden: true, "aria-label": "Uploads"},
+            {class: `upload-panel${isSmall ? " collapsed" : ""}`, hidden: true, "aria-label": "Uploads"},
             element("header", {},
                 element("div", {}, this.#title, this.#detail), this.#pause, this.#cancel,
-                iconButton("chevron-down", "Show or hide the files", () => this.#fold()),
+                iconButton("chevron-down", "Expand or collapse", () => this.#toggleCollapsed()),
                 iconButton("close", "Close", () => this.#close(), {class: "icon-button close"})),
             this.#bar, this.#failure, this.#interrupted, this.#unsent.element, scroller);
-        this.#list = new VirtualList(scroller, rows, upload => this.#makeRow(upload),
+        this.#list = new VirtualList(scroller, rows, upload => this.#createRow(upload),
             (row, index, count) => {
                 row.setAttribute("aria-posinset", index + 1);
                 row.setAttribute("aria-setsize", count);
@@ -62,19 +62,19 @@ export class UploadPanel {
         addEventListener("beforeunload", event => { if (queue.isBusy) event.preventDefault(); }, {signal});
         signal.addEventListener("abort", () => {
             clearTimeout(this.#timer);
-            clearTimeout(this.#endTimer);
-            showProgressInTitle(null);
+            clearTimeout(this.#closeTimer);
+            setTitleProgress(null);
         });
         if (queue.uploads.length > 0) this.#refreshSoon();
     }
 
-    /** @param groups files that closed tabs had yet to send, as unsent.js describes them */
+    /** @param groups the result of `unsentGroups` */
     showUnsent(groups) {
         this.#unsent.show(groups);
     }
 
-    #fold() {
-        this.element.classList.toggle("folded");
+    #toggleCollapsed() {
+        this.element.classList.toggle("collapsed");
         this.#refresh();
     }
 
@@ -89,15 +89,15 @@ export class UploadPanel {
         this.element.hidden = true;
     }
 
-    /** Closes the panel when nothing in it needs anybody, and nobody uses it. */
+    /** Closes the panel after a delay, unless it needs attention or is in use. */
     #closeLater() {
-        clearTimeout(this.#endTimer);
+        clearTimeout(this.#closeTimer);
         const {isBusy, counts} = this.#queue;
         if (this.element.hidden || isBusy || counts.failed + counts.interrupted + this.#unsent.fileCount > 0) return;
-        this.#endTimer = setTimeout(() => {
+        this.#closeTimer = setTimeout(() => {
             if (this.element.matches(":hover, :has(:focus-visible)")) this.#closeLater();
             else this.#close();
-        }, endMilliseconds);
+        }, autoCloseMilliseconds);
     }
 
     #refreshSoon() {
@@ -109,19 +109,19 @@ export class UploadPanel {
 
     #refresh() {
         const queue = this.#queue;
-        // Only interrupted uploads are left when it closes. Small files may have arrived before this is called.
+        // Closing leaves only interrupted uploads, so any other upload is new, even if it has already finished.
         if (queue.uploads.length > queue.counts.interrupted) this.#isClosed = false;
         this.element.hidden = queue.uploads.length + this.#unsent.fileCount === 0 || this.#isClosed;
         this.element.classList.toggle("busy", queue.isBusy);
         this.#title.textContent = this.#describe();
-        this.#detail.textContent = this.#describePace();
+        this.#detail.textContent = this.#describeSpeed();
         this.#bar.value = queue.progress;
         this.#failure.hidden = queue.counts.failed === 0;
         this.#reason.textContent = this.#describeFailure();
         this.#cancel.hidden = this.#pause.hidden = !queue.isBusy;
         this.#showPause();
         this.#interrupted.hidden = queue.counts.interrupted === 0;
-        showProgressInTitle(queue.isBusy ? queue.progress : null);
+        setTitleProgress(queue.isBusy ? queue.progress : null);
         this.#list.show(inOrder(queue.uploads));
         this.#list.forEachRow((row, upload) => this.#update(row, upload));
         this.#closeLater();
@@ -139,28 +139,28 @@ export class UploadPanel {
         const {counts, uploads, isBusy, isPaused} = this.#queue;
         if (isBusy && isPaused) return "Uploads paused";
         if (isBusy) {
-            const left = counts.waiting + counts.sending + counts.pausing;
-            return `Uploading ${format.count(left, "file")}`;
+            const remaining = counts.waiting + counts.sending + counts.retrying;
+            return `Uploading ${format.count(remaining, "file")}`;
         }
         if (counts.failed > 0) return `${format.count(counts.failed, "upload")} failed`;
         if (counts.done === 0 && counts.interrupted > 0) {
             return `${format.count(counts.interrupted, "upload")} interrupted`;
         }
         if (uploads.length === 0 && this.#unsent.fileCount > 0) {
-            return `${format.count(this.#unsent.fileCount, "file")} not sent`;
+            return `${format.count(this.#unsent.fileCount, "file")} not uploaded`;
         }
         if (counts.done === 0 && uploads.length > 0) return "Uploads cancelled";
         return `${format.count(counts.done, "file")} uploaded`;
     }
 
-    #describePace() {
-        const {isBusy, isPaused, progress, secondsLeft, pace, counts, compared} = this.#queue;
+    #describeSpeed() {
+        const {isBusy, isPaused, progress, secondsLeft, speed, counts, compared} = this.#queue;
         if (!isBusy) return "";
-        if (isPaused) return `${Math.floor(progress * 100)} % done`;
-        if (compared !== null) return `Comparing: ${Math.floor(compared * 100)} %`;
-        if (counts.pausing > 0 && counts.sending === 0) return "Waiting for the server";
+        if (isPaused) return `${Math.floor(progress * 100)}% done`;
+        if (compared !== null) return `Verifying: ${Math.floor(compared * 100)}%`;
+        if (counts.retrying > 0 && counts.sending === 0) return "Waiting for the server";
         if (secondsLeft === null) return progress > 0 ? "Waiting for the server" : "Starting…";
-        return `${format.duration(secondsLeft)} left · ${format.size(Math.round(pace.bytesPerSecond))}/s`;
+        return `${format.duration(secondsLeft)} left · ${format.size(Math.round(speed.bytesPerSecond))}/s`;
     }
 
     #describeFailure() {
@@ -168,11 +168,11 @@ export class UploadPanel {
         if (counts.failed === 0) return "";
         const reasons = new Set(uploads.filter(({state}) => state === "failed").map(({problem}) => problem.message));
         this.#sharedReason = reasons.size === 1 ? [...reasons][0] : null;
-        const reason = this.#sharedReason ?? "The list says why";
+        const reason = this.#sharedReason ?? "See the list for details";
         return isBusy ? `${format.count(counts.failed, "upload")} failed. ${reason}` : reason;
     }
 
-    #makeRow(upload) {
+    #createRow(upload) {
         const row = element("div", {class: "row", role: "listitem"},
             element("span", {class: "state"}),
             element("span", {class: "name", title: upload.path}, upload.name),
@@ -190,7 +190,7 @@ export class UploadPanel {
         if (row.dataset.state !== state) {
             row.dataset.state = state;
             const names = {
-                done: "check", failed: "warning", cancelled: "close", pausing: "retry", interrupted: "pause",
+                done: "check", failed: "warning", cancelled: "close", retrying: "retry", interrupted: "pause",
             };
             row.querySelector(".state").replaceChildren(icon(names[state] ?? "upload"));
         }
@@ -203,31 +203,31 @@ export class UploadPanel {
     }
 }
 
-/** What is under way and what failed comes first. */
+/** Active and failed uploads come first. */
 function inOrder(uploads) {
     const groups = {
-        sending: [], pausing: [], failed: [], interrupted: [], waiting: [], done: [], cancelled: [],
+        sending: [], retrying: [], failed: [], interrupted: [], waiting: [], done: [], cancelled: [],
     };
     for (const upload of uploads) groups[upload.state].push(upload);
     return Object.values(groups).flat();
 }
 
-function describeState({state, sentBytes, size, problem, serverID, place, isUnchecked, compared}) {
+function describeState({state, sentBytes, size, problem, serverID, destination, isUnchecked, compared}) {
     const percent = Math.floor(sentBytes / size * 100);
     switch (state) {
     case "sending":
-        if (isUnchecked) return `${Math.floor(compared * 100)} % compared`;
-        return size > 0 ? `${percent} %` : "";
+        if (isUnchecked) return `${Math.floor(compared * 100)}% verified`;
+        return size > 0 ? `${percent}%` : "";
     case "interrupted":
-        return [`${percent} % of ${format.size(size)}`, place].filter(Boolean).join(" · ");
-    case "pausing":
-        return "No answer. Trying again";
+        return [`${percent}% of ${format.size(size)}`, destination].filter(Boolean).join(" · ");
+    case "retrying":
+        return "Connection lost. Retrying…";
     case "failed":
         return problem.message;
     case "cancelled":
         return "Cancelled";
     default:
-        if (state === "waiting" && serverID !== null) return `${percent} % of ${format.size(size)}`;
+        if (state === "waiting" && serverID !== null) return `${percent}% of ${format.size(size)}`;
         return format.size(size);
     }
 }

@@ -1,29 +1,28 @@
-// Decides under which names files are uploaded, before any bytes are sent.
+// Chooses the destination paths of files before they are uploaded.
 
-import * as drive from "../core/drive.js";
-import {folderName} from "../core/places.js";
-import {mayRead} from "../core/roles.js";
-import {folded, freeName} from "../files/names.js";
-import {notify} from "../parts/notices.js";
-import {isSame} from "./content.js";
+import * as drive from "../api/drive.js";
+import {toast} from "../components/toasts.js";
+import {folderName} from "../core/locations.js";
+import {canRead} from "../core/roles.js";
+import {foldName, uniqueName} from "../files/names.js";
+import {isSame} from "./compare.js";
 
-/** Larger files take some seconds to compare. */
-const quickBytes = 500_000_000;
+/** Comparing larger files takes seconds, so it shows progress. */
+const progressThresholdBytes = 500_000_000;
 
-/**
- * Files that are there already, with the same content, are left out: after an interruption somebody
- * drops the same folder again, and it goes on.
- */
+/** Skips files that already exist with the same content, so dropping a folder again resumes its upload. */
 export class UploadPlan {
-    sameCount = 0;
-    /** Files whose names other files have. They wait for an answer. */
-    taken = [];
+    unchangedCount = 0;
+    /** Files whose names are taken. They wait for `resolve`. */
+    conflicts = [];
     emptyFolders = [];
     #target;
-    #places = new Map();
-    /** Files of the drive that belong to a dropped file. A second one with a similar name must not replace them. */
+    #destinations = new Map();
+    /**
+     * Stored files that already correspond to a dropped file. Another with an equivalent name must not replace them.
+     */
     #claimed = new Set();
-    /** By the name of the folder that was dropped; null is for files outside of folders. */
+    /** Keyed by the name of the dropped folder, or null for loose files. */
     #origins = new Map();
 
     constructor(target) {
@@ -31,8 +30,8 @@ export class UploadPlan {
     }
 
     /**
-     * What was dropped, and where: `{folder, root, isWhole}`. `root` is the name of the folder that the files are in on
-     * the device, and `isWhole` says whether all of its files are known.
+     * What was dropped and where: `{folder, root, isWhole}`. `root` is the name of the local folder, and `isWhole` says
+     * whether all of its files have been enumerated.
      */
     get origins() {
         return [...this.#origins.values()];
@@ -42,13 +41,15 @@ export class UploadPlan {
         for (const origin of this.origins) origin.isWhole = true;
     }
 
-    /** Takes a batch of `sources.js`, and returns what the queue can begin with. */
-    async take(batch) {
-        // What can fail comes first, so that the same batch can be taken again.
-        const places = new Map();
-        for (const item of batch) if (item.file !== null) places.set(item, await this.#placeAt(item.folders));
-        const areSame = new Map(await Promise.all([...places].map(async ([item, {files}]) =>
-            [item, await this.#isThere(item.file, files.get(folded(item.file.name)))])));
+    /** Adds a batch from sources.js, and returns the uploads that can start now. */
+    async add(batch) {
+        // Do everything that can fail first, so that the batch can be retried.
+        const destinations = new Map();
+        for (const item of batch) {
+            if (item.file !== null) destinations.set(item, await this.#destinationAt(item.folders));
+        }
+        const areSame = new Map(await Promise.all([...destinations].map(async ([item, {files}]) =>
+            [item, await this.#isUploaded(item.file, files.get(foldName(item.file.name)))])));
         const uploads = [];
         for (const item of batch) {
             const {file, folders} = item;
@@ -57,47 +58,48 @@ export class UploadPlan {
                 continue;
             }
             const origin = this.#originOf(folders);
-            const place = places.get(item);
-            const other = place.files.get(folded(file.name));
-            if (!other || other.isComing) {
-                // Two files of a device can have names that are one name to a drive.
-                const name = freeName(file.name, place.files);
-                place.files.set(folded(name), {name, isComing: true});
-                uploads.push({file, path: `${place.path}/${name}`, isNew: true, folderID: place.id, origin});
+            const destination = destinations.get(item);
+            const other = destination.files.get(foldName(file.name));
+            if (!other || other.isPlanned) {
+                // Two local names may be equivalent in a drive.
+                const name = uniqueName(file.name, destination.files);
+                destination.files.set(foldName(name), {name, isPlanned: true});
+                const path = `${destination.path}/${name}`;
+                uploads.push({file, path, isNew: true, folderID: destination.id, origin});
             } else if (areSame.get(item)) {
-                this.sameCount += 1;
+                this.unchangedCount += 1;
                 this.#claimed.add(other);
-            } else this.taken.push({file, place, other, origin});
+            } else this.conflicts.push({file, destination, other, origin});
         }
         return uploads;
     }
 
-    /** @param answer for all names that are taken: "replace" or "keep" (both) */
-    resolve(answer) {
+    /** @param choice "replace" or "keep" (both), for all conflicts */
+    resolve(choice) {
         const isExact = ({file, other}) => file.name === other.name;
-        const exactFirst = [...this.taken].sort((a, b) => isExact(b) - isExact(a));
-        return exactFirst.map(({file, place, other, origin}) => {
-            const upload = {file, folderID: place.id, origin, isAnswered: true};
-            if (answer === "replace" && other.kind !== "folder" && !this.#claimed.has(other)) {
+        const exactFirst = [...this.conflicts].sort((a, b) => isExact(b) - isExact(a));
+        return exactFirst.map(({file, destination, other, origin}) => {
+            const upload = {file, folderID: destination.id, origin, isResolved: true};
+            if (choice === "replace" && other.kind !== "folder" && !this.#claimed.has(other)) {
                 this.#claimed.add(other);
-                return {...upload, path: `${place.path}/${other.name}`, isNew: false};
+                return {...upload, path: `${destination.path}/${other.name}`, isNew: false};
             }
-            const name = freeName(file.name, place.files);
-            place.files.set(folded(name), other);
-            return {...upload, path: `${place.path}/${name}`, isNew: true};
+            const name = uniqueName(file.name, destination.files);
+            destination.files.set(foldName(name), other);
+            return {...upload, path: `${destination.path}/${name}`, isNew: true};
         });
     }
 
-    async #isThere(file, other) {
-        if (!other || other.isComing) return false;
-        const isSlow = file.size > quickBytes && Number(other.size) === file.size;
-        const text = `Comparing “${file.name}” with the file that is there…`;
-        const notice = isSlow ? notify(text, {kind: "busy"}) : null;
-        const onProgress = fraction => notice?.say(`${text} ${Math.floor(fraction * 100)} %`);
+    async #isUploaded(file, other) {
+        if (!other || other.isPlanned) return false;
+        const isSlow = file.size > progressThresholdBytes && Number(other.size) === file.size;
+        const text = `Comparing “${file.name}” with the existing file…`;
+        const progress = isSlow ? toast(text, {kind: "busy"}) : null;
+        const onProgress = fraction => progress?.setText(`${text} ${Math.floor(fraction * 100)}%`);
         try {
             return await isSame(file, other, {onProgress});
         } finally {
-            notice?.();
+            progress?.();
         }
     }
 
@@ -110,22 +112,22 @@ export class UploadPlan {
         return this.#origins.get(root);
     }
 
-    /** What a folder has that files go to. Only folders that exist are read, each one once. */
-    async #placeAt(folders) {
-        const key = folded(folders.join("/"));
-        if (!this.#places.has(key)) this.#places.set(key, await this.#readPlace(folders));
-        return this.#places.get(key);
+    /** Returns a destination folder with its children. Lists each existing folder once. */
+    async #destinationAt(folders) {
+        const key = foldName(folders.join("/"));
+        if (!this.#destinations.has(key)) this.#destinations.set(key, await this.#readDestination(folders));
+        return this.#destinations.get(key);
     }
 
-    async #readPlace(folders) {
-        // Uploaders may not look. The server finds a free name.
-        if (!mayRead(this.#target)) return {id: this.#target.id, path: this.#target.path, files: new Map()};
+    async #readDestination(folders) {
+        // Uploaders can't list the folder. The server picks a unique name.
+        if (!canRead(this.#target)) return {id: this.#target.id, path: this.#target.path, files: new Map()};
         const folder = folders.length === 0 ? this.#target
-            : (await this.#placeAt(folders.slice(0, -1))).files.get(folded(folders.at(-1)));
+            : (await this.#destinationAt(folders.slice(0, -1))).files.get(foldName(folders.at(-1)));
         const files = new Map();
         if (folder?.kind === "folder") {
             const children = await drive.childrenOf(folder, {more: "content_hash"});
-            for (const file of children) files.set(folded(file.name), file);
+            for (const file of children) files.set(foldName(file.name), file);
         }
         return {id: folder?.id ?? null, path: [this.#target.path, ...folders].join("/"), files};
     }

@@ -1,57 +1,56 @@
-// The uploads of this tab: which ones wait, run, failed and are done, and how long they will take.
+// The tab's upload queue: scheduling, retries and progress.
 
-import {pause, Problem} from "../core/api.js";
-import * as drive from "../core/drive.js";
-import {topOf} from "../core/places.js";
-import {notify} from "../parts/notices.js";
-import {largeBytes, openUpload, sendChunks} from "./chunks.js";
-import {hasChunksOf, isSame} from "./content.js";
-import {Pace} from "./pace.js";
-import {canRead} from "./readable.js";
+import {Problem, sleep} from "../api/client.js";
+import * as drive from "../api/drive.js";
+import {toast} from "../components/toasts.js";
+import {rootOf} from "../core/locations.js";
+import {chunkedThresholdBytes, openUpload, sendChunks} from "./chunks.js";
+import {hasChunksOf, isSame} from "./compare.js";
+import {discardUpload, matchesFile, hasNameAndSize, withUploadLock, rememberFile} from "./interrupted.js";
+import {isReadableFile} from "./readable.js";
+import {Semaphore} from "./semaphore.js";
+import {SpeedMeter} from "./speed-meter.js";
 import {sendFile} from "./transfer.js";
-import {Turns} from "./turns.js";
-import {discardUpload, fits, hasNameAndSize, holding, rememberFile} from "./unfinished.js";
-import {UnsentNote} from "./unsent.js";
+import {UnsentRecord} from "./unsent.js";
 
-/** Browsers open six connections to a host. The others are for the list and a picture. */
-const connectionsAtOnce = 4;
-const uploadsAtOnce = 3;
-/** After so many errors of the server. While nothing answers, uploads wait. */
-const mostAttempts = 15;
-/** The edge is away, or a proxy before it says so. */
-const awayStatuses = [0, 502, 503, 504];
-const longestPauseSeconds = 10;
+/** Browsers open six connections per host. Two remain for listings and thumbnails. */
+const maxConnections = 4;
+const maxConcurrentUploads = 3;
+/** Applies to server errors. While the server is unreachable, uploads retry indefinitely. */
+const maxAttempts = 15;
+/** No response, or a proxy's report that the edge is down. */
+const unreachableStatuses = [0, 502, 503, 504];
+const maxBackoffSeconds = 10;
 
-/** Time that a file takes besides its bytes, as bytes, so that many small files have an honest estimate. */
+/** The fixed overhead of a file, expressed in bytes, so that estimates hold for many small files. */
 const costOfFileBytes = 100_000;
 
 /**
  * An upload is `{id, file, path, name, size, isNew, state, sentBytes, problem, attempts, serverID, folderID, origin,
- * isUnchecked, compared}`. `serverID` names it in the API if it goes in chunks. `origin` is what plan.js says of the
- * drop. `isUnchecked`: another page began the upload, perhaps with other bytes. `compared` says from 0 to 1 how many of
- * those the page has compared with the file. Its state is
- * - `interrupted`, until somebody chooses the file again: only the server knows this upload
- * - `waiting`, until there is a connection for it, or until the queue goes on
+ * isUnchecked, compared}`. `serverID` is the API's ID of a chunked upload, and `origin` comes from plan.js.
+ * `isUnchecked` means that another tab started the upload, possibly with other content; `compared` is the progress of
+ * verifying that, from 0 to 1. The states are:
+ * - `interrupted`: known only to the server, until the user chooses the file again
+ * - `waiting`: for a free slot, or for the queue to resume
  * - `sending`
- * - `pausing`, until it is tried again, because the server did not answer
- * - `done`, `failed` or `cancelled`: `retry` leads from the last two to `waiting`
+ * - `retrying`: backing off after a transient error
+ * - `done`, `failed` or `cancelled`: `retry` returns the last two to `waiting`
  */
 export class UploadQueue extends EventTarget {
     uploads = [];
-    counts = {interrupted: 0, waiting: 0, sending: 0, pausing: 0, done: 0, failed: 0, cancelled: 0};
-    pace = new Pace();
+    counts = {interrupted: 0, waiting: 0, sending: 0, retrying: 0, done: 0, failed: 0, cancelled: 0};
+    speed = new SpeedMeter();
     isPaused = false;
-    /** Whose uploads these are. */
     username;
     /** Resolves while this user is signed in. */
     isOpen = Promise.resolve();
-    /** Ends the time in which nobody is signed in; null while somebody is. */
+    /** Settles `isOpen` while the queue is suspended, and is null otherwise. */
     #opening = null;
-    #note;
-    #turns = new Turns(connectionsAtOnce);
+    #record;
+    #semaphore = new Semaphore(maxConnections);
     #waiting = [];
     #running = new Set();
-    /** For each drive that has refused a file for want of room, the smallest such file's `{size, problem}`. */
+    /** For each drive that is over its quota, the `{size, problem}` of the smallest rejected file. */
     #fullDrives = new Map();
     #totalCost = 0;
     #finishedCost = 0;
@@ -60,14 +59,14 @@ export class UploadQueue extends EventTarget {
     constructor(username) {
         super();
         this.username = username;
-        this.#note = new UnsentNote(username, () => this.#unsent);
+        this.#record = new UnsentRecord(username, () => this.#unsent);
     }
 
     get isBusy() {
-        return this.counts.waiting + this.counts.sending + this.counts.pausing > 0;
+        return this.counts.waiting + this.counts.sending + this.counts.retrying > 0;
     }
 
-    /** From 0 to 1 while uploads compare their files with what the server has. Otherwise null. */
+    /** The progress of verifying resumed uploads, from 0 to 1, or null if none is being verified. */
     get compared() {
         const comparing = [...this.#running].filter(({state, isUnchecked}) => state === "sending" && isUnchecked);
         return comparing.length === 0 ? null : Math.min(...comparing.map(({compared}) => compared));
@@ -78,46 +77,46 @@ export class UploadQueue extends EventTarget {
         return this.#totalCost === 0 ? 0 : this.#doneCost / this.#totalCost;
     }
 
-    /** Null while it is unknown. */
+    /** Null while there is no estimate. */
     get secondsLeft() {
-        return this.pace.secondsFor(this.#totalCost - this.#doneCost);
+        return this.speed.secondsFor(this.#totalCost - this.#doneCost);
     }
 
     /**
-     * @param files `{file, path, isNew, folderID, origin, isAnswered}`. `path` has the file's new name at its end.
-     * `isAnswered`: the user has chosen that name in a conflict, so an upload to another name must not continue.
+     * @param files `{file, path, isNew, folderID, origin, isResolved}`. `isResolved` means that the user chose the name
+     * in a conflict, so an interrupted upload under another name must not be resumed.
      */
     add(files) {
-        for (const {file, path, isNew, folderID, origin, isAnswered} of files) {
+        for (const {file, path, isNew, folderID, origin, isResolved} of files) {
             const name = path.split("/").at(-1);
             const known = this.#interrupted.find(upload =>
-                upload.folderID === folderID && fits(upload, file) && (!isAnswered || upload.name === name));
+                upload.folderID === folderID && matchesFile(upload, file) && (!isResolved || upload.name === name));
             if (known) Object.assign(known, {path, isNew});
-            this.#begin(known ?? this.#enroll({path, name, isNew, folderID, origin}), file);
+            this.#begin(known ?? this.#register({path, name, isNew, folderID, origin}), file);
         }
         this.#start();
     }
 
-    /** Shows uploads that the server knows, as the API describes them. */
+    /** Adds the interrupted uploads that the API has listed. */
     addInterrupted(uploads) {
         const known = new Set(this.uploads.map(({serverID}) => serverID));
         for (const {id, name, size, parent_id: folderID, received, ...upload} of uploads) {
             if (known.has(id)) continue;
             const sentBytes = Math.min(Number(size), received * Number(upload.chunk_size));
-            this.#enroll({
+            this.#register({
                 name, folderID, serverID: id, size: Number(size), sentBytes, state: "interrupted",
-                modifiedAt: upload.modified_at, isUnchecked: true, isNew: true, place: upload.place,
-                // Only for a file whose folder was deleted.
+                modifiedAt: upload.modified_at, isUnchecked: true, isNew: true, destination: upload.destination,
+                // Used only if the folder was deleted.
                 path: `${folderID.split(":")[0]}/${name}`,
             });
         }
         this.#changed();
     }
 
-    /** Goes on with interrupted uploads, and returns the files that belong to none of them. */
-    continueWith(files) {
+    /** Resumes interrupted uploads, and returns the files that match none. */
+    resumeWith(files) {
         const others = files.filter(file => {
-            const known = this.#interrupted.find(upload => fits(upload, file))
+            const known = this.#interrupted.find(upload => matchesFile(upload, file))
                 ?? this.#interrupted.find(upload => hasNameAndSize(upload, file));
             if (known) this.#begin(known, file);
             return !known;
@@ -126,12 +125,12 @@ export class UploadQueue extends EventTarget {
         return others;
     }
 
-    /** The server forgets what it has of the file. */
+    /** Cancels an upload and discards its chunks on the server. */
     cancel(upload) {
         if (["done", "failed", "cancelled"].includes(upload.state)) return;
         if (upload.state === "interrupted") this.#totalCost += costOf(upload);
         this.#end(upload, "cancelled");
-        upload.ending?.abort();
+        upload.controller?.abort();
         this.#discard(upload);
     }
 
@@ -143,7 +142,7 @@ export class UploadQueue extends EventTarget {
         return this.#opening !== null;
     }
 
-    /** Waits until the same user signs in again in this tab. */
+    /** Suspends the queue until the same user signs in again in this tab. */
     suspend() {
         this.isOpen = new Promise((resolve, reject) => { this.#opening = {resolve, reject}; });
         this.isOpen.catch(() => {});
@@ -156,9 +155,9 @@ export class UploadQueue extends EventTarget {
         this.#start();
     }
 
-    /** Ends a suspended queue. The server keeps what it has of large files, and the browser a note of the others. */
+    /** Abandons a suspended queue. The server keeps the chunks of large files, and the browser a record of the rest. */
     stop() {
-        this.#note.close();
+        this.#record.close();
         this.#opening.reject(new DOMException("", "AbortError"));
         for (const upload of this.uploads) upload.serverID = null;
         this.cancelAll();
@@ -170,10 +169,10 @@ export class UploadQueue extends EventTarget {
     }
 
     #interrupt() {
-        const stopped = [...this.#running].filter(({state}) => state === "sending" || state === "pausing");
+        const stopped = [...this.#running].filter(({state}) => state === "sending" || state === "retrying");
         for (const upload of stopped) {
-            this.#enter(upload, "waiting");
-            upload.ending.abort();
+            this.#setState(upload, "waiting");
+            upload.controller.abort();
         }
         this.#waiting.unshift(...stopped);
         this.#running.clear();
@@ -191,7 +190,7 @@ export class UploadQueue extends EventTarget {
         this.#finishedCost -= costOf(upload);
         this.#fullDrives.delete(driveOf(upload));
         upload.sentBytes = 0;
-        this.#wait(upload);
+        this.#enqueue(upload);
         this.#start();
     }
 
@@ -199,7 +198,7 @@ export class UploadQueue extends EventTarget {
         for (const upload of this.uploads) if (upload.state === "failed") this.retry(upload);
     }
 
-    /** Forgets what has ended. */
+    /** Removes finished, failed and cancelled uploads. */
     clear() {
         const ended = ["done", "failed", "cancelled"];
         this.uploads = this.uploads.filter(({state}) => !ended.includes(state));
@@ -216,7 +215,7 @@ export class UploadQueue extends EventTarget {
             : this.uploads.filter(({state}) => state === "interrupted");
     }
 
-    /** What only this tab knows of: files that no upload of the server has, by the folder that was dropped. */
+    /** The pending files that the server doesn't know about, grouped by dropped folder. */
     get #unsent() {
         const groups = new Map();
         for (const {name, state, serverID, origin} of this.uploads) {
@@ -230,15 +229,15 @@ export class UploadQueue extends EventTarget {
 
     get #doneCost() {
         const begun = [...this.#running, ...this.#waiting].filter(({state, serverID}) =>
-            state === "sending" || (serverID !== null && ["waiting", "pausing"].includes(state)));
+            state === "sending" || (serverID !== null && ["waiting", "retrying"].includes(state)));
         return begun.reduce((sum, {sentBytes}) => sum + sentBytes, this.#finishedCost);
     }
 
-    #enroll(known) {
+    #register(known) {
         const upload = {
             id: `upload-${this.#lastID += 1}`, file: null, path: null, size: 0, isNew: false, folderID: null,
-            origin: null, isUnchecked: false, state: "waiting", sentBytes: 0, problem: null, attempts: 0, ending: null,
-            serverID: null, receivedBytes: 0, compared: 0, ...known,
+            origin: null, isUnchecked: false, state: "waiting", sentBytes: 0, problem: null, attempts: 0,
+            controller: null, serverID: null, receivedBytes: 0, compared: 0, ...known,
         };
         this.uploads.push(upload);
         this.counts[upload.state] += 1;
@@ -249,18 +248,19 @@ export class UploadQueue extends EventTarget {
         upload.file = file;
         upload.size = file.size;
         this.#totalCost += costOf(upload);
-        this.#wait(upload);
+        this.#enqueue(upload);
     }
 
-    #wait(upload) {
+    #enqueue(upload) {
         upload.attempts = 0;
         upload.problem = null;
-        this.#enter(upload, "waiting");
+        this.#setState(upload, "waiting");
         this.#waiting.push(upload);
     }
 
     #start() {
-        while (!this.isPaused && !this.isSuspended && this.#running.size < uploadsAtOnce && this.#waiting.length > 0) {
+        while (!this.isPaused && !this.isSuspended && this.#running.size < maxConcurrentUploads
+            && this.#waiting.length > 0) {
             const upload = this.#waiting.shift();
             if (upload.state !== "waiting") continue;
             const full = this.#fullDrives.get(driveOf(upload));
@@ -268,11 +268,11 @@ export class UploadQueue extends EventTarget {
                 this.#fail(upload, full.problem);
                 continue;
             }
-            const ending = upload.ending = new AbortController();
+            const controller = upload.controller = new AbortController();
             this.#running.add(upload);
-            this.#run(upload, ending.signal).finally(() => {
-                // After a pause it may run again already.
-                if (upload.ending === ending) this.#running.delete(upload);
+            this.#run(upload, controller.signal).finally(() => {
+                // It may already be running again after a pause.
+                if (upload.controller === controller) this.#running.delete(upload);
                 this.#start();
             });
         }
@@ -286,39 +286,41 @@ export class UploadQueue extends EventTarget {
                 if (!signal.aborted) this.#end(upload, "done");
                 return;
             } catch (error) {
-                const isReadable = await canRead(upload.file);
+                const isReadable = await isReadableFile(upload.file);
                 if (signal.aborted) return;
-                const isAway = awayStatuses.includes(error.status);
-                const isFinal = !error.isPassing || (!isAway && upload.attempts >= mostAttempts);
+                const isUnreachable = unreachableStatuses.includes(error.status);
+                const isFinal = !error.isTransient || (!isUnreachable && upload.attempts >= maxAttempts);
                 if (isFinal || !isReadable) {
                     this.#fail(upload, isReadable ? error : new Problem(0, {detail: unreadable}));
                     return;
                 }
-                await this.#rest(upload, error, signal);
+                await this.#backOff(upload, error, signal);
             }
         }
     }
 
-    /** A drive that has no room for a file has none for those that are as large: they fail without being sent. */
+    /** After a quota error, files of that size or larger fail without being sent. */
     #fail(upload, problem) {
-        const place = driveOf(upload);
-        const {size} = this.#fullDrives.get(place) ?? {size: Infinity};
-        if (problem.status === 507 && upload.size < size) this.#fullDrives.set(place, {size: upload.size, problem});
+        const destination = driveOf(upload);
+        const {size} = this.#fullDrives.get(destination) ?? {size: Infinity};
+        if (problem.status === 507 && upload.size < size) {
+            this.#fullDrives.set(destination, {size: upload.size, problem});
+        }
         upload.problem = problem;
         this.#end(upload, "failed");
     }
 
     async #send(upload, signal) {
         upload.attempts += 1;
-        this.#enter(upload, "sending");
-        if (upload.serverID !== null || upload.size > largeBytes) return this.#sendChunks(upload, signal);
+        this.#setState(upload, "sending");
+        if (upload.serverID !== null || upload.size > chunkedThresholdBytes) return this.#sendChunks(upload, signal);
         upload.sentBytes = 0;
         const {file, path, isNew, attempts} = upload;
         const onProgress = bytes => this.#progressed(upload, bytes);
         try {
-            await this.#turns.run(() => sendFile(file, path, {isNew, attempts, signal, onProgress}), signal);
+            await this.#semaphore.run(() => sendFile(file, path, {isNew, attempts, signal, onProgress}), signal);
         } catch (error) {
-            // The server may have stored the file although its answer was lost.
+            // An earlier attempt may have succeeded although its response was lost.
             if (error.status !== 412 || !await isStored(upload)) throw error;
         }
     }
@@ -328,12 +330,12 @@ export class UploadQueue extends EventTarget {
         const {file, path, isNew} = upload;
         if (upload.serverID === null) {
             upload.serverID = (await openUpload(file, path, isNew)).id;
-            // Somebody may have cancelled it meanwhile.
+            // It may have been cancelled in the meantime.
             if (upload.state === "cancelled") return this.#discard(upload);
         }
         rememberFile(upload.serverID, file);
         const options = {
-            path, turns: this.#turns, signal,
+            path, semaphore: this.#semaphore, signal,
             onStart: bytes => {
                 if (bytes > upload.receivedBytes) upload.attempts = 1;
                 upload.receivedBytes = upload.sentBytes = bytes;
@@ -341,15 +343,15 @@ export class UploadQueue extends EventTarget {
             onProgress: bytes => this.#progressed(upload, bytes),
         };
         try {
-            await holding(upload.serverID, signal, () => sendChunks(file, upload.serverID, options));
+            await withUploadLock(upload.serverID, signal, () => sendChunks(file, upload.serverID, options));
         } catch (error) {
-            // The next attempt begins another upload.
-            if (error.kind === "upload-ended") upload.serverID = null;
+            // The next attempt creates a new upload.
+            if (error.kind === "upload-completed") upload.serverID = null;
             throw error;
         }
     }
 
-    /** Begins again if the file that was chosen differs from the chunks that the server has. */
+    /** Starts over if the chosen file differs from the chunks on the server. */
     async #check(upload, signal) {
         const {file, serverID, folderID, name} = upload;
         const onProgress = fraction => {
@@ -357,36 +359,37 @@ export class UploadQueue extends EventTarget {
             this.#changed();
         };
         onProgress(0);
-        if (serverID === null || !fits(upload, file) || !await hasChunksOf(file, serverID, {signal, onProgress})) {
-            // The old upload has reserved room that the new one may need.
+        if (serverID === null || !matchesFile(upload, file)
+            || !await hasChunksOf(file, serverID, {signal, onProgress})) {
+            // The old upload has reserved quota that the new one may need.
             await this.#discard(upload);
             upload.path = `${folderID}/${name}`;
-            if (serverID !== null) notify(`“${name}” has changed, so all of it is sent again`);
+            if (serverID !== null) toast(`“${name}” has changed, so the upload is starting over`);
         }
         upload.isUnchecked = false;
     }
 
-    /** What can't be discarded now is shown when the page is opened again. */
+    /** If this fails, the upload reappears as interrupted on the next visit. */
     async #discard(upload) {
         const id = upload.serverID;
         upload.serverID = null;
         if (id !== null) await discardUpload(id).catch(() => {});
     }
 
-    /** Waits longer after each failure, and ends early when the connection is back. */
-    async #rest(upload, error, signal) {
+    /** Exponential backoff, cut short when the browser comes online. */
+    async #backOff(upload, error, signal) {
         upload.problem = error;
-        this.#enter(upload, "pausing");
-        const seconds = error.retryAfterSeconds ?? Math.min(2 ** (upload.attempts - 1), longestPauseSeconds);
+        this.#setState(upload, "retrying");
+        const seconds = error.retryAfterSeconds ?? Math.min(2 ** (upload.attempts - 1), maxBackoffSeconds);
         const isOnline = new Promise(resolve => addEventListener("online", resolve, {once: true}));
         const isCancelled = new Promise(resolve => signal.addEventListener("abort", resolve, {once: true}));
-        await Promise.race([pause(seconds * 1000), isOnline, isCancelled]);
+        await Promise.race([sleep(seconds * 1000), isOnline, isCancelled]);
         upload.problem = null;
     }
 
     #progressed(upload, bytes) {
         const sent = Math.min(bytes, upload.size);
-        this.pace.add(sent - upload.sentBytes, sent - upload.sentBytes);
+        this.speed.add(sent - upload.sentBytes, sent - upload.sentBytes);
         upload.sentBytes = sent;
         this.#changed();
     }
@@ -395,12 +398,12 @@ export class UploadQueue extends EventTarget {
         this.#finishedCost += costOf(upload);
         if (state === "done") {
             const rest = upload.size - upload.sentBytes;
-            this.pace.add(rest, rest + costOfFileBytes);
+            this.speed.add(rest, rest + costOfFileBytes);
         }
-        this.#enter(upload, state);
+        this.#setState(upload, state);
     }
 
-    #enter(upload, state) {
+    #setState(upload, state) {
         this.counts[upload.state] -= 1;
         this.counts[state] += 1;
         upload.state = state;
@@ -408,7 +411,7 @@ export class UploadQueue extends EventTarget {
     }
 
     #changed() {
-        this.#note.writeSoon();
+        this.#record.writeSoon();
         this.dispatchEvent(new Event("change"));
     }
 }
@@ -417,9 +420,9 @@ function costOf(upload) {
     return upload.size + costOfFileBytes;
 }
 
-/** A path begins with the name of a drive, or with the id of a shared folder, which begins with that name. */
+/** A path begins with a drive's name, or with a shared folder's ID, which begins with the drive's name. */
 function driveOf({path}) {
-    return topOf(path).split(":")[0];
+    return rootOf(path).split(":")[0];
 }
 
 const unreadable = "The file was changed or deleted on this device. Choose it again";

@@ -1,6 +1,6 @@
-// Finds out whether a chosen file can be sent.
+// Checks whether a local file can be uploaded.
 
-/** Browsers refuse to send a folder, or a file that has changed since it was chosen, and don't say why. */
-export function canRead(file) {
+/** Browsers fail without a reason on folders, and on files that have changed since they were chosen. */
+export function isReadableFile(file) {
     return file.slice(0, 1).arrayBuffer().then(() => true, () => false);
 }

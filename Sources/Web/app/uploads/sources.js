@@ -1,15 +1,15 @@
-// Finds the files in what users drop, paste or choose, folders with everything in them.
+// Enumerates dropped, pasted or chosen files, including the content of folders.
 //
-// Each function returns batches of `{file, folders}`: a file with the names of the folders that it is in.
-// An empty folder has no file. Batches keep the page alive, and let uploads begin while others are found.
+// Each function yields batches of `{file, folders}`, where `folders` is the file's relative directory. An empty folder
+// has a null `file`. Batching keeps the app responsive and lets uploads start during enumeration.
 
-import {pause} from "../core/api.js";
+import {sleep} from "../api/client.js";
 
-/** Systems leave these files in folders. Nobody wants them on another device. */
-const litter = /^(\.DS_Store|\._.*|Thumbs\.db|desktop\.ini)$/;
+/** Operating system metadata, which isn't uploaded. */
+const systemFiles = /^(\.DS_Store|\._.*|Thumbs\.db|desktop\.ini)$/;
 const batchSize = 25;
 
-/** Must be called while the event is dispatched: afterwards the browser forgets what was dropped. */
+/** Call this during the drop event. Afterwards the browser clears the transfer. */
 export function filesOfTransfer(transfer) {
     const items = [...transfer.items].filter(item => item.kind === "file");
     const entries = items.map(item => item.webkitGetAsEntry?.()).filter(Boolean);
@@ -17,20 +17,19 @@ export function filesOfTransfer(transfer) {
     return batches([...transfer.files].map(file => ({file, folders: []})));
 }
 
-/** Those of a chosen folder know their path in it. */
 export function filesOfInput(input) {
-    const files = [...input.files].filter(file => !litter.test(file.name));
+    const files = [...input.files].filter(file => !systemFiles.test(file.name));
     return batches(files.map(file => (
         {file, folders: (file.webkitRelativePath || file.name).split("/").slice(0, -1)})));
 }
 
-/** Pasted pictures all have the name "image.png", so they get the time as their name. */
+/** Pasted images are all named "image.png", so they are renamed after the current time. */
 export function filesOfClipboard(clipboard) {
     const time = new Date().toLocaleString("sv").replaceAll(":", ".");
     return batches([...clipboard.files].map(file => {
-        const isPicture = /^image\.\w+$/.test(file.name);
+        const isImage = /^image\.\w+$/.test(file.name);
         const name = `Pasted ${time}${file.name.slice("image".length)}`;
-        return {file: isPicture ? new File([file], name, file) : file, folders: []};
+        return {file: isImage ? new File([file], name, file) : file, folders: []};
     }));
 }
 
@@ -40,17 +39,17 @@ async function* batches(files) {
     }
 }
 
-/** Everything in some entries: their files first, and then their folders one by one. */
+/** Yields the files among the entries, and then descends into the folders. */
 async function* walk(entries, folders) {
     const inner = [];
     for await (const some of entries) {
-        const wanted = some.filter(entry => !litter.test(entry.name));
+        const wanted = some.filter(entry => !systemFiles.test(entry.name));
         inner.push(...wanted.filter(entry => entry.isDirectory));
         for await (const batch of batches(wanted.filter(entry => entry.isFile))) {
             const files = await Promise.all(batch.map(readFile));
             yield files.map(file => ({file, folders}));
-            // Lets the browser draw and answer to clicks.
-            await pause(0);
+            // Yield to the browser for rendering and input.
+            await sleep(0);
         }
     }
     for (const folder of inner) yield* walkFolder(folder, [...folders, folder.name]);
@@ -69,7 +68,7 @@ function readFile(entry) {
     return new Promise((resolve, reject) => entry.file(resolve, reject));
 }
 
-/** Browsers return about a hundred entries at a time, and none at the end. */
+/** `readEntries` returns about 100 entries at a time, and none at the end. */
 async function* entriesIn(folder) {
     const reader = folder.createReader();
     for (;;) {

@@ -1,71 +1,72 @@
-// Sends bytes. Only XMLHttpRequest reports how much has been sent.
+// Sends file content with XMLHttpRequest, because `fetch` doesn't report upload progress.
 
-import {contentURL, noAnswer, problem, Problem, requestFields} from "../core/api.js";
-import {atEdge} from "../core/edges.js";
-import {queryText} from "../core/queries.js";
+import {contentURL, networkErrorMessage, problem, Problem, defaultHeaders} from "../api/client.js";
+import {withFailover} from "../api/edges.js";
+import {queryString} from "../api/queries.js";
 
 /**
- * Without progress for this long, the connection counts as lost. On a slow line the system takes the last part at once and
- * sends it in silence. That takes no longer than the parts before, and each attempt gets more time.
+ * A connection without progress for this long counts as lost. On slow networks the last part drains from the socket
+ * buffer without progress events, so the timeout is at least the time elapsed so far, and doubles with each attempt.
  */
-const silenceLimitMilliseconds = {least: 10_000, most: 60_000};
+const stallTimeoutMilliseconds = {min: 10_000, max: 60_000};
 
 /**
- * Sends a whole file.
+ * Uploads a file in one request.
  *
- * @param path where the file goes, as in the API
- * @param options `isNew`: refuse to replace a file; `attempts`: which one this is; `signal`; `onProgress(bytes)`
- * @returns the file as the API describes it
+ * @param path the destination's API path
+ * @param options `isNew`: fail if the file exists; `attempts`: the number of this attempt; `signal`;
+ * `onProgress(bytes)`
+ * @returns the stored file
  * @throws {Problem}
  */
 export function sendFile(file, path, {isNew, attempts, signal, onProgress}) {
-    const query = queryText({parents: true, modified_at: modifiedAt(file)});
-    const fields = isNew ? {"If-None-Match": "*"} : {};
-    const options = {fields, usesSession: true, attempts, signal, onProgress};
-    return atEdge(edge => sendBytes(file, edge, contentURL(path) + query, options), {mayRepeat: true});
+    const query = queryString({parents: true, modified_at: modifiedAt(file)});
+    const headers = isNew ? {"If-None-Match": "*"} : {};
+    const options = {headers, usesSession: true, attempts, signal, onProgress};
+    return withFailover(edge => sendBytes(file, edge, contentURL(path) + query, options), {isIdempotent: true});
 }
 
 /**
- * Puts a file, or a piece of one, at an edge, and returns the answer's document.
+ * Sends a file or chunk to an edge with PUT, and returns the response's JSON.
  *
- * @param options `usesSession`: not for signed addresses, which hold at edges that don't know the session
+ * @param options `usesSession`: false for signed URLs, which also work on edges that don't accept the cookie
  */
-export function sendBytes(bytes, edge, path, {fields = {}, usesSession = false, attempts, signal, onProgress}) {
+export function sendBytes(bytes, edge, path, {headers = {}, usesSession = false, attempts, signal, onProgress}) {
     return new Promise((resolve, reject) => {
         const request = new XMLHttpRequest();
         request.open("PUT", edge.origin + path);
         request.withCredentials = usesSession;
-        for (const [name, value] of Object.entries({...requestFields, ...fields})) {
+        for (const [name, value] of Object.entries({...defaultHeaders, ...headers})) {
             request.setRequestHeader(name, value);
         }
         let timer;
         const abort = () => request.abort();
         const start = performance.now();
-        const {least, most} = silenceLimitMilliseconds;
-        const heard = () => {
+        const {min, max} = stallTimeoutMilliseconds;
+        const restartTimer = () => {
             clearTimeout(timer);
-            const limit = Math.max(performance.now() - start, least * 2 ** (attempts - 1));
-            timer = setTimeout(abort, Math.min(limit, most));
+            const limit = Math.max(performance.now() - start, min * 2 ** (attempts - 1));
+            timer = setTimeout(abort, Math.min(limit, max));
         };
         request.upload.onprogress = event => {
-            heard();
+            restartTimer();
             onProgress(event.loaded);
         };
         request.onloadend = () => {
             clearTimeout(timer);
-            for (const ending of endings) ending.removeEventListener("abort", abort);
+            for (const source of signals) source.removeEventListener("abort", abort);
             const {status} = request;
-            const document = parse(request.responseText);
+            const json = parse(request.responseText);
             if (signal.aborted) reject(signal.reason);
-            else if (status === 0) reject(new Problem(0, {detail: noAnswer}));
-            else if (status < 300) resolve(document);
-            else reject(problem(status, document, request.getResponseHeader("Retry-After")));
+            else if (status === 0) reject(new Problem(0, {detail: networkErrorMessage}));
+            else if (status < 300) resolve(json);
+            else reject(problem(status, json, request.getResponseHeader("Retry-After")));
         };
-        const endings = [signal, edge.left];
-        for (const ending of endings) ending.addEventListener("abort", abort);
-        heard();
+        const signals = [signal, edge.abandoned];
+        for (const source of signals) source.addEventListener("abort", abort);
+        restartTimer();
         request.send(bytes);
-        if (signal.aborted || edge.left.aborted) abort();
+        if (signal.aborted || edge.abandoned.aborted) abort();
     });
 }
 

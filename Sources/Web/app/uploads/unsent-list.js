@@ -1,4 +1,4 @@
-// The part of the upload panel that lists files which a closed tab had yet to send.
+// The part of the upload panel that lists the files that a closed tab didn't upload.
 
 import {button, element, iconButton} from "../core/dom.js";
 import * as format from "../core/format.js";
@@ -15,7 +15,7 @@ export class UnsentList {
         this.#uploader = uploader;
         this.#onChange = onChange;
         this.element = element("div", {class: "unsent", hidden: true}, this.#rows,
-            element("p", {}, "Choose them again. Those that have arrived are left out."));
+            element("p", {}, "Choose them again to resume. Files that were already uploaded are skipped."));
         uploader.addEventListener("planned", ({detail: origins}) => this.#leaveOut(origins), {signal});
     }
 
@@ -27,11 +27,11 @@ export class UnsentList {
     show(groups) {
         this.#groups = groups;
         this.element.hidden = groups.length === 0;
-        this.#rows.replaceChildren(...groups.map(group => this.#makeRow(group)));
+        this.#rows.replaceChildren(...groups.map(group => this.#createRow(group)));
         this.#onChange();
     }
 
-    /** Files that were chosen again are in the queue now. */
+    /** Removes the groups that have been queued again. */
     #leaveOut(origins) {
         const isChosen = ({folder, root}) =>
             origins.some(origin => origin.folder.id === folder.id && origin.root === root);
@@ -43,19 +43,19 @@ export class UnsentList {
         this.show(this.#groups.filter(group => !groups.includes(group)));
     }
 
-    #makeRow(group) {
+    #createRow(group) {
         const what = describe(group);
         const isFolder = group.root !== null;
         return element("li", {},
-            element("span", {}, `${what} ${group.count === 1 ? "was" : "were"} not sent to “${group.folder.title}”`),
+            element("span", {}, `${what} not uploaded to “${group.folder.title}”`),
             button(isFolder ? "Choose folder" : "Choose files", () => this.#uploader.chooseUnsent(group)),
-            iconButton("close", `Forget ${what}`, () => this.#forget([group])));
+            iconButton("close", `Dismiss ${what}`, () => this.#forget([group])));
     }
 }
 
-/** "564 files of “summer”", or "“a.txt” and 3 more files". */
+/** For example "564 files in “summer”" or "“a.txt” and 3 more files". */
 function describe({root, name, count, isWhole}) {
-    const least = isWhole ? "" : "At least ";
-    if (root !== null) return `${least}${format.count(count, "file")} of “${root}”`;
+    const prefix = isWhole ? "" : "At least ";
+    if (root !== null) return `${prefix}${format.count(count, "file")} in “${root}”`;
     return count === 1 ? `“${name}”` : `“${name}” and ${format.count(count - 1, "more file")}`;
 }

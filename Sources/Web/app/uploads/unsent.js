@@ -1,91 +1,87 @@
-// What this browser remembers of files that were chosen, and not sent because the tab was closed. The server only knows
-// uploads that have begun, and a page can't read the files again.
+// Records files that were queued but not uploaded when a tab closed. The server knows only uploads that have started,
+// and a new tab can't read the files until the user chooses them again.
 
-import {unsentKey} from "../core/remembered.js";
+import {unsentKey} from "../core/storage.js";
 
-const pauseMilliseconds = 3_000;
-/** Notes are small, and there are few of them. */
-const mostGroups = 20;
-const mostNotes = 10;
+const writeDelayMilliseconds = 3_000;
+const maxGroups = 20;
+const maxRecords = 10;
 
-/**
- * The note of one tab. It names the folders that were dropped, and how many of their files are left. A lock shows other
- * tabs that this one is still sending.
- */
-export class UnsentNote {
+/** One tab's record of dropped folders and their remaining file counts. A Web Lock shows that the tab is alive. */
+export class UnsentRecord {
     #id = crypto.randomUUID();
     #username;
     #readGroups;
     #timer = null;
     #release = null;
-    #ending = new AbortController();
+    #lifetime = new AbortController();
 
-    /** @param readGroups returns `{folder, root, name, count, isWhole}` for each folder that was dropped */
+    /** @param readGroups returns `{folder, root, name, count, isWhole}` for each dropped folder */
     constructor(username, readGroups) {
         this.#username = username;
         this.#readGroups = readGroups;
-        addEventListener("pagehide", () => this.#write(), {signal: this.#ending.signal});
+        addEventListener("pagehide", () => this.#write(), {signal: this.#lifetime.signal});
     }
 
     writeSoon() {
-        if (this.#ending.signal.aborted) return;
+        if (this.#lifetime.signal.aborted) return;
         this.#timer ??= setTimeout(() => {
             this.#timer = null;
             this.#write();
-        }, pauseMilliseconds);
+        }, writeDelayMilliseconds);
     }
 
-    /** Leaves the note to the next page of the same user. */
+    /** Leaves the record for the same user's next tab. */
     close() {
         this.#write();
         clearTimeout(this.#timer);
-        this.#ending.abort();
+        this.#lifetime.abort();
         this.#release?.();
     }
 
     #write() {
-        const groups = this.#readGroups().slice(0, mostGroups);
-        const notes = readNotes();
-        const others = notes.filter(({id}) => id !== this.#id);
+        const groups = this.#readGroups().slice(0, maxGroups);
+        const records = readRecords();
+        const others = records.filter(({id}) => id !== this.#id);
         if (groups.length > 0) {
-            this.#hold();
+            this.#acquireLock();
             others.push({id: this.#id, username: this.#username, groups});
-        } else if (others.length === notes.length) return;
-        keepNotes(others);
+        } else if (others.length === records.length) return;
+        writeRecords(others);
     }
 
-    #hold() {
+    #acquireLock() {
         if (this.#release) return;
         const isOver = new Promise(resolve => { this.#release = resolve; });
         navigator.locks.request(lockName(this.#id), () => isOver).catch(() => {});
     }
 }
 
-/** What closed tabs had yet to send for a user. */
+/** Returns the groups of files that closed tabs left for a user. */
 export async function unsentGroups(username) {
     const {held} = await navigator.locks.query();
     const busy = new Set(held.map(({name}) => name));
-    return readNotes().filter(note => note.username === username && !busy.has(lockName(note.id)))
-        .flatMap(({id, groups}) => groups.map(group => ({...group, noteID: id})));
+    return readRecords().filter(record => record.username === username && !busy.has(lockName(record.id)))
+        .flatMap(({id, groups}) => groups.map(group => ({...group, recordID: id})));
 }
 
-export function forgetGroup({noteID, folder, root}) {
-    const notes = readNotes();
-    const note = notes.find(({id}) => id === noteID);
-    if (!note) return;
-    note.groups = note.groups.filter(group => group.folder.id !== folder.id || group.root !== root);
-    keepNotes(notes.filter(({groups}) => groups.length > 0));
+export function forgetGroup({recordID, folder, root}) {
+    const records = readRecords();
+    const record = records.find(({id}) => id === recordID);
+    if (!record) return;
+    record.groups = record.groups.filter(group => group.folder.id !== folder.id || group.root !== root);
+    writeRecords(records.filter(({groups}) => groups.length > 0));
 }
 
 function lockName(id) {
     return `holdfast-unsent-${id}`;
 }
 
-function readNotes() {
+function readRecords() {
     return JSON.parse(localStorage.getItem(unsentKey) ?? "[]");
 }
 
-function keepNotes(notes) {
-    if (notes.length === 0) localStorage.removeItem(unsentKey);
-    else localStorage.setItem(unsentKey, JSON.stringify(notes.slice(-mostNotes)));
+function writeRecords(records) {
+    if (records.length === 0) localStorage.removeItem(unsentKey);
+    else localStorage.setItem(unsentKey, JSON.stringify(records.slice(-maxRecords)));
 }

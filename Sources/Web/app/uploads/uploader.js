@@ -1,15 +1,15 @@
-// Takes files from anywhere to the queue.
+// Plans uploads, prompts for conflicts, and adds the files to the queue.
 
-import * as drive from "../core/drive.js";
+import * as drive from "../api/drive.js";
+import {toast, showError} from "../components/toasts.js";
 import {element} from "../core/dom.js";
 import * as format from "../core/format.js";
-import {mayRead} from "../core/roles.js";
-import {askAboutTaken} from "../files/actions.js";
-import {notify, report} from "../parts/notices.js";
+import {canRead} from "../core/roles.js";
+import {promptForConflict} from "../files/actions.js";
 import {UploadPlan} from "./plan.js";
 import {filesOfInput} from "./sources.js";
 
-/** Dispatches `planned` with the origins of files (see plan.js) when all of them are in the queue. */
+/** Dispatches `planned` with the files' origins (see plan.js) once all of them are queued. */
 export class Uploader extends EventTarget {
     #queue;
 
@@ -18,29 +18,29 @@ export class Uploader extends EventTarget {
         this.#queue = queue;
     }
 
-    /** @param batches what `sources.js` returns */
+    /** @param batches an iterator from sources.js */
     async upload(batches, folder) {
         if (!this.#queue.isBusy) this.#queue.clear();
         const plan = new UploadPlan(folder);
         try {
             for await (const batch of batches) {
-                this.#queue.add(await this.#whileSignedIn(() => plan.take(batch)));
+                this.#queue.add(await this.#whileSignedIn(() => plan.add(batch)));
             }
             await this.#queue.isOpen;
-            if (plan.taken.length > 0) {
-                const answer = await askAboutTaken(plan.taken.map(({file}) => file), folder);
-                if (answer === "replace" || answer === "keep") this.#queue.add(plan.resolve(answer));
+            if (plan.conflicts.length > 0) {
+                const choice = await promptForConflict(plan.conflicts.map(({file}) => file), folder);
+                if (choice === "replace" || choice === "keep") this.#queue.add(plan.resolve(choice));
             }
             plan.finish();
             this.dispatchEvent(new CustomEvent("planned", {detail: plan.origins}));
             for (const path of plan.emptyFolders) await this.#whileSignedIn(() => drive.ensureFolder(path));
-            if (plan.sameCount > 0) notify(`${format.count(plan.sameCount, "file")} already there`);
+            if (plan.unchangedCount > 0) toast(`Skipped ${format.count(plan.unchangedCount, "unchanged file")}`);
         } catch (error) {
-            report(error, "Not all files can be uploaded");
+            showError(error, "Couldn’t upload all files");
         }
     }
 
-    /** If the session ends, it is done again when the same user has signed in. */
+    /** Runs `work`. If the session expires, retries after the same user has signed in again. */
     async #whileSignedIn(work) {
         for (;;) {
             await this.#queue.isOpen;
@@ -52,34 +52,34 @@ export class Uploader extends EventTarget {
         }
     }
 
-    /** Asks for files that a closed tab had yet to send, as unsent.js describes them. */
+    /** Prompts for a group of files from `unsentGroups`. */
     chooseUnsent({folder, root}) {
-        this.#ask(root !== null, async files => {
+        this.#openFilePicker(root !== null, async files => {
             try {
-                // Somebody may have renamed it. Uploaders can't know.
-                await this.upload(files, mayRead(folder) ? await drive.get(folder.id) : folder);
+                // The folder may have been renamed. Uploaders can't look it up.
+                await this.upload(files, canRead(folder) ? await drive.get(folder.id) : folder);
             } catch (error) {
-                report(error, `“${folder.title}” can’t take the files`);
+                showError(error, `Couldn’t upload to “${folder.title}”`);
             }
         });
     }
 
-    /** Asks for the files whose uploads were interrupted. */
+    /** Prompts for the files of interrupted uploads. */
     chooseAgain() {
         const input = element("input", {type: "file", multiple: true});
         input.addEventListener("change", () => {
-            const others = this.#queue.continueWith([...input.files]);
-            if (others.length > 0) notify(`No interrupted upload has the name and size of ${format.items(others)}`);
+            const others = this.#queue.resumeWith([...input.files]);
+            if (others.length > 0) toast(`No interrupted upload matches ${format.items(others)}`);
         });
         input.click();
     }
 
-    /** Opens the browser's dialog. */
+    /** Opens the browser's file picker. */
     choose(folder, {isFolder = false} = {}) {
-        this.#ask(isFolder, files => this.upload(files, folder));
+        this.#openFilePicker(isFolder, files => this.upload(files, folder));
     }
 
-    #ask(isFolder, onFiles) {
+    #openFilePicker(isFolder, onFiles) {
         const input = element("input", {type: "file", multiple: true, webkitdirectory: isFolder});
         input.addEventListener("change", () => onFiles(filesOfInput(input)));
         input.click();

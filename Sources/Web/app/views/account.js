@@ -1,25 +1,25 @@
-// The user's account: the use of space, how they sign in, access keys, and the devices that are signed in.
+// The account view: profile, storage, two-factor authentication, devices and access keys.
 
 import {AccessKeyCard} from "../accounts/access-keys.js";
 import {createAppPassword} from "../accounts/app-password.js";
-import {askForPassword} from "../accounts/password.js";
-import {askForProfile} from "../accounts/profile.js";
-import {SecondFactorCard} from "../accounts/second-factor.js";
-import {send} from "../core/api.js";
+import {showPasswordDialog} from "../accounts/password.js";
+import {showProfileDialog} from "../accounts/profile.js";
+import {TwoFactorCard} from "../accounts/two-factor.js";
+import {send} from "../api/client.js";
+import {currentUser, signOut} from "../api/session.js";
+import {toast, showError} from "../components/toasts.js";
 import {button, element, icon, iconButton} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {titleOfRole} from "../core/roles.js";
-import {currentUser, signOut} from "../core/session.js";
-import {notify, report} from "../parts/notices.js";
 
 export class AccountView {
     element;
     #profile = element("section", {class: "card user"});
-    #space = element("section", {class: "card"});
+    #storage = element("section", {class: "card"});
     #uploads = element("section", {class: "card", hidden: true});
     #sessions = element("section", {class: "card"});
     #keys;
-    #factor = new SecondFactorCard();
+    #twoFactor = new TwoFactorCard();
     #user;
     #refresh;
 
@@ -30,10 +30,10 @@ export class AccountView {
         this.element = element("div", {class: "view account"},
             element("header", {class: "top"}, element("h1", {}, "Account")),
             element("div", {class: "cards"},
-                this.#profile, this.#space, this.#uploads, this.#factor.element, this.#sessions,
+                this.#profile, this.#storage, this.#uploads, this.#twoFactor.element, this.#sessions,
                 this.#keys.element));
         this.#showUser();
-        this.showUse(user.drive);
+        this.showUsage(user.drive);
     }
 
     async open() {
@@ -41,8 +41,8 @@ export class AccountView {
         if (!user) return;
         this.#user = user;
         this.#showUser();
-        this.showUse(user.drive);
-        await Promise.all([this.#loadSessions(), this.#loadUploads(), this.#keys.load(), this.#factor.load()]);
+        this.showUsage(user.drive);
+        await Promise.all([this.#loadSessions(), this.#loadUploads(), this.#keys.load(), this.#twoFactor.load()]);
     }
 
     close() {}
@@ -56,54 +56,54 @@ export class AccountView {
                 element("p", {}, name ? username : "", name && details ? " · " : "", details)),
             iconButton("rename", "Edit profile", () => this.#changeProfile()),
             button("Change password", () => this.#changePassword(), {icon: "key"}),
-            button("Sign out", () => signOut().catch(error => report(error, "You are still signed in")),
+            button("Sign out", () => signOut().catch(error => showError(error, "Couldn’t sign out")),
                 {icon: "sign-out"}));
     }
 
     async #changeProfile() {
-        if (await askForProfile(this.#user)) await this.#refresh();
+        if (await showProfileDialog(this.#user)) await this.#refresh();
     }
 
     async #changePassword() {
-        if (await askForPassword(this.#user, {needsCode: this.#factor.isOn})) await this.#refresh();
+        if (await showPasswordDialog(this.#user, {needsCode: this.#twoFactor.isOn})) await this.#refresh();
     }
 
-    showUse(drive) {
+    showUsage(drive) {
         const parts = [
             {key: "files", title: "Files", bytes: drive.file_bytes},
-            {key: "versions", title: "Older versions", bytes: drive.version_bytes},
+            {key: "versions", title: "Previous versions", bytes: drive.version_bytes},
             {key: "trash", title: "Trash", bytes: drive.trash_bytes},
             ...[
                 {key: "buckets", title: "Buckets", bytes: drive.bucket_bytes},
-                {key: "unfinished", title: "Unfinished uploads", bytes: drive.upload_bytes},
+                {key: "unfinished", title: "Incomplete uploads", bytes: drive.upload_bytes},
             ].filter(({bytes}) => Number(bytes) > 0),
         ];
         const used = parts.reduce((sum, {bytes}) => sum + Number(bytes), 0);
         const quota = drive.quota_bytes === null ? null : Number(drive.quota_bytes);
-        const whole = Math.max(used, quota ?? 0, 1);
-        const bar = element("div", {class: "space-bar", "aria-hidden": "true"}, parts.map(({key, bytes}) => {
+        const total = Math.max(used, quota ?? 0, 1);
+        const bar = element("div", {class: "usage-bar", "aria-hidden": "true"}, parts.map(({key, bytes}) => {
             const piece = element("span", {class: key});
-            piece.style.width = `${Number(bytes) / whole * 100}%`;
+            piece.style.width = `${Number(bytes) / total * 100}%`;
             return piece;
         }));
-        this.#space.replaceChildren(
-            element("h2", {}, "Space"),
-            element("p", {}, quota === null ? `${format.size(used)} in use`
-                : `${format.size(drive.file_bytes)} of ${format.size(quota)} in use by files`),
+        this.#storage.replaceChildren(
+            element("h2", {}, "Storage"),
+            element("p", {}, quota === null ? `${format.size(used)} used`
+                : `${format.size(drive.file_bytes)} of ${format.size(quota)} used by files`),
             bar,
             element("dl", {class: "legend"}, parts.map(({key, title, bytes}) => element("div", {class: key},
                 element("dt", {}, title), element("dd", {}, format.size(bytes))))),
             element("p", {class: "hint"},
                 `${format.count(drive.files, "file")} in ${format.count(drive.folders, "folder")}. `
-                + "Versions and trash are kept for 30 days and make room when it is needed."));
+                + "Previous versions and trash are kept for 30 days, or until the space is needed."));
     }
 
-    /** Lists everybody's unfinished uploads to the drive, since they count against its quota. */
+    /** Lists all users' incomplete uploads to the drive, since they count against its quota. */
     async #loadUploads() {
         const {uploads} = await send("GET", `uploads?drive=${this.#user.username}`);
         this.#uploads.hidden = uploads.length === 0;
         this.#uploads.replaceChildren(...uploads.length === 0 ? [] : [
-            element("h2", {}, "Unfinished uploads"),
+            element("h2", {}, "Incomplete uploads"),
             element("ul", {class: "plain-list"}, uploads.map(upload => element("li", {},
                 element("div", {}, element("strong", {}, upload.name), element("small", {},
                     `${format.size(upload.size)} · ${upload.username} · ${format.fullDate(upload.created_at)}`)),
@@ -116,7 +116,7 @@ export class AccountView {
             await send("DELETE", `uploads/${upload.id}`);
             await this.open();
         } catch (error) {
-            report(error, `Couldn’t cancel the upload of “${upload.name}”`);
+            showError(error, `Couldn’t cancel the upload of “${upload.name}”`);
         }
     }
 
@@ -124,43 +124,43 @@ export class AccountView {
         const {sessions} = await send("GET", "sessions");
         const rows = sessions
             .toSorted((one, two) => two.current - one.current || (one.last_used_at < two.last_used_at ? 1 : -1))
-            .map(session => this.#makeSession(session));
+            .map(session => this.#createSession(session));
         this.#sessions.replaceChildren(
             element("div", {class: "card-head"}, element("h2", {}, "Devices and apps"),
-                button("App password", () => this.#addApp(), {icon: "key"})),
+                button("Create app password", () => this.#addApp(), {icon: "key"})),
             element("ul", {class: "plain-list"}, rows));
     }
 
     async #addApp() {
-        if (await createAppPassword(this.#user, {needsCode: this.#factor.isOn})) await this.#loadSessions();
+        if (await createAppPassword(this.#user, {needsCode: this.#twoFactor.isOn})) await this.#loadSessions();
     }
 
-    #makeSession(session) {
+    #createSession(session) {
         const details = [
             !session.current && `Last used ${format.fullDate(session.last_used_at)}`,
-            `signed in ${format.fullDate(session.created_at)}`,
-            session.scope && `files only, as ${titleOfRole(session.scope.role).toLowerCase()}`,
+            `signed in on ${format.fullDate(session.created_at)}`,
+            session.scope && `files only: ${titleOfRole(session.scope.role).toLowerCase()}`,
         ].filter(Boolean).join(" · ");
         return element("li", {}, icon("device"),
             element("div", {}, element("strong", {}, session.label),
                 element("small", {}, details[0].toUpperCase() + details.slice(1))),
             session.current ? element("span", {class: "tag"}, "This browser")
-                : button("End", () => this.#end(session),
-                    {"aria-label": `End the session ${session.label}`}));
+                : button("Sign out", () => this.#revoke(session),
+                    {"aria-label": `Sign out ${session.label}`}));
     }
 
-    async #end(session) {
+    async #revoke(session) {
         try {
             await send("DELETE", `sessions/${session.id}`);
-            notify(`“${session.label}” is signed out`);
+            toast(`Signed out “${session.label}”`);
             await this.#loadSessions();
         } catch (error) {
-            report(error, `“${session.label}” is still signed in`);
+            showError(error, `Couldn’t sign out “${session.label}”`);
         }
     }
 }
 
-/** The first character as users see it: some consist of several code points. */
+/** The first grapheme cluster, which may have several code points. */
 function initialOf(name) {
     const [first] = new Intl.Segmenter().segment(name);
     return first.segment.toUpperCase();

@@ -1,46 +1,46 @@
-// What users and programs did in a drive, for those who manage it. Administrators also see what was done to accounts.
+// The audit log of a drive, for its managers. Administrators also see the logs of accounts.
 
-import {allUsers} from "../core/accounts.js";
-import {audit, auditOfAccount} from "../core/cluster.js";
+import {allUsers} from "../api/accounts.js";
+import {audit, auditOfAccount} from "../api/cluster.js";
+import {drives} from "../api/drive.js";
+import {select} from "../components/form.js";
+import {Grid} from "../components/grid.js";
+import {tabs} from "../components/tabs.js";
+import {showError} from "../components/toasts.js";
 import {element, button, icon} from "../core/dom.js";
-import {drives} from "../core/drive.js";
 import * as format from "../core/format.js";
-import {titleOfTop} from "../core/places.js";
-import {mayShare} from "../core/roles.js";
-import {select} from "../parts/form.js";
-import {Grid} from "../parts/grid.js";
-import {report} from "../parts/notices.js";
-import {makeTabs} from "../parts/tabs.js";
+import {titleOfRoot} from "../core/locations.js";
+import {canShare} from "../core/roles.js";
 
 const actions = {
-    read: {icon: "shown", text: "Read"}, created: {icon: "plus", text: "Stored"},
-    changed: {icon: "rename", text: "Changed"}, moved: {icon: "move", text: "Moved"},
-    deleted: {icon: "trash", text: "Deleted"}, deletedForGood: {icon: "trash", text: "Deleted for good"},
-    shared: {icon: "share", text: "Shared"}, unshared: {icon: "share", text: "Ended a share"},
-    linkCreated: {icon: "link", text: "Created a link"}, linkDeleted: {icon: "link", text: "Ended a link"},
-    linkChanged: {icon: "link", text: "Changed a link"}, versionsDeleted: {icon: "trash", text: "Deleted versions"},
+    read: {icon: "shown", text: "Viewed"}, created: {icon: "plus", text: "Added"},
+    changed: {icon: "rename", text: "Edited"}, moved: {icon: "move", text: "Moved"},
+    deleted: {icon: "trash", text: "Deleted"}, permanentlyDeleted: {icon: "trash", text: "Permanently deleted"},
+    shared: {icon: "share", text: "Shared"}, unshared: {icon: "share", text: "Stopped sharing"},
+    linkCreated: {icon: "link", text: "Created a link to"}, linkDeleted: {icon: "link", text: "Deleted a link to"},
+    linkChanged: {icon: "link", text: "Edited a link to"},
+    versionsDeleted: {icon: "trash", text: "Deleted versions of"},
     signedIn: {icon: "user", text: "Signed in"}, passwordChanged: {icon: "key", text: "Changed the password"},
-    userChanged: {icon: "user", text: "Changed the account"},
-    userRemoved: {icon: "user", text: "Removed the account"},
-    secondFactorChanged: {icon: "key", text: "Changed the second factor"},
+    userChanged: {icon: "user", text: "Updated the account"},
+    userRemoved: {icon: "user", text: "Deleted the account"},
+    twoFactorChanged: {icon: "key", text: "Changed two-factor authentication"},
     passwordReset: {icon: "key", text: "Reset the password of"},
     accessKeyCreated: {icon: "key", text: "Created the access key"},
     accessKeyDeleted: {icon: "key", text: "Deleted the access key"},
-    memberAdded: {icon: "user", text: "Gave a team role to"},
+    memberAdded: {icon: "user", text: "Set the team role of"},
     memberRemoved: {icon: "user", text: "Removed the team member"},
     driveTransferred: {icon: "move", text: "Transferred the drive to"},
 };
 
-/** What an administrator has changed of an account. */
 const changesOfAccount = {
-    created: "Created the account", promoted: "Made an administrator", demoted: "No administrator any more",
-    disabled: "Disabled", enabled: "Enabled", profile: "Changed the profile", quota: "Changed the space",
+    created: "Created the account", promoted: "Granted admin role", demoted: "Removed admin role",
+    disabled: "Disabled", enabled: "Enabled", profile: "Updated the profile", quota: "Changed the quota",
     buckets: "Changed the permission to create buckets",
 };
 
-/** No drive has such a name. */
+/** The colon keeps the key distinct from drive names. */
 const allAccounts = {key: "accounts:", title: "All accounts"};
-const requestsAtOnce = 4;
+const maxConcurrentRequests = 4;
 
 export class ActivityView {
     element;
@@ -48,10 +48,10 @@ export class ActivityView {
     #drive = null;
     #isAdministrator;
     #entries = [];
-    /** The logs that have more entries, by the name of the drive or account, and where their next page begins. */
+    /** The next cursor of each drive or account whose log has more entries. */
     #cursors = new Map();
     #grid;
-    #more = button("Show more", () => this.#load().catch(error => report(error)), {hidden: true});
+    #more = button("Show more", () => this.#load().catch(error => showError(error)), {hidden: true});
     #message = element("div", {class: "message"});
 
     constructor({user}) {
@@ -59,30 +59,30 @@ export class ActivityView {
         this.#grid = new Grid({
             label: "Activity",
             columns: [
-                {key: "name", title: "What", cell: entry => element("div", {class: "names"},
+                {key: "name", title: "Action", cell: entry => element("div", {class: "names"},
                     element("span", {title: entry.name}, describe(entry)),
                     element("small", {}, `${entry.username} · ${format.date(entry.time)}`))},
-                {key: "user", title: "Who", cell: entry => element("span", {}, entry.username)},
-                {key: "modified", title: "When", cell: entry => element("span", {}, format.fullDate(entry.time))},
-                {key: "place", title: "From", cell: entry => {
+                {key: "user", title: "User", cell: entry => element("span", {}, entry.username)},
+                {key: "modified", title: "Date", cell: entry => element("span", {}, format.fullDate(entry.time))},
+                {key: "place", title: "Source", cell: entry => {
                     const origin = [entry.session, entry.address].filter(Boolean).join(" · ");
                     return element("span", {title: origin}, origin);
                 }},
             ],
-            picture: ({action}) => icon(actions[action]?.icon ?? "file"),
+            preview: ({action}) => icon(actions[action]?.icon ?? "file"),
         });
         this.element = element("div", {class: "view activity"},
-            element("header", {class: "top"}, makeTabs("activity"),
+            element("header", {class: "top"}, tabs("activity"),
                 element("div", {class: "tools"}, this.#more, this.#choice)),
             this.#grid.element, this.#message);
     }
 
     async open() {
-        const managed = (await drives()).filter(mayShare);
-        const names = managed.map(({name}) => ({key: name, title: titleOfTop(name)}));
+        const managed = (await drives()).filter(canShare);
+        const names = managed.map(({name}) => ({key: name, title: titleOfRoot(name)}));
         if (this.#isAdministrator) names.push(allAccounts);
         this.#choice.replaceChildren(...(names.length < 2 ? [] : [select(names, this.#drive, {"aria-label": "Show",
-            onchange: event => this.#choose(event.target.value).catch(error => report(error))})]));
+            onchange: event => this.#choose(event.target.value).catch(error => showError(error))})]));
         await this.#choose(this.#drive ?? names[0]?.key);
     }
 
@@ -100,10 +100,10 @@ export class ActivityView {
     async #load() {
         const cursors = this.#cursors;
         const read = this.#drive === allAccounts.key ? auditOfAccount : audit;
-        const left = [...cursors];
+        const pending = [...cursors];
         const readNext = async () => {
-            while (left.length > 0 && this.#cursors === cursors) {
-                const [name, cursor] = left.shift();
+            while (pending.length > 0 && this.#cursors === cursors) {
+                const [name, cursor] = pending.shift();
                 const page = await read(name, cursor);
                 if (this.#cursors !== cursors) return;
                 this.#entries.push(...page.entries);
@@ -111,7 +111,7 @@ export class ActivityView {
                 else cursors.set(name, page.next_cursor);
             }
         };
-        await Promise.all(Array.from({length: requestsAtOnce}, readNext));
+        await Promise.all(Array.from({length: maxConcurrentRequests}, readNext));
         if (this.#cursors === cursors) this.#show();
     }
 
@@ -120,8 +120,8 @@ export class ActivityView {
         this.#more.hidden = this.#cursors.size === 0;
         this.#grid.show(this.#entries.map((entry, index) => ({...entry, id: `${index}`})));
         this.#message.replaceChildren(...(this.#entries.length > 0 ? [] : [icon("versions"),
-            element("h2", {}, "Nothing has happened yet"),
-            element("p", {}, "What users and programs do here is listed for 90 days.")]));
+            element("h2", {}, "No activity yet"),
+            element("p", {}, "Activity by users and apps is kept for 90 days.")]));
     }
 }
 

@@ -1,23 +1,23 @@
-// The nodes of the cluster, what may fail, and which copies are missing. Only administrators see it.
+// The cluster view for administrators: nodes, fault tolerance and repairs.
 
-import {cluster} from "../core/cluster.js";
+import {cluster} from "../api/cluster.js";
+import {Grid} from "../components/grid.js";
+import {openMenu} from "../components/menu.js";
+import {tabs} from "../components/tabs.js";
+import {toast} from "../components/toasts.js";
 import {element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
-import {Grid} from "../parts/grid.js";
-import {openMenu} from "../parts/menu.js";
-import {notify} from "../parts/notices.js";
-import {makeTabs} from "../parts/tabs.js";
 
-const pauseMilliseconds = 5_000;
+const pollIntervalMilliseconds = 5_000;
 
 export class ClusterView {
     element;
-    #promise = element("section", {class: "card promise"});
+    #health = element("section", {class: "card health"});
     #grid;
     #timer = null;
-    /** The most copies that were missing since the view was opened, for the progress. */
-    #mostMissing = 0;
-    #ending = new AbortController();
+    /** The most replicas that were missing since the view opened, as the total for the progress bar. */
+    #peakMissing = 0;
+    #lifetime = new AbortController();
 
     constructor() {
         this.#grid = new Grid({
@@ -26,108 +26,106 @@ export class ClusterView {
                 {key: "name", title: "Node", cell: node => element("div", {class: "names"},
                     element("span", {}, `${node.name} · ${node.zone}`),
                     element("small", {}, [stateOf(node), describeDisk(node)].filter(Boolean).join(" · ")))},
-                {key: "state", title: "State", cell: node => element("span",
+                {key: "state", title: "Status", cell: node => element("span",
                     {class: node.reachable ? null : "problem"}, stateOf(node))},
                 {key: "role", title: "Roles", cell: node => element("span", {}, node.roles.join(", "))},
-                {key: "disk", title: "Disk", cell: makeDisk},
+                {key: "disk", title: "Disk", cell: diskCell},
                 {key: "place", title: "Address", cell: node => element("span", {}, node.address)},
             ],
-            picture: () => icon("node"),
+            preview: () => icon("node"),
             onMenu: ([node], place) => openMenu(commandsFor(node), place),
         });
         this.element = element("div", {class: "view cluster"},
-            element("header", {class: "top"}, makeTabs("cluster")), this.#promise, this.#grid.element);
+            element("header", {class: "top"}, tabs("cluster")), this.#health, this.#grid.element);
     }
 
     async open() {
         clearTimeout(this.#timer);
-        const {signal} = this.#ending;
+        const {signal} = this.#lifetime;
         try {
             if (!document.hidden) this.#show(await cluster({signal}));
         } finally {
-            if (!signal.aborted) this.#timer = setTimeout(() => this.open().catch(() => {}), pauseMilliseconds);
+            if (!signal.aborted) this.#timer = setTimeout(() => this.open().catch(() => {}), pollIntervalMilliseconds);
         }
     }
 
     close() {
-        this.#ending.abort();
+        this.#lifetime.abort();
         clearTimeout(this.#timer);
     }
 
     #show(state) {
-        this.#promise.replaceChildren(...this.#describe(state));
+        this.#health.replaceChildren(...this.#describe(state));
         this.#grid.show(state.nodes.map(node => ({...node, id: `${node.id}`, name: `Node ${node.id}`})));
     }
 
     #describe({nodes, copies, tolerated_losses: losses, repairs}) {
         const missing = Number(repairs.missing_copies);
         const lost = Number(repairs.chunks_without_copy);
-        this.#mostMissing = missing === 0 ? 0 : Math.max(this.#mostMissing, missing);
-        const isKnown = repairs.silent_groups === 0;
+        this.#peakMissing = missing === 0 ? 0 : Math.max(this.#peakMissing, missing);
+        const isKnown = repairs.unreachable_groups === 0;
         const down = nodes.filter(({reachable}) => !reachable).length;
-        const parts = [element("h2", {}, promiseOf(nodes, losses, repairs)),
+        const parts = [element("h2", {}, describeTolerance(nodes, losses, repairs)),
             element("p", {class: "hint"}, copies === null ? "" : describeCopies(copies, down))];
         if (lost > 0) {
             parts.push(element("p", {class: "problem"},
-                `${format.count(lost, "piece")} of files have no copy now. They come back if their nodes do.`));
+                `${format.count(lost, "chunk")} unavailable: every replica is on a node that is down.`));
         }
         if (missing > 0) {
-            const made = this.#mostMissing - missing;
-            parts.push(element("p", {}, `${format.count(missing, "copy", "copies")} missing `
-                + `(${format.size(repairs.missing_bytes)}). The cluster is making them again.`),
-            element("progress", {max: this.#mostMissing, value: made, "aria-label": "Copies made again"}));
+            const repaired = this.#peakMissing - missing;
+            parts.push(element("p", {}, `${format.count(missing, "replica")} missing `
+                + `(${format.size(repairs.missing_bytes)}). Repair is in progress.`),
+            element("progress", {max: this.#peakMissing, value: repaired, "aria-label": "Repair progress"}));
         } else if (isKnown && lost === 0 && down > 0) {
-            parts.push(element("p", {}, `Copies: none to be made unless ${format.count(down, "node")} `
+            parts.push(element("p", {}, `No repair is needed unless ${format.count(down, "node")} `
                 + `${down === 1 ? "stays" : "stay"} down.`));
         } else if (isKnown && lost === 0) {
-            parts.push(element("p", {class: "fine"}, icon("check"), "No copy is missing."));
+            parts.push(element("p", {class: "healthy"}, icon("check"), "All data is fully replicated."));
         }
         if (!isKnown) {
-            parts.push(element("p", {class: "problem"}, "Some metadata doesn’t answer, so more may be missing."));
+            parts.push(element("p", {class: "problem"}, "Some metadata is unreachable, so more may be missing."));
         }
         return parts;
     }
 }
 
 function describeCopies(copies, down) {
-    const usual = `${copies} copies of every file, each on a node of its own.`;
-    if (down === 0) return `There are ${usual}`;
-    return `The cluster keeps ${usual} Those on ${down === 1 ? "the node that is" : "nodes that are"} down `
-        + "can’t be read now.";
+    const text = `Every file has ${copies} replicas, each on a different node.`;
+    return down === 0 ? text : `${text} Replicas on nodes that are down are unavailable.`;
 }
 
-/** @param losses how many nodes may fail while all work and no copy is missing */
-function promiseOf(nodes, losses, repairs) {
+/** @param losses how many nodes can fail when the cluster is healthy */
+function describeTolerance(nodes, losses, repairs) {
     if (losses === null) return "The cluster is still starting";
     const down = nodes.filter(({reachable}) => !reachable).length;
     const left = Math.max(0, Math.min(losses - down, lossesLeftByCopies(repairs)));
     if (down > 0) {
         const state = `${down} of ${nodes.length} nodes ${down === 1 ? "is" : "are"} down`;
-        return left === 0 ? `${state}. No other may fail now: files could be lost`
-            : `${state}. ${left} more may fail now, and no file is lost`;
+        return left === 0 ? `${state}. Another failure could lose data`
+            : `${state}. ${left} more can fail without data loss`;
     }
-    if (left === 0) return `No node may fail${losses > 0 ? " now" : ""}: files could be lost`;
-    return `Any ${left === 1 ? "node" : `${left} nodes`} of ${nodes.length} may fail at once, and no file is lost`;
+    if (left === 0) return `A node failure${losses > 0 ? " now" : ""} could lose data`;
+    return `Any ${left === 1 ? "node" : `${left} nodes`} of ${nodes.length} can fail without data loss`;
 }
 
-/** A piece that lacks copies has two or more, unless the server counts it among those with fewer. */
+/** An under-replicated chunk has at least two replicas, unless the server counts it as having one or none. */
 function lossesLeftByCopies(repairs) {
     if (Number(repairs.chunks_with_one_copy) + Number(repairs.chunks_without_copy) > 0) return 0;
     return Number(repairs.missing_copies) > 0 ? 1 : Infinity;
 }
 
 function stateOf({reachable, draining}) {
-    if (!reachable) return "Doesn’t answer";
-    return draining ? "Draining" : "Works";
+    if (!reachable) return "Unreachable";
+    return draining ? "Draining" : "Healthy";
 }
 
-/** Empty for a node that can't say it. */
+/** Empty for an unreachable node. */
 function describeDisk({disk, reachable}) {
     if (!reachable) return "";
-    return disk ? `${format.size(disk.free)} free` : "no files";
+    return disk ? `${format.size(disk.free)} free` : "no storage";
 }
 
-function makeDisk(node) {
+function diskCell(node) {
     if (!node.disk) return "";
     const {size, free} = node.disk;
     const used = Number(size) - Number(free);
@@ -136,13 +134,13 @@ function makeDisk(node) {
         element("small", {}, `${format.size(free)} of ${format.size(size)} free`));
 }
 
-/** Only the command line changes the nodes: it needs the directory that `holdfast init` made. */
+/** Nodes are managed only from the command line, which needs the directory from `holdfast init`. */
 function commandsFor({id, draining}) {
     const commands = [
-        draining ? ["Cancel the drain", "restore", `holdfast node undrain --dir DIR ${id}`]
-            : ["Move its files and votes to others", "move", `holdfast node drain --dir DIR ${id}`],
-        ["Remove it for good", "trash", `holdfast node remove --dir DIR ${id}`],
-        ["Add another node", "plus", "holdfast node add --dir DIR"],
+        draining ? ["Cancel drain", "restore", `holdfast node undrain --dir DIR ${id}`]
+            : ["Drain node", "move", `holdfast node drain --dir DIR ${id}`],
+        ["Remove node", "trash", `holdfast node remove --dir DIR ${id}`],
+        ["Add node", "plus", "holdfast node add --dir DIR"],
     ];
     return commands.map(([text, name, command]) => ({text, icon: name, command, run: () => copy(command)}));
 }
@@ -150,8 +148,8 @@ function commandsFor({id, draining}) {
 async function copy(command) {
     try {
         await navigator.clipboard.writeText(command);
-        notify("The command is copied. DIR is what holdfast init made");
+        toast("Command copied. DIR is the directory that holdfast init created");
     } catch {
-        notify(`On the command line: ${command}`);
+        toast(`Run this command: ${command}`);
     }
 }

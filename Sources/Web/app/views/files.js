@@ -1,140 +1,142 @@
-// The view of a folder: where it is, what is in it, and what can be done with it.
+// The file browser.
 
-import {Problem} from "../core/api.js";
-import * as drive from "../core/drive.js";
+import {Problem} from "../api/client.js";
+import * as drive from "../api/drive.js";
+import {showShortcuts} from "../components/keyboard-shortcuts.js";
+import {openMenu} from "../components/menu.js";
+import {toast} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
-import {mayChange} from "../core/roles.js";
-import {go, linkTo, linkToPath} from "../core/route.js";
+import {canEdit} from "../core/roles.js";
+import {navigate, linkTo, linkToPath} from "../core/route.js";
 import {FileActions} from "../files/actions.js";
 import {Breadcrumbs} from "../files/breadcrumbs.js";
 import {readFiles, writeFiles} from "../files/clipboard.js";
 import {DragAndDrop} from "../files/drag-and-drop.js";
-import {entriesFor} from "../files/entries.js";
 import {FileList} from "../files/file-list.js";
+import {viewerOf} from "../files/file-types.js";
+import {FolderFeed} from "../files/folder-feed.js";
 import {Folder} from "../files/folder.js";
-import {viewerOf} from "../files/kinds.js";
-import {PlaceFeed} from "../files/place-feed.js";
+import {menuItems} from "../files/menu-items.js";
 import {editName} from "../files/rename.js";
 import {Toolbar} from "../files/toolbar.js";
 import {Viewer} from "../files/viewer.js";
-import {openMenu} from "../parts/menu.js";
-import {notify} from "../parts/notices.js";
+import {openShareDialog} from "../sharing/dialog.js";
 import {filesOfClipboard} from "../uploads/sources.js";
 
-/** Many changes at once are shown together. */
-const showPauseMilliseconds = 100;
-/** After a change elsewhere the folder is read again: soon if it is small, and later if it is large. */
-const lookPauseMilliseconds = {least: 1_500, perFile: 2};
+/** Coalesces bursts of changes into one render. */
+const renderThrottleMilliseconds = 100;
+/** The delay before reloading the folder after a change elsewhere. It grows with the folder's size. */
+const reloadDelayMilliseconds = {min: 1_500, perFile: 2};
 
 export class FilesView {
-    /** It awaits the feed itself, unless a folder was asked for before there was one. */
+    /** This view waits for the feed itself, except for a prefetched folder. */
     awaitsFeed = true;
     element;
     #context;
     #feed;
     #actions;
     #list;
-    #crumbs;
+    #breadcrumbs;
     #toolbar;
     #viewer;
     #message = element("div", {class: "message"});
-    /** What the field has found, and the way to a search in all folders. */
-    #finding = element("p", {class: "finding", role: "status", hidden: true});
+    /** The number of matches, and a link to search all folders. */
+    #searchStatus = element("p", {class: "search-status", role: "status", hidden: true});
     #folder = null;
     #isViewerAfterList = false;
     #loading = new AbortController();
     #showTimer = null;
     #isOutdated = false;
-    /** Whether something has changed while a folder was read for the first time. */
+    /** Whether changes arrived while a folder was first loading. */
     #hasMissedChanges = false;
-    /** Whether a message says why there is no folder. */
+    /** Whether an error is shown instead of a folder. */
     #hasFailed = false;
-    #lookTimer = null;
-    #ending = new AbortController();
+    #reloadTimer = null;
+    #lifetime = new AbortController();
 
     constructor(context) {
         this.#context = context;
-        this.#feed = new PlaceFeed(context, this.#ending.signal);
+        this.#feed = new FolderFeed(context, this.#lifetime.signal);
         this.#actions = new FileActions(context.feed);
         const dragging = new DragAndDrop({
             move: (files, folder) => this.#actions.move(files, folder),
             upload: (source, folder) => context.uploader.upload(source, folder),
             selected: () => this.#list.grid.selection.items,
-            folder: () => this.#mayChange ? this.#folder.file : null,
+            folder: () => this.#canEdit ? this.#folder.file : null,
         });
-        this.#crumbs = new Breadcrumbs(dragging);
+        this.#breadcrumbs = new Breadcrumbs(dragging);
         this.#list = new FileList({
             onSelect: files => this.#showSelection(files),
-            onMenu: (files, place) => openMenu(this.#entries(files), place),
-            onKey: (event, files) => this.#press(event, files),
+            onMenu: (files, place) => openMenu(this.#menuItems(files), place),
+            onKey: (event, files) => this.#handleKey(event, files),
             decorate: (row, file) => dragging.decorate(row, file),
         });
-        this.#toolbar = this.#makeToolbar();
+        this.#toolbar = this.#createToolbar();
         this.#viewer = new Viewer({
-            onShow: file => go(linkToPath(file.path), {replace: true}),
+            onShow: file => navigate(linkToPath(file.path), {replace: true}),
             onClose: () => this.#closeViewer(),
         });
         this.element = element("div", {class: "view files"},
-            element("header", {class: "top"}, this.#crumbs.element, this.#toolbar.tools, this.#toolbar.bar),
-            this.#finding, this.#list.grid.element, this.#message);
+            element("header", {class: "top"}, this.#breadcrumbs.element, this.#toolbar.tools, this.#toolbar.bar),
+            this.#searchStatus, this.#list.grid.element, this.#message);
         dragging.acceptFiles(this.element);
         this.#listen();
     }
 
-    /** Opens a folder, or the file in it, by the names of the URL. */
+    /** Opens the folder or file that the route's segments name. */
     async open(names) {
         const path = (names.length > 0 ? names : [this.#context.user.username]).join("/");
-        const isEarly = drive.isAskedFor(path);
-        if (!isEarly) await this.#context.feed.ready;
+        const isPrefetched = drive.isPrefetched(path);
+        if (!isPrefetched) await this.#context.feed.ready;
         this.#stopLoading();
         const shown = this.#folder?.files.find(file => file.path === path && file.kind !== "folder");
         if (shown) {
             if (!this.#viewer.isOpen) this.#isViewerAfterList = true;
-            // The browser keeps it with this step of its history, also when the page is loaded again.
+            // Stored in the history entry, so that it survives a reload.
             if (this.#isViewerAfterList) history.replaceState({isAfterList: true}, "");
             this.#view(shown);
             return;
         }
         this.#viewer.hide();
-        this.#crumbs.show(path);
+        this.#breadcrumbs.show(path);
         if (this.#folder?.file.path === path) return;
         const {signal} = this.#loading;
         this.element.classList.add("loading");
         await this.#feed.follow(path);
         const {file, page} = await drive.open(path, {signal});
         const isFolder = file.kind === "folder";
-        // A file that is shared by itself has no folder that the user may see.
-        if (!isFolder && file.parent_id === null) return go(linkTo("shared", path), {replace: true});
+        // The user can't see the parent of a file that is shared by itself.
+        if (!isFolder && file.parent_id === null) return navigate(linkTo("shared", path), {replace: true});
         await this.#load(isFolder ? file : await drive.get(file.parent_id), {signal, page});
         this.#isViewerAfterList = history.state?.isAfterList === true;
         if (!isFolder) this.#view(file);
-        if (!isEarly) return;
+        if (!isPrefetched) return;
         await this.#context.feed.ready;
-        if ((await drive.get(file.id)).change !== file.change) this.#lookAgainSoon();
+        if ((await drive.get(file.id)).change !== file.change) this.#scheduleReload();
     }
 
-    /** Says why there is no folder. */
+    /** Shows why the folder couldn't be loaded. */
     fail(error) {
         this.#folder = null;
         this.#hasFailed = true;
         this.element.classList.remove("loading");
-        this.#toolbar.offerChanges(false);
+        this.#toolbar.setEditable(false);
         this.#list.show([]);
         if (error.status === 404) {
-            this.#say("folder", "This folder isn’t here",
-                "It was moved, renamed or deleted, or you can’t see it.",
+            this.#showMessage("folder", "Folder not found",
+                "It may have been moved, renamed or deleted, or you may not have access.",
                 element("a", {class: "button primary", href: linkTo("files")}, "Go to your files"));
         } else {
-            this.#say("warning", "The folder can’t be shown", error.message,
+            this.#showMessage("warning", "Couldn’t load this folder", error.message,
                 button("Try again", () => this.#context.refresh(), {kind: "primary"}));
         }
     }
 
     close() {
-        this.#ending.abort();
+        this.#lifetime.abort();
         this.#stopLoading();
-        clearTimeout(this.#lookTimer);
+        clearTimeout(this.#reloadTimer);
         clearTimeout(this.#showTimer);
         this.#viewer.hide();
     }
@@ -158,31 +160,33 @@ export class FilesView {
     }
 
     #enter(folder) {
-        const left = this.#folder?.file;
+        const previous = this.#folder?.file;
         const {grid} = this.#list;
         this.#folder = folder;
         this.#hasFailed = false;
         this.element.classList.remove("loading");
-        this.#crumbs.show(folder.file.path);
-        this.#toolbar.offerChanges(this.#mayChange);
+        this.#breadcrumbs.show(folder.file.path);
+        this.#toolbar.setEditable(this.#canEdit);
         grid.clearSelection();
-        this.#toolbar.clearField();
+        this.#toolbar.clearSearch();
         this.#show();
-        if (this.#hasMissedChanges) this.#lookAgainSoon();
-        // Whoever goes up finds the folder that they came from.
-        if (left?.parent_id === folder.file.id) grid.reveal(left);
-        if (!this.element.contains(document.activeElement)) grid.element.focus({preventScroll: true, focusVisible: false});
+        if (this.#hasMissedChanges) this.#scheduleReload();
+        // After navigating up, highlight the folder that the user came from.
+        if (previous?.parent_id === folder.file.id) grid.reveal(previous);
+        if (!this.element.contains(document.activeElement)) {
+            grid.element.focus({preventScroll: true, focusVisible: false});
+        }
     }
 
     // Changes
 
     #listen() {
-        const {signal} = this.#ending;
-        this.#feed.addEventListener("changes", event => this.#take(event.detail), {signal});
-        this.#feed.addEventListener("name", () => this.#crumbs.show(this.#crumbs.names.join("/")), {signal});
+        const {signal} = this.#lifetime;
+        this.#feed.addEventListener("changes", event => this.#applyChanges(event.detail), {signal});
+        this.#feed.addEventListener("name", () => this.#breadcrumbs.show(this.#breadcrumbs.names.join("/")), {signal});
         this.#feed.addEventListener("role", () => {
             this.#follow();
-            if (this.#folder) this.#lookAgainSoon();
+            if (this.#folder) this.#scheduleReload();
         }, {signal});
         document.addEventListener("paste", event => this.#paste(event), {signal});
         document.addEventListener("copy", event => this.#copy(event), {signal});
@@ -191,21 +195,21 @@ export class FilesView {
             const isFind = (event.ctrlKey || event.metaKey) && event.key === "f";
             if (!isFind || document.querySelector("dialog[open]")) return;
             event.preventDefault();
-            this.#toolbar.startFinding();
+            this.#toolbar.focusSearch();
         }, {signal});
     }
 
-    #take({reset, changes}) {
+    #applyChanges({reset, changes}) {
         this.#hasMissedChanges = true;
         if (!this.#folder) {
-            // The folder may have come back, or be shared again.
+            // The folder may have been restored or shared again.
             if (reset && this.#hasFailed) this.#context.refresh();
             return;
         }
         const found = this.#folder.apply(changes);
         if (found.isChanged) this.#showSoon();
         if (found.isMoved) this.#follow();
-        if (reset || found.isChangedElsewhere) this.#lookAgainSoon();
+        if (reset || found.isChangedElsewhere) this.#scheduleReload();
     }
 
     #showSoon() {
@@ -217,26 +221,26 @@ export class FilesView {
         this.#showTimer = setTimeout(() => {
             this.#showTimer = null;
             if (this.#isOutdated) this.#showSoon();
-        }, showPauseMilliseconds);
+        }, renderThrottleMilliseconds);
     }
 
-    /** Changes further down change the sizes of folders, and changes above may have moved this one. */
-    #lookAgainSoon() {
-        const {least, perFile} = lookPauseMilliseconds;
-        this.#lookTimer ??= setTimeout(async () => {
-            this.#lookTimer = null;
+    /** Changes in descendants affect folder sizes, and changes in ancestors may have moved this folder. */
+    #scheduleReload() {
+        const {min, perFile} = reloadDelayMilliseconds;
+        this.#reloadTimer ??= setTimeout(async () => {
+            this.#reloadTimer = null;
             const folder = this.#folder;
             await this.#follow();
             if (folder === null || this.#folder !== folder) return;
             const onPage = () => { if (this.#folder === folder) this.#show(); };
-            await folder.load(onPage, {signal: this.#ending.signal}).catch(error => {
-                // The list stays as it is until the server answers.
-                if (error.isPassing && this.#folder === folder) this.#lookAgainSoon();
+            await folder.load(onPage, {signal: this.#lifetime.signal}).catch(error => {
+                // Keep the current list until the server responds.
+                if (error.isTransient && this.#folder === folder) this.#scheduleReload();
             });
-        }, least + this.#folder.files.length * perFile);
+        }, min + this.#folder.files.length * perFile);
     }
 
-    /** Goes along if the folder has another name or place now, or if the user may do more or less in it. */
+    /** Follows the folder if it was renamed, moved or deleted, or if the user's role has changed. */
     async #follow() {
         const folder = this.#folder;
         if (!folder) return;
@@ -244,13 +248,13 @@ export class FilesView {
             const file = await drive.get(folder.file.id);
             if (this.#folder !== folder) return;
             if (file.status === "deleted") {
-                await this.#leave(`“${file.name}” was moved to the trash`);
+                await this.#leave(`“${file.name}” was moved to trash`);
             } else if (file.path !== folder.file.path) {
                 this.#folder = null;
-                go(linkToPath(file.path), {replace: true});
+                navigate(linkToPath(file.path), {replace: true});
             } else if (file.role !== folder.file.role) {
                 folder.file = file;
-                this.#toolbar.offerChanges(this.#mayChange);
+                this.#toolbar.setEditable(this.#canEdit);
                 this.#showSelection(this.#list.grid.selection.items);
                 this.#show();
             }
@@ -259,69 +263,69 @@ export class FilesView {
         }
     }
 
-    /** Goes to the closest folder above that is still there. */
-    async #leave(reason = `“${this.#folder.file.name}” isn’t here any more`) {
+    /** Navigates to the nearest ancestor that still exists. */
+    async #leave(reason = `“${this.#folder.file.name}” is no longer available`) {
         const folder = this.#folder;
         const names = folder.file.path.split("/");
-        let above = null;
-        while (above === null && names.length > 1) {
+        let ancestor = null;
+        while (ancestor === null && names.length > 1) {
             names.pop();
-            above = await drive.find(names.join("/")).catch(error => {
+            ancestor = await drive.find(names.join("/")).catch(error => {
                 if (error.status !== 404) throw error;
                 return null;
             });
         }
         if (this.#folder !== folder) return;
-        if (above === null) return this.fail(new Problem(404));
+        if (ancestor === null) return this.fail(new Problem(404));
         this.#folder = null;
-        notify(reason);
-        go(linkToPath(above.path), {replace: true});
+        toast(reason);
+        navigate(linkToPath(ancestor.path), {replace: true});
     }
 
-    // What it shows
+    // Rendering
 
     #show() {
         if (!this.#folder) return;
         this.#isOutdated = false;
         const {files, isComplete} = this.#folder;
         this.#list.show(files);
-        this.#showFinding();
+        this.#showSearchStatus();
         if (this.#list.shown.length > 0 || !isComplete) {
             this.#message.replaceChildren();
         } else if (files.length > 0) {
-            this.#say("search", "Nothing found", `No name in this folder has “${this.#toolbar.text}”.`);
-        } else if (!this.#mayChange) {
-            this.#say("folder", "This folder is empty", `${this.#folder.file.owner} shares it with you.`);
+            this.#showMessage("search", "No results", `Nothing in this folder matches “${this.#toolbar.text}”.`);
+        } else if (!this.#canEdit) {
+            this.#showMessage("folder", "This folder is empty", `${this.#folder.file.owner} shared it with you.`);
         } else {
-            this.#say("upload", "This folder is empty", "Drop files here, or choose some.",
+            this.#showMessage("upload", "This folder is empty", "Drop files here to upload them.",
                 button("Upload files", () => this.#choose(), {kind: "primary"}));
         }
     }
 
-    #showFinding() {
+    #showSearchStatus() {
         const text = this.#toolbar.text.trim();
-        this.#finding.hidden = text === "";
+        this.#searchStatus.hidden = text === "";
         if (text === "") return;
-        this.#finding.replaceChildren(`${format.number(this.#list.shown.length)} in this folder. `,
-            element("a", {href: linkTo("search", text)}, `Search all your files for “${text}”`));
+        this.#searchStatus.replaceChildren(`${format.number(this.#list.shown.length)} in this folder. `,
+            element("a", {href: linkTo("search", text)}, `Search all files for “${text}”`));
     }
 
-    #say(picture, title, text, action = null) {
-        this.#message.replaceChildren(...[icon(picture), element("h2", {}, title),
+    #showMessage(iconName, title, text, action = null) {
+        this.#message.replaceChildren(...[icon(iconName), element("h2", {}, title),
             element("p", {}, text), action].filter(Boolean));
     }
 
-    #makeToolbar() {
+    #createToolbar() {
         return new Toolbar({
             find: text => {
                 this.#list.find(text);
                 this.#show();
             },
-            leaveField: () => {
+            leaveSearch: () => {
                 this.#list.grid.element.focus();
                 if (this.#list.shown.length > 0) this.#list.grid.reveal(this.#list.shown[0]);
             },
-            openOrders: place => this.#list.openOrders(place),
+            openSortMenu: place => this.#list.openSortMenu(place),
             areTiles: this.#list.areTiles,
             showTiles: areTiles => this.#list.showTiles(areTiles),
             createFolder: () => this.#createFolder(),
@@ -334,50 +338,45 @@ export class FilesView {
 
     #showSelection(files) {
         this.element.classList.toggle("has-selection", files.length > 0);
-        this.#toolbar.showSelection(files, files.length > 0 ? this.#entries(files) : []);
+        this.#toolbar.showSelection(files, files.length > 0 ? this.#menuItems(files) : []);
     }
 
     #view(file) {
         this.#viewer.show(file, this.#list.shown.filter(other => viewerOf(other) !== null));
     }
 
-    /** The list is one step back, unless somebody came to the file by its URL. */
+    /** The list is the previous history entry, unless the file was opened by its URL. */
     #closeViewer() {
         if (this.#isViewerAfterList) history.back();
-        else go(linkToPath(this.#folder.file.path), {replace: true});
+        else navigate(linkToPath(this.#folder.file.path), {replace: true});
     }
 
-    // What users do
+    // Actions
 
-    get #mayChange() {
-        // While another folder is loading, nobody knows yet what they may do there.
-        return this.#folder !== null && !this.element.classList.contains("loading") && mayChange(this.#folder.file);
+    get #canEdit() {
+        // The user's role is unknown while another folder is loading.
+        return this.#folder !== null && !this.element.classList.contains("loading") && canEdit(this.#folder.file);
     }
 
-    #entries(files) {
-        return entriesFor(files, {
+    #menuItems(files) {
+        return menuItems(files, {
             role: this.#folder.file.role, actions: this.#actions,
-            rename: file => this.#rename(file), share: file => this.#share(file),
+            rename: file => this.#rename(file), share: file => openShareDialog(file, this.#context.user),
         });
     }
 
-    async #share(file) {
-        const {openSharing} = await import("../sharing/dialog.js");
-        await openSharing(file, this.#context.user);
-    }
-
-    #press(event, files) {
-        const entry = files.length > 0 && this.#entries(files).find(known => known?.key === event.key);
+    #handleKey(event, files) {
+        const entry = files.length > 0 && this.#menuItems(files).find(known => known?.key === event.key);
         const isPlain = !event.ctrlKey && !event.metaKey && !event.altKey;
-        if (event.key === "Backspace" && this.#crumbs.parentLink) {
-            go(this.#crumbs.parentLink);
+        if (event.key === "Backspace" && this.#breadcrumbs.parentLink) {
+            navigate(this.#breadcrumbs.parentLink);
         } else if (entry) {
             entry.run();
         } else if (event.key === "?") {
-            import("../parts/key-help.js").then(({showKeys}) => showKeys());
+            showShortcuts();
         } else if (isPlain && event.key.length === 1) {
-            // Typing finds. The character itself goes into the field.
-            this.#toolbar.startFinding();
+            // Typing starts a search. The character itself goes into the field.
+            this.#toolbar.focusSearch();
             return;
         } else {
             return;
@@ -390,7 +389,7 @@ export class FilesView {
         grid.reveal(file);
         await editName(grid.rowOf(file), file, name => this.#actions.rename(file, name));
         this.#show();
-        // Whoever clicked elsewhere stays there.
+        // Don't take the focus if the user has clicked elsewhere.
         if (document.activeElement === document.body) grid.element.focus();
     }
 
@@ -412,7 +411,7 @@ export class FilesView {
     }
 
     #paste(event) {
-        if (event.target.closest("input, textarea, dialog") || !this.#mayChange) return;
+        if (event.target.closest("input, textarea, dialog") || !this.#canEdit) return;
         const folder = this.#folder.file;
         const own = readFiles(event);
         if (own?.isCut) this.#actions.move(own.files, folder);

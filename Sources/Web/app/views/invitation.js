@@ -1,11 +1,11 @@
-// Welcomes somebody who was invited: they choose a password, and are signed in.
+// The invitation view, where a new user sets a password and is signed in.
 
+import {acceptInvitation, isConnectionSecure} from "../api/session.js";
+import {connectionWarning} from "../components/connection-warning.js";
+import {field, createForm} from "../components/form.js";
+import {newPassword, newPasswordFields} from "../components/new-password.js";
 import {element, icon} from "../core/dom.js";
-import {go, linkTo} from "../core/route.js";
-import {acceptInvitation, isConnectionSafe} from "../core/session.js";
-import {makeConnectionWarning} from "../parts/connection-warning.js";
-import {field, makeForm} from "../parts/form.js";
-import {newPassword, newPasswordFields} from "../parts/new-password.js";
+import {navigate, linkTo} from "../core/route.js";
 
 export class InvitationView {
     element;
@@ -18,9 +18,9 @@ export class InvitationView {
         this.#token = token;
         this.element = element("main", {class: "sign-in"}, this.#card);
         const isComplete = Boolean(username && token);
-        if (!isComplete) this.#explain("The address of this invitation is incomplete. Copy all of it");
-        else if (isConnectionSafe()) this.#show(`Welcome, ${username}`, this.#makeForm());
-        else this.#show(`Welcome, ${username}`, makeConnectionWarning());
+        if (!isComplete) this.#explain("This invitation link is incomplete. Check that you copied all of it");
+        else if (isConnectionSecure()) this.#show(`Welcome, ${username}`, this.#createForm());
+        else this.#show(`Welcome, ${username}`, connectionWarning());
     }
 
     focus() {
@@ -31,16 +31,16 @@ export class InvitationView {
         this.#card.replaceChildren(icon("holdfast"), element("h1", {}, title), ...content);
     }
 
-    #makeForm() {
-        return makeForm({
+    #createForm() {
+        return createForm({
             content: [
-                element("p", {}, "Choose a password. You sign in with it and the username below."),
-                // Browsers keep the password under this name.
+                element("p", {}, "Choose a password to finish setting up your account."),
+                // Password managers save the password under this username.
                 field("Username", "username",
                     {value: this.#username, readonly: true, autocomplete: "username"}),
                 ...newPasswordFields(),
             ],
-            action: "Open my files",
+            action: "Set password",
             send: values => this.#accept(newPassword(values)),
         });
     }
@@ -48,19 +48,19 @@ export class InvitationView {
     async #accept(password) {
         try {
             await acceptInvitation(this.#username, this.#token, password);
-            // The address with the secret must not stay in the history.
-            go(linkTo("files"), {replace: true});
+            // Remove the token from the browser's history.
+            navigate(linkTo("files"), {replace: true});
         } catch (error) {
-            if (error.kind !== "invitation-ended") throw error;
+            if (error.kind !== "invitation-expired") throw error;
             this.#explain(error.message);
             this.focus();
         }
     }
 
     #explain(reason) {
-        this.#show("This invitation can’t be used",
+        this.#show("This invitation isn’t valid",
             element("p", {role: "alert"}, `${reason}.`),
-            element("p", {}, "Did you choose a password already? Then ",
-                element("a", {href: linkTo("files")}, "sign in"), "."));
+            element("p", {}, "Already have a password? ",
+                element("a", {href: linkTo("files")}, "Sign in")));
     }
 }

@@ -1,75 +1,75 @@
-// What the user shares with others from their own drive.
+// The items in the user's drive that are shared with others.
 
+import {sharedByMe} from "../api/sharing.js";
+import {Grid} from "../components/grid.js";
+import {openMenu} from "../components/menu.js";
+import {tabs} from "../components/tabs.js";
 import {element, icon} from "../core/dom.js";
 import {count} from "../core/format.js";
-import {folderName, placeOf} from "../core/places.js";
+import {folderName, locationOf} from "../core/locations.js";
 import {titleOfRole} from "../core/roles.js";
 import {linkToPath} from "../core/route.js";
-import {sharedByMe} from "../core/sharing.js";
-import {iconOf} from "../files/kinds.js";
-import {sorted} from "../files/order.js";
-import {Grid} from "../parts/grid.js";
-import {openMenu} from "../parts/menu.js";
-import {makeTabs} from "../parts/tabs.js";
-import {Refresher} from "../sharing/refresher.js";
+import {iconOf} from "../files/file-types.js";
+import {sorted} from "../files/sorting.js";
+import {openShareDialog} from "../sharing/dialog.js";
+import {Poller} from "../sharing/poller.js";
 
 export class SharedByMeView {
     element;
     #user;
     #grid;
-    #refresher;
+    #poller;
     #message = element("div", {class: "message"});
 
     constructor({user, notifications}) {
         this.#user = user;
-        this.#grid = this.#makeGrid();
-        this.#refresher = new Refresher(
+        this.#grid = this.#createGrid();
+        this.#poller = new Poller(
             {notifications, read: sharedByMe, onRead: shared => this.#show(filesOf(shared))});
         this.element = element("div", {class: "view shared-by-me"},
-            element("header", {class: "top"}, makeTabs("shared-by-me")), this.#grid.element, this.#message);
+            element("header", {class: "top"}, tabs("shared-by-me")), this.#grid.element, this.#message);
     }
 
     open() {
-        return this.#refresher.refresh();
+        return this.#poller.refresh();
     }
 
     close() {
-        this.#refresher.stop();
+        this.#poller.stop();
     }
 
     #show(files) {
         this.#grid.show(files);
         this.#message.replaceChildren(...(files.length > 0 ? [] : [icon("share"),
-            element("h2", {}, "You share nothing"),
-            element("p", {}, "Select a file or folder of yours, and choose “Share”.")]));
+            element("h2", {}, "You haven’t shared anything yet"),
+            element("p", {}, "Select a file or folder and click “Share”.")]));
     }
 
-    #makeGrid() {
+    #createGrid() {
         return new Grid({
-            label: "Files that you share",
+            label: "Shared by me",
             columns: [
                 {key: "name", title: "Name", cell: file => element("div", {class: "names"},
                     element("a", {href: linkToPath(file.path), tabindex: -1, title: file.path},
                         folderName(file)),
                     element("small", {}, describe(file)))},
-                {key: "place", title: "In", cell: file => element("span", {}, placeOf(file))},
+                {key: "place", title: "Location", cell: file => element("span", {}, locationOf(file))},
                 {key: "users", title: "Shared with", cell: file => element("span",
                     {title: describe(file)}, describe(file))},
             ],
-            picture: file => icon(iconOf(file)),
+            preview: file => icon(iconOf(file)),
             onMenu: ([file], place) => openMenu(
                 [{text: "Share", icon: "share", run: () => this.#share(file)}], place),
         });
     }
 
     async #share(file) {
-        const {openSharing} = await import("../sharing/dialog.js");
-        await openSharing(file, this.#user);
-        await this.#refresher.refresh();
+        await openShareDialog(file, this.#user);
+        await this.#poller.refresh();
     }
 }
 
-/** Each file once, with all its users and links. */
+/** Groups grants and links by file. */
 function filesOf({grants, links}) {
     const files = new Map();
     const entryOf = file => {

@@ -1,22 +1,23 @@
-// What other users share with the user.
+// The items that others have shared with the user.
 
-import {downloadURL} from "../core/api.js";
+import {downloadURL} from "../api/client.js";
+import {drives} from "../api/drive.js";
+import {hideShare, sharedWithMe} from "../api/sharing.js";
+import {Grid} from "../components/grid.js";
+import {openMenu} from "../components/menu.js";
+import {selectionBar} from "../components/selection-bar.js";
+import {tabs} from "../components/tabs.js";
+import {toast, showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
-import {drives} from "../core/drive.js";
 import * as format from "../core/format.js";
-import {isOwn, rememberShared} from "../core/places.js";
-import {mayRead, mayShare, titleOfRole} from "../core/roles.js";
-import {go, linkTo, linkToPath} from "../core/route.js";
-import {hideShare, sharedWithMe} from "../core/sharing.js";
+import {isOwn, cacheSharedName} from "../core/locations.js";
+import {canRead, canShare, titleOfRole} from "../core/roles.js";
+import {navigate, linkTo, linkToPath} from "../core/route.js";
 import {FileActions} from "../files/actions.js";
-import {iconOf, viewerOf} from "../files/kinds.js";
+import {iconOf, viewerOf} from "../files/file-types.js";
 import {Viewer} from "../files/viewer.js";
-import {Grid} from "../parts/grid.js";
-import {openMenu} from "../parts/menu.js";
-import {notify, report} from "../parts/notices.js";
-import {selectionBar} from "../parts/selection-bar.js";
-import {makeTabs} from "../parts/tabs.js";
-import {Refresher} from "../sharing/refresher.js";
+import {openShareDialog} from "../sharing/dialog.js";
+import {Poller} from "../sharing/poller.js";
 
 export class SharedWithMeView {
     element;
@@ -25,33 +26,33 @@ export class SharedWithMeView {
     #actions;
     #grid;
     #viewer;
-    #refresher;
+    #poller;
     #bar = element("div", {class: "bar"});
     #message = element("div", {class: "message"});
     #showHidden;
-    /** Entries of the list: the files, with what the API says of their shares. */
+    /** Files, merged with the properties of their shares. */
     #entries = [];
     #isShowingHidden = false;
-    /** The path of a file that the URL names. */
+    /** The path of the file in the route, if any. */
     #path = null;
 
     constructor({user, feed, notifications, uploader}) {
         this.#uploader = uploader;
         this.#user = user;
         this.#actions = new FileActions(feed);
-        this.#grid = this.#makeGrid();
+        this.#grid = this.#createGrid();
         this.#viewer = new Viewer({
-            onShow: file => go(linkTo("shared", file.path), {replace: true}),
-            onClose: () => go(linkTo("shared"), {replace: true}),
+            onShow: file => navigate(linkTo("shared", file.path), {replace: true}),
+            onClose: () => navigate(linkTo("shared"), {replace: true}),
         });
-        this.#refresher = new Refresher(
-            {notifications, read: readShares, onRead: shares => this.#take(shares)});
+        this.#poller = new Poller(
+            {notifications, read: readShares, onRead: shares => this.#update(shares)});
         this.#showHidden = button("Show hidden", () => {
             this.#isShowingHidden = !this.#isShowingHidden;
             this.#show();
         }, {icon: "hidden", hidden: true, "aria-label": "Show hidden"});
         this.element = element("div", {class: "view shared"},
-            element("header", {class: "top"}, makeTabs("shared"),
+            element("header", {class: "top"}, tabs("shared"),
                 element("div", {class: "tools"}, this.#showHidden), this.#bar),
             this.#grid.element, this.#message);
     }
@@ -59,17 +60,17 @@ export class SharedWithMeView {
     async open([path = null]) {
         this.#path = path;
         this.#view();
-        await this.#refresher.refresh();
+        await this.#poller.refresh();
     }
 
     close() {
-        this.#refresher.stop();
+        this.#poller.stop();
         this.#viewer.hide();
     }
 
-    #take(shares) {
+    #update(shares) {
         this.#entries = shares.map(({file, ...share}) => ({...file, ...share}));
-        this.#entries.forEach(rememberShared);
+        this.#entries.forEach(cacheSharedName);
         this.#show();
         this.#view();
     }
@@ -80,11 +81,11 @@ export class SharedWithMeView {
         this.#showHidden.hidden = !this.#entries.some(({hidden}) => hidden);
         this.#showHidden.setAttribute("aria-pressed", this.#isShowingHidden);
         this.#message.replaceChildren(...(shown.length > 0 ? [] : [icon("share"),
-            element("h2", {}, "Nothing is shared with you"),
-            element("p", {}, "Files and folders appear here when somebody shares them with you.")]));
+            element("h2", {}, "Nothing has been shared with you yet"),
+            element("p", {}, "Files and folders that others share with you appear here.")]));
     }
 
-    /** Shows the file that the URL names. */
+    /** Previews the file in the route. */
     #view() {
         const files = this.#entries.filter(file => file.kind !== "folder" && viewerOf(file) !== null);
         const file = files.find(({path}) => path === this.#path);
@@ -92,68 +93,63 @@ export class SharedWithMeView {
         else this.#viewer.hide();
     }
 
-    #makeGrid() {
+    #createGrid() {
         return new Grid({
-            label: "Files that are shared with you",
+            label: "Shared with me",
             columns: [
-                {key: "name", title: "Name", cell: file => element("div", {class: "names"}, makeLink(file),
+                {key: "name", title: "Name", cell: file => element("div", {class: "names"}, createLink(file),
                     element("small", {}, `${file.shared_by} · ${titleOfRole(file.role).toLowerCase()}`))},
                 {key: "user", title: "Shared by", cell: file => element("span", {}, file.shared_by)},
-                {key: "modified", title: "Since", cell: file => element("span",
+                {key: "modified", title: "Shared", cell: file => element("span",
                     {title: file.shared_at && format.fullDate(file.shared_at)},
                     file.shared_at ? format.date(file.shared_at) : "")},
-                {key: "size", title: "Size", cell: file => mayRead(file) ? format.size(file.size) : ""},
-                {key: "role", title: "You", cell: file => element("span", {}, titleOfRole(file.role))},
+                {key: "size", title: "Size", cell: file => canRead(file) ? format.size(file.size) : ""},
+                {key: "role", title: "Access", cell: file => element("span", {}, titleOfRole(file.role))},
             ],
-            picture: file => icon(iconOf(file)),
+            preview: file => icon(iconOf(file)),
             onSelect: files => this.#showBar(files),
-            onMenu: (files, place) => openMenu(this.#entriesFor(files), place),
+            onMenu: (files, place) => openMenu(this.#menuItems(files), place),
         });
     }
 
     #showBar(files) {
         this.element.classList.toggle("has-selection", files.length > 0);
-        this.#bar.replaceChildren(...selectionBar(files, this.#entriesFor(files),
+        this.#bar.replaceChildren(...selectionBar(files, this.#menuItems(files),
             {clear: () => this.#grid.clearSelection()}));
     }
 
-    #entriesFor(files) {
+    #menuItems(files) {
         const isHidden = files.every(({hidden}) => hidden);
         return [
-            files.length === 1 && mayShare(files[0])
-                && {text: "Share", icon: "share", run: () => this.#share(files[0])},
-            files.length === 1 && !mayRead(files[0])
-                && {text: "Send files", icon: "upload", run: () => this.#uploader.choose(files[0])},
-            files.every(mayRead)
+            files.length === 1 && canShare(files[0])
+                && {text: "Share", icon: "share", run: () => openShareDialog(files[0], this.#user)},
+            files.length === 1 && !canRead(files[0])
+                && {text: "Upload files", icon: "upload", run: () => this.#uploader.choose(files[0])},
+            files.every(canRead)
                 && {text: "Download", icon: "download", run: () => this.#actions.download(files)},
-            files.every(mayRead)
+            files.every(canRead)
                 && {text: "Copy", icon: "copy", run: () => this.#actions.chooseAndCopy(files)},
-            // A team's own drive stays in the list.
+            // Team drives can't be hidden.
             !files.some(({isDrive}) => isDrive) && (isHidden
-                ? {text: "Show in the list", icon: "shown", run: () => this.#hide(files, false)}
+                ? {text: "Unhide", icon: "shown", run: () => this.#hide(files, false)}
                 : {text: "Hide", icon: "hidden", run: () => this.#hide(files, true)}),
         ].filter(Boolean);
-    }
-
-    async #share(file) {
-        const {openSharing} = await import("../sharing/dialog.js");
-        await openSharing(file, this.#user);
     }
 
     async #hide(files, isHidden) {
         try {
             await Promise.all(files.map(file => hideShare(file, isHidden)));
             const action = {text: "Undo", run: () => this.#hide(files, !isHidden)};
-            notify(`${format.items(files)} ${isHidden ? "hidden" : "shown again"}`, {action});
+            toast(`${format.items(files)} ${isHidden ? "hidden" : "unhidden"}`, {action});
         } catch (error) {
-            report(error, "The list stays as it is");
+            showError(error, `Couldn’t ${isHidden ? "hide" : "unhide"} ${format.items(files)}`);
         }
         this.#grid.clearSelection();
-        await this.#refresher.refresh();
+        await this.#poller.refresh();
     }
 }
 
-/** What users share, and the drives of the user's teams. */
+/** Returns the user's shares and team drives. */
 async function readShares(options) {
     const [shares, known] = await Promise.all([sharedWithMe(options), drives(options)]);
     const shared = new Set(shares.map(({file}) => file.id));
@@ -164,8 +160,8 @@ async function readShares(options) {
     }))];
 }
 
-function makeLink(file) {
-    if (!mayRead(file)) return element("span", {}, file.name);
+function createLink(file) {
+    if (!canRead(file)) return element("span", {}, file.name);
     const attributes = {tabindex: -1, draggable: "false", title: file.name};
     if (file.kind === "folder") attributes.href = linkToPath(file.path);
     else if (viewerOf(file) !== null) attributes.href = linkTo("shared", file.path);

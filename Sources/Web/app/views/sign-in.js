@@ -1,8 +1,8 @@
-// Asks for the username and the password, and for a code if the user has a second factor.
+// The sign-in form, with a second step for two-factor authentication.
 
+import {isConnectionSecure, signIn} from "../api/session.js";
+import {connectionWarning} from "../components/connection-warning.js";
 import {element, icon} from "../core/dom.js";
-import {isConnectionSafe, signIn} from "../core/session.js";
-import {makeConnectionWarning} from "../parts/connection-warning.js";
 
 export class SignInView {
     element;
@@ -13,8 +13,8 @@ export class SignInView {
     #code = element("input", {name: "code", type: "text", autocomplete: "one-time-code", maxlength: 64,
         spellcheck: "false", autocapitalize: "none"});
     #codeField = element("div", {class: "field", hidden: true},
-        element("label", {}, "Code from your app", this.#code),
-        element("small", {}, "Or one of your recovery codes"));
+        element("label", {}, "Authentication code", this.#code),
+        element("small", {}, "Or enter a recovery code"));
     #submit = element("button", {class: "button primary"}, "Sign in");
     #problem = element("p", {class: "problem", role: "alert"});
     #onSignedIn;
@@ -24,14 +24,14 @@ export class SignInView {
         this.element = element("main", {class: "sign-in"},
             element("div", {class: "card"},
                 icon("holdfast"), element("h1", {}, "Holdfast"),
-                isConnectionSafe() ? this.#makeForm() : makeConnectionWarning()));
+                isConnectionSecure() ? this.#createForm() : connectionWarning()));
     }
 
     focus() {
         this.#username.focus();
     }
 
-    #makeForm() {
+    #createForm() {
         return element("form", {onsubmit: event => this.#send(event)},
             element("label", {}, "Username", this.#username),
             element("label", {}, "Password", this.#password),
@@ -56,7 +56,7 @@ export class SignInView {
         const needsCode = error.kind === "code-needed";
         const isFirstTime = needsCode && this.#codeField.hidden;
         if (needsCode) this.#codeField.hidden = false;
-        const text = needsCode ? "This code doesn’t work. Type the one that your app shows now" : error.message;
+        const text = needsCode ? "Invalid code. Enter the current code from your authenticator app" : error.message;
         this.#problem.textContent = isFirstTime ? "" : text;
         const field = needsCode ? this.#code : this.#password;
         field.select();

@@ -1,13 +1,13 @@
-// All teams, with their members. Only administrators see it.
+// The list of teams, for administrators.
 
 import * as actions from "../accounts/teams.js";
-import {allUsers} from "../core/accounts.js";
+import {allUsers} from "../api/accounts.js";
+import {teams} from "../api/teams.js";
+import {Grid} from "../components/grid.js";
+import {openMenu} from "../components/menu.js";
+import {tabs} from "../components/tabs.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
-import {teams} from "../core/teams.js";
-import {Grid} from "../parts/grid.js";
-import {openMenu} from "../parts/menu.js";
-import {makeTabs} from "../parts/tabs.js";
 
 export class TeamsView {
     element;
@@ -25,14 +25,14 @@ export class TeamsView {
                     element("span", {}, team.name), element("small", {}, describe(team)))},
                 {key: "users", title: "Members", cell: team => element("span", {title: describe(team)},
                     describe(team))},
-                {key: "modified", title: "Since", cell: team => format.date(team.created_at)},
+                {key: "modified", title: "Created", cell: team => format.date(team.created_at)},
             ],
-            picture: () => icon("users"),
-            onMenu: ([team], place) => openMenu(this.#entriesFor(team), place),
+            preview: () => icon("users"),
+            onMenu: ([team], place) => openMenu(this.#menuItems(team), place),
         });
         const add = button("New team", () => this.#run(actions.create()), {icon: "plus", kind: "primary"});
         this.element = element("div", {class: "view teams"},
-            element("header", {class: "top"}, makeTabs("teams"), element("div", {class: "tools"}, add)),
+            element("header", {class: "top"}, tabs("teams"), element("div", {class: "tools"}, add)),
             this.#grid.element, this.#message);
     }
 
@@ -41,8 +41,8 @@ export class TeamsView {
         this.#users = users;
         this.#grid.show(known.map(team => ({...team, id: team.name})));
         this.#message.replaceChildren(...(known.length > 0 ? [] : [icon("users"),
-            element("h2", {}, "There are no teams"),
-            element("p", {}, "A team has a drive for all its members, and files can be shared with it.")]));
+            element("h2", {}, "No teams yet"),
+            element("p", {}, "Each team has a shared drive, and you can share files with a whole team.")]));
     }
 
     close() {}
@@ -52,14 +52,14 @@ export class TeamsView {
         await this.#refresh();
     }
 
-    #entriesFor(team) {
+    #menuItems(team) {
         return [
             {text: "Members", icon: "user-plus", command: `holdfast team add ${team.name} USER`,
                 run: () => this.#run(actions.changeMembers(team, this.#users))},
-            {text: "Drives and space", icon: "space", command: `holdfast team drive ${team.name} NAME`,
+            {text: "Drives and quotas", icon: "space", command: `holdfast team drive ${team.name} NAME`,
                 run: () => this.#run(actions.changeDrives(team))},
             null,
-            {text: "Remove", icon: "trash", kind: "danger", command: `holdfast team delete ${team.name} --heir NAME`,
+            {text: "Delete", icon: "trash", kind: "danger", command: `holdfast team delete ${team.name} --heir NAME`,
                 run: () => this.#run(actions.remove(team, this.#users.map(({username}) => username)))},
         ];
     }

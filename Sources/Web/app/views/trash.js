@@ -1,18 +1,18 @@
-// What was deleted. It can be restored for 30 days.
+// The trash, from which items can be restored for 30 days.
 
-import * as drive from "../core/drive.js";
+import * as drive from "../api/drive.js";
+import {showConfirmDialog} from "../components/dialog.js";
+import {Grid} from "../components/grid.js";
+import {openMenu} from "../components/menu.js";
+import {selectionBar} from "../components/selection-bar.js";
+import {showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
-import {placeOf} from "../core/places.js";
+import {locationOf} from "../core/locations.js";
 import {FileActions} from "../files/actions.js";
-import {iconOf} from "../files/kinds.js";
-import {ask} from "../parts/dialog.js";
-import {Grid} from "../parts/grid.js";
-import {openMenu} from "../parts/menu.js";
-import {report} from "../parts/notices.js";
-import {selectionBar} from "../parts/selection-bar.js";
+import {iconOf} from "../files/file-types.js";
 
-const refreshPauseMilliseconds = 500;
+const refreshDelayMilliseconds = 500;
 
 export class TrashView {
     element;
@@ -23,30 +23,30 @@ export class TrashView {
     #message = element("div", {class: "message"});
     #empty;
     #timer = null;
-    #ending = new AbortController();
+    #lifetime = new AbortController();
 
     constructor({feed, refresh}) {
         this.#refresh = refresh;
         this.#actions = new FileActions(feed);
-        this.#grid = this.#makeGrid();
-        this.#empty = button("Empty the trash", () => this.#emptyAll(), {icon: "trash"});
+        this.#grid = this.#createGrid();
+        this.#empty = button("Empty trash", () => this.#emptyAll(), {icon: "trash"});
         this.element = element("div", {class: "view trash"},
             element("header", {class: "top"}, element("h1", {}, "Trash"),
                 element("div", {class: "tools"}, this.#empty), this.#bar),
             this.#grid.element, this.#message);
-        feed.addEventListener("changes", () => this.#refreshSoon(), {signal: this.#ending.signal});
+        feed.addEventListener("changes", () => this.#refreshSoon(), {signal: this.#lifetime.signal});
     }
 
     async open() {
         const files = [];
-        for await (const page of drive.pagesOfTrash({signal: this.#ending.signal})) {
+        for await (const page of drive.pagesOfTrash({signal: this.#lifetime.signal})) {
             files.push(...page);
             this.#show([...files]);
         }
     }
 
     close() {
-        this.#ending.abort();
+        this.#lifetime.abort();
         clearTimeout(this.#timer);
     }
 
@@ -54,49 +54,49 @@ export class TrashView {
         this.#timer ??= setTimeout(() => {
             this.#timer = null;
             this.#refresh();
-        }, refreshPauseMilliseconds);
+        }, refreshDelayMilliseconds);
     }
 
     #show(files) {
         this.#grid.show(files);
         this.#empty.disabled = files.length === 0;
         this.#message.replaceChildren(...(files.length > 0 ? [] : [icon("trash"),
-            element("h2", {}, "The trash is empty"),
-            element("p", {}, "What you delete stays here for 30 days.")]));
+            element("h2", {}, "Trash is empty"),
+            element("p", {}, "Items in the trash are permanently deleted after 30 days.")]));
     }
 
-    #makeGrid() {
+    #createGrid() {
         return new Grid({
             label: "Deleted files",
             columns: [
                 {key: "name", title: "Name", cell: file => element("div", {class: "names"},
                     element("span", {title: file.path}, file.name),
                     element("small", {}, `${format.date(file.deleted_at)} · ${format.size(file.size)}`))},
-                {key: "place", title: "Was in", cell: file => element("span", {}, placeOf(file))},
+                {key: "place", title: "Original location", cell: file => element("span", {}, locationOf(file))},
                 {key: "modified", title: "Deleted", cell: file => element("span",
                     {title: format.fullDate(file.deleted_at)}, format.date(file.deleted_at))},
                 {key: "size", title: "Size", cell: file => format.size(file.size)},
                 {key: "user", title: "Deleted by", cell: file => element("span", {}, file.deleted_by)},
             ],
-            picture: file => icon(iconOf(file)),
+            preview: file => icon(iconOf(file)),
             onSelect: files => this.#showBar(files),
-            onMenu: (files, place) => openMenu(this.#entries(files), place),
+            onMenu: (files, place) => openMenu(this.#menuItems(files), place),
             onKey: (event, files) => {
-                if (event.key === "Delete" && files.length > 0) this.#deleteForGood(files);
+                if (event.key === "Delete" && files.length > 0) this.#deletePermanently(files);
             },
         });
     }
 
-    #entries(files) {
+    #menuItems(files) {
         return [
             {text: "Restore", icon: "restore", run: () => this.#restore(files)},
-            {text: "Delete for good", icon: "trash", kind: "danger", run: () => this.#deleteForGood(files)},
+            {text: "Delete permanently", icon: "trash", kind: "danger", run: () => this.#deletePermanently(files)},
         ];
     }
 
     #showBar(files) {
         this.element.classList.toggle("has-selection", files.length > 0);
-        this.#bar.replaceChildren(...selectionBar(files, this.#entries(files),
+        this.#bar.replaceChildren(...selectionBar(files, this.#menuItems(files),
             {clear: () => this.#grid.clearSelection()}));
     }
 
@@ -105,26 +105,26 @@ export class TrashView {
         await this.#refresh();
     }
 
-    async #deleteForGood(files) {
-        if (!await isCertain(`Delete ${format.items(files)} for good?`)) return;
-        await this.#actions.deleteForGood(files);
+    async #deletePermanently(files) {
+        if (!await confirmDeletion(`Permanently delete ${format.items(files)}?`)) return;
+        await this.#actions.deletePermanently(files);
         await this.#refresh();
     }
 
     async #emptyAll() {
-        if (!await isCertain("Delete everything in the trash for good?")) return;
+        if (!await confirmDeletion("Permanently delete all items in the trash?")) return;
         try {
             await drive.emptyTrash();
         } catch (error) {
-            report(error, "The trash was not emptied");
+            showError(error, "Couldn’t empty the trash");
         }
         await this.#refresh();
     }
 }
 
-async function isCertain(question) {
-    return await ask(question, element("p", {}, "Nobody can bring it back."), [
+async function confirmDeletion(question) {
+    return await showConfirmDialog(question, element("p", {}, "This can’t be undone."), [
         {text: "Cancel", outcome: null},
-        {text: "Delete for good", outcome: "delete", kind: "primary danger"},
+        {text: "Delete permanently", outcome: "delete", kind: "primary danger"},
     ]) === "delete";
 }

@@ -1,13 +1,13 @@
-// Everybody who has an account. Only administrators see it.
+// The list of users, for administrators.
 
-import * as actions from "../accounts/actions.js";
-import {allUsers} from "../core/accounts.js";
+import * as actions from "../accounts/users.js";
+import {allUsers} from "../api/accounts.js";
+import {Grid} from "../components/grid.js";
+import {openMenu} from "../components/menu.js";
+import {tabs} from "../components/tabs.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
-import {matching} from "../files/order.js";
-import {Grid} from "../parts/grid.js";
-import {openMenu} from "../parts/menu.js";
-import {makeTabs} from "../parts/tabs.js";
+import {matching} from "../files/sorting.js";
 
 export class UsersView {
     element;
@@ -15,7 +15,7 @@ export class UsersView {
     #refresh;
     #grid;
     #users = [];
-    #field = element("input", {type: "search", placeholder: "Find a user", "aria-label": "Find a user",
+    #field = element("input", {type: "search", placeholder: "Search users", "aria-label": "Search users",
         oninput: () => this.#show()});
 
     constructor({user, refresh}) {
@@ -28,17 +28,17 @@ export class UsersView {
                     element("span", {}, user.username), element("small", {},
                         [user.display_name, describe(user)].filter(Boolean).join(" · ")))},
                 {key: "place", title: "Name", cell: user => element("span", {}, user.display_name)},
-                {key: "email", title: "E-mail", cell: user => element("span", {}, user.email)},
+                {key: "email", title: "Email", cell: user => element("span", {}, user.email)},
                 {key: "user", title: "Role", cell: user => describe(user)},
-                {key: "modified", title: "Since", cell: user => format.date(user.created_at)},
+                {key: "modified", title: "Created", cell: user => format.date(user.created_at)},
             ],
-            picture: () => icon("user"),
-            onMenu: ([user], place) => openMenu(this.#entriesFor(user), place),
+            preview: () => icon("user"),
+            onMenu: ([user], place) => openMenu(this.#menuItems(user), place),
         });
         const add = button("Invite", () => this.#add(), {icon: "user-plus", kind: "primary"});
         this.element = element("div", {class: "view users"},
             element("header", {class: "top"},
-                makeTabs("users"),
+                tabs("users"),
                 element("div", {class: "tools"},
                     element("label", {class: "search"}, icon("search"), this.#field), add)),
             this.#grid.element);
@@ -74,41 +74,42 @@ export class UsersView {
     }
 
     /** Administrators can't lock themselves out. */
-    #entriesFor(user) {
+    #menuItems(user) {
         const {username, disabled, administrator} = user;
         const isOther = username !== this.#user.username;
         const others = this.#users.filter(other => other.username !== username);
         const change = (text, name, changes, outcome, command, question) =>
             ({text, icon: name, command, run: () => this.#run(actions.change(user, changes, outcome, question))});
         return [
-            {text: "Limit the space", icon: "space", command: `holdfast user quota ${username} --quota BYTES`,
+            {text: "Set quota", icon: "space", command: `holdfast user quota ${username} --quota BYTES`,
                 run: () => this.#run(actions.setQuotaOf(user))},
-            isOther && {text: "Reset the password", icon: "key", command: `holdfast user invite ${username}`,
+            isOther && {text: "Reset password", icon: "key", command: `holdfast user invite ${username}`,
                 run: () => this.#run(actions.resetPassword(user))},
             isOther && (administrator
-                ? change("End the administrator’s role", "user", {administrator: false},
+                ? change("Remove admin role", "user", {administrator: false},
                     "is no longer an administrator", `holdfast user demote ${username}`,
-                    {title: `End the administrator’s role of ${username}?`, answer: "End the role",
-                        text: "They can no longer manage users, teams and the space of others."})
-                : change("Make an administrator", "users", {administrator: true},
-                    "is an administrator now", `holdfast user promote ${username}`,
-                    {title: `Make ${username} an administrator?`, answer: "Make an administrator",
-                        text: "They can then manage all users and teams, and also remove you."})),
+                    {title: `Remove the admin role from ${username}?`, choice: "Remove admin role",
+                        text: "They will no longer be able to manage users, teams or quotas."})
+                : change("Make admin", "users", {administrator: true},
+                    "is now an administrator", `holdfast user promote ${username}`,
+                    {title: `Make ${username} an administrator?`, choice: "Make admin",
+                        text: "They will be able to manage all users and teams, including your account."})),
             !administrator && (user.may_create_buckets
-                ? change("Don’t allow new buckets", "block", {may_create_buckets: false},
+                ? change("Don’t allow creating buckets", "block", {may_create_buckets: false},
                     "can no longer create buckets", `holdfast user deny-buckets ${username}`)
                 : change("Allow creating buckets", "check", {may_create_buckets: true},
-                    "can create buckets now", `holdfast user allow-buckets ${username}`)),
+                    "can now create buckets", `holdfast user allow-buckets ${username}`)),
             isOther && (disabled
                 ? change("Enable", "check", {disabled: false}, "can sign in again",
                     `holdfast user enable ${username}`)
                 : change("Disable", "block", {disabled: true}, "is disabled",
-                    `holdfast user disable ${username}`, {title: `Disable ${username}?`, answer: "Disable",
+                    `holdfast user disable ${username}`, {title: `Disable ${username}?`, choice: "Disable",
                         text: "Their devices, access keys and links stop working until you enable the account. "
-                            + "Their files stay."})),
+                            + "Their files are kept."})),
             isOther && null,
-            isOther && {text: "Remove", icon: "trash", kind: "danger",
-                command: `holdfast user remove ${username} --heir NAME`, run: () => this.#run(actions.remove(user, others))},
+            isOther && {text: "Delete", icon: "trash", kind: "danger",
+                command: `holdfast user remove ${username} --heir NAME`,
+                run: () => this.#run(actions.remove(user, others))},
         ].filter(entry => entry !== false);
     }
 }

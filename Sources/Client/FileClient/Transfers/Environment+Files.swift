@@ -1,0 +1,30 @@
+import IORuntime
+
+extension Environment {
+    /// Runs blocking file operations on the disk threads.
+    ///
+    /// - Throws: `.file` with the error that `work` threw.
+    func onDisk<Value: Sendable>(
+        _ work: @escaping @Sendable () throws(FileError) -> Value
+    ) async throws(FileClientError) -> Value {
+        do throws(FileError) {
+            return try await self.blocking(.disk, throwing: work)
+        } catch {
+            throw .file(error)
+        }
+    }
+
+    /// Returns the status of a local file, or `nil` if it doesn't exist.
+    func status(of path: String) async throws(FileClientError) -> FileStatus? {
+        let files = self.files
+        return try await self.onDisk { () throws(FileError) in try files.status(path) }
+    }
+
+    /// Throws `.changedWhileSent` if the file's size or modification time differs from `before`.
+    func checkUnchanged(_ path: String, since before: FileStatus) async throws(FileClientError) {
+        let now = try await self.status(of: path)
+        guard now?.sizeBytes == before.sizeBytes, now?.modified == before.modified else {
+            throw .changedWhileSent(path: path)
+        }
+    }
+}

@@ -1,0 +1,141 @@
+import Formats
+import HTTPSyntax
+import IORuntime
+import Primitives
+import Synchronization
+
+/// Finds the files that a drive already has, with one request per folder instead of one per file.
+struct UnchangedFiles {
+    let client: FileClient
+    /// The destination of the uploads.
+    let destination: RemotePath
+    /// See `TransferOptions.trustsTimes`.
+    let trustsTimes: Bool
+
+    /// Fewer uploads into a folder are checked individually, since the folder may be large.
+    private static let minFiles = 4
+
+    /// The uploads that were not found to be unchanged.
+    struct Verdict: Sendable {
+        /// The files that are missing from the drive or differ.
+        var new: [PlannedUpload] = []
+        /// The files that must be checked individually.
+        var unknown: [PlannedUpload] = []
+
+        fileprivate static func + (one: Self, two: Self) -> Self {
+            Self(new: one.new + two.new, unknown: one.unknown + two.unknown)
+        }
+    }
+
+    /// Counts unchanged files in `progress`, and returns the others.
+    func leavingOut(
+        _ uploads: [PlannedUpload], _ progress: TransferProgress, until stop: TransferStop
+    ) async -> Verdict {
+        let folders = Dictionary(grouping: uploads) { Self.split($0.key).folder }
+        let found = Mutex(Verdict())
+        await self.client.inParallel(folders.sorted { $0.key < $1.key }, until: stop) {
+            folder, uploads in
+            do throws(FileClientError) {
+                let verdict = try await self.compare(uploads, with: folder, progress)
+                found.withLock { $0 = $0 + verdict }
+            } catch {
+                if error.isFatal { stop.end(with: error) }
+                found.withLock { $0.unknown += uploads }
+            }
+        }
+        return found.withLock { $0 }
+    }
+
+    private func compare(
+        _ uploads: [PlannedUpload], with folder: String, _ progress: TransferProgress
+    ) async throws(FileClientError) -> Verdict {
+        guard uploads.count >= Self.minFiles,
+            let there = try await self.client.slots.holding({ () async throws(FileClientError) in
+                try await self.client.objects.drives.hashes(
+                    inFolder: self.destination.with(key: folder).description)
+            })
+        else { return Verdict(unknown: uploads) }
+        var verdict = Verdict()
+        for upload in uploads {
+            guard let file = there[FoldedName.of(Self.split(upload.key).name)] else {
+                verdict.new.append(upload)
+                continue
+            }
+            if self.trustsTimes, file.stamp?.matches(upload) == true {
+                progress.foundUnchanged(bytes: file.sizeBytes)
+                continue
+            }
+            guard let hash = file.contentHash,
+                let check = ContentCheck(hash, sizeBytes: file.sizeBytes)
+            else {
+                verdict.unknown.append(upload)
+                continue
+            }
+            do throws(FileClientError) {
+                if try await check.isContent(
+                    ofFile: upload.path, sizeBytes: file.sizeBytes, self.client.environment)
+                {
+                    progress.foundUnchanged(bytes: file.sizeBytes)
+                } else {
+                    verdict.new.append(upload)
+                }
+            } catch {
+                // The file is unreadable. Its own upload reports why, and the others continue.
+                verdict.unknown.append(upload)
+            }
+        }
+        return verdict
+    }
+
+    private static func split(_ key: String) -> (folder: String, name: String) {
+        guard let slash = key.utf8.lastIndex(of: .slash) else { return ("", key) }
+        return (String(key[...slash]), String(key[key.utf8.index(after: slash)...]))
+    }
+}
+
+extension DriveClient {
+    struct HashedFile: Sendable {
+        let sizeBytes: UInt64
+        /// See `DriveFile.contentHash`.
+        let contentHash: String?
+        let stamp: FileStamp?
+    }
+
+    /// Returns a folder's files by folded name, or `nil` if the path is not a folder or the edge is
+    /// too old to list it this way.
+    func hashes(inFolder path: String) async throws(FileClientError) -> [[UInt8]: HashedFile]? {
+        let fields = ("fields", "name,kind,size,content_hash,modified_at,updated_at")
+        var files: [[UInt8]: HashedFile] = [:]
+        var page: JSONValue?
+        let folder: JSONValue?
+        do throws(FileClientError) {
+            let response = try await self.send(
+                .get, ["files"], query: [("path", path), ("children", "10000"), fields],
+                about: path)
+            folder = JSONValue(response.body)
+            page = folder?["children"]
+        } catch .refused(let refusal, _) where refusal.isMissingFile { return [:] }
+        guard let id = folder?["id"]?.text else { throw .malformedResponse(subject: path) }
+        while let known = page {
+            guard case .array(let entries)? = known["files"] else { return nil }
+            for entry in entries where entry["kind"]?.text != "folder" {
+                guard let name = entry["name"]?.text else {
+                    throw .malformedResponse(subject: path)
+                }
+                let sizeBytes = entry["size"].flatMap(DriveFile.size) ?? 0
+                files[FoldedName.of(name)] = HashedFile(
+                    sizeBytes: sizeBytes, contentHash: entry["content_hash"]?.text,
+                    stamp: FileStamp(
+                        sizeBytes: sizeBytes, modified: DriveFile.time(entry["modified_at"]?.text),
+                        stored: DriveFile.time(entry["updated_at"]?.text)))
+            }
+            guard let cursor = known["next_cursor"]?.text else { return files }
+            page = JSONValue(
+                try await self.send(
+                    .get, ["files", id, "children"],
+                    query: [("limit", "10000"), ("cursor", cursor), fields], about: path
+                ).body)
+        }
+        return nil
+    }
+}

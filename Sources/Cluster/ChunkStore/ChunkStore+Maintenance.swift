@@ -1,0 +1,245 @@
+import ChunkProtocol
+import IORuntime
+import OrderedStorage
+import Primitives
+import Telemetry
+
+/// Background work that frees disk space: it punches holes over dead records, compacts sparse
+/// segments and recreates the spare file.
+///
+/// One task runs while there is work. It reads and punches holes itself, but writes through the
+/// store's writer in batches of `SegmentCompaction.batchBytes`, which bounds the delay of a put.
+extension ChunkStore {
+    struct Maintenance {
+        var task: SpawnedTask?
+        /// Whether new work may have arrived since the task last checked.
+        var isWanted = false
+        /// Segments that compaction cannot empty, because a corrupt header hides a record that must
+        /// not vanish silently. They are retried after a restart.
+        var stuck: Set<UInt64> = []
+        /// The callers of `maintenanceFinished`.
+        var waiters: [UnsafeContinuation<Void, Never>] = []
+    }
+
+    /// The maximum number of holes per round. A round syncs each segment once.
+    private static let holesPerRound = 256
+    private static let roundPause = Duration.milliseconds(20)
+
+    func scheduleMaintenance() {
+        self.maintenance.isWanted = true
+        guard self.maintenance.task == nil, !self.isClosing else { return }
+        self.maintenance.task = self.loop.spawn { await self.runMaintenance() }
+    }
+
+    /// Waits until all possible reclamation and compaction is done.
+    package func maintenanceFinished() async {
+        guard self.maintenance.task != nil else { return }
+        await withUnsafeContinuation { self.maintenance.waiters.append($0) }
+    }
+
+    func stopMaintenance() async {
+        guard let task = self.maintenance.task else { return }
+        task.cancel()
+        await task.finished()
+    }
+
+    private func runMaintenance() async {
+        while self.maintenance.isWanted, !self.isClosing {
+            await self.pause(self.settings.maintenanceDelay)
+            self.maintenance.isWanted = false
+            while !self.isClosing, await self.reclaimDeadRecords() {
+                await self.pause(Self.roundPause)
+            }
+            while !self.isClosing, await self.compactSparsest() {}
+            if !self.isClosing { await self.ensureSpare() }
+        }
+        self.maintenance.task = nil
+        for waiter in self.maintenance.waiters { waiter.resume() }
+        self.maintenance.waiters = []
+    }
+
+    /// Sleeps, but returns early if the store closes.
+    private func pause(_ span: Duration) async {
+        do { try await self.loop.sleep(for: span) } catch {}
+    }
+
+    // MARK: Holes
+
+    /// Punches holes over dead records. Returns `false` if there are none or the disk refused.
+    ///
+    /// A dead record's row is written only after its tombstone or replacement is synced, and is
+    /// removed only after the hole is durable. So a tombstone is never dropped while its record
+    /// could reappear.
+    private func reclaimDeadRecords() async -> Bool {
+        let (files, index) = (self.files, self.index)
+        let result = await self.environment.blocking(.disk) { () -> HolePunching in
+            HolePunching(atMost: Self.holesPerRound, files, index)
+        }
+        if let failure = result.failure { await self.diskFailed(failure) }
+        guard !result.dead.isEmpty else { return false }
+        guard await self.submit(.reclaimed(result.dead)) == .done else { return false }
+        self.counters.bytesReclaimed.add(
+            result.dead.reduce(0) { $0 + UInt64($1.recordBytes) })
+        return true
+    }
+
+    // MARK: Sparse segments
+
+    /// Compacts and removes the sparsest segment. Returns `false` if there is none, or if
+    /// compaction cannot continue now.
+    private func compactSparsest() async -> Bool {
+        let index = self.index
+        let (current, stuck) = (self.writer.current?.number, self.maintenance.stuck)
+        let sparsest: UInt64?
+        do throws(StoreError) {
+            sparsest = try await self.environment.blocking(.disk) { () throws(StoreError) in
+                try index.usages()
+                    .filter { $0.segment != current && !stuck.contains($0.segment) && $0.isSparse }
+                    .min { $0.isSparser($1) }?.segment
+            }
+        } catch { await self.diskFailed("index: \(error)") }
+        guard let victim = sparsest else { return false }
+        guard let seen = await self.copyLive(outOf: victim) else { return false }
+        switch await self.submit(.beginRemoval(victim)) {
+        case .done: break
+        case .refused:
+            self.maintenance.stuck.insert(victim)
+            return true
+        case .full, .device, .checksumMismatch: return false
+        }
+        // Flush the index before removing the file, or a crash could leave rows that point into it.
+        let files = self.files
+        let removed = await self.environment.blocking(.disk) { () -> Removal in
+            Removal(of: victim, files, index)
+        }
+        switch removed {
+        case .failed(let reason): await self.diskFailed(reason)
+        case .postponed: return false
+        case .done: break
+        }
+        guard await self.submit(.finishRemoval(victim, seen)) == .done else { return false }
+        self.counters.segmentsCompacted.add()
+        return true
+    }
+
+    /// Rewrites a segment's live records and needed tombstones. Returns all records that the
+    /// segment held, or `nil` if it did not finish.
+    private func copyLive(outOf segment: UInt64) async -> [ChunkIndex.DeadRecord]? {
+        let (files, index) = (self.files, self.index)
+        var compaction: SegmentCompaction
+        do throws(FileError) {
+            compaction = try await self.environment.blocking(.disk) { () throws(FileError) in
+                try SegmentCompaction(segment, files: files, index: index)
+            }
+        } catch {
+            self.maintenance.stuck.insert(segment)
+            return nil
+        }
+        while !self.isClosing {
+            let before = compaction
+            let step = await self.environment.blocking(.disk) {
+                () -> Result<
+                    (SegmentCompaction, SegmentCompaction.Batch), SegmentCompaction.Failure
+                >
+                in
+                var compaction = before
+                do throws(SegmentCompaction.Failure) {
+                    let batch = try compaction.next()
+                    return .success((compaction, batch))
+                } catch { return .failure(error) }
+            }
+            guard case .success(let (after, batch)) = step else {
+                self.maintenance.stuck.insert(segment)
+                return nil
+            }
+            compaction = after
+            if batch.sizeBytes > 0 {
+                guard await self.submit(.move(batch)) == .done else { return nil }
+                self.counters.bytesCompacted.add(UInt64(batch.sizeBytes))
+                let rate = max(self.settings.compactionBytesPerSecond, 1)
+                await self.pause(.seconds(1) * batch.sizeBytes / rate)
+            }
+            if batch.isLast { return compaction.seen }
+        }
+        return nil
+    }
+
+    // MARK: The spare
+
+    /// Creates the spare file if it is missing and fits outside the reserve.
+    private func ensureSpare() async {
+        let (files, settings) = (self.files, self.settings)
+        let failure = await self.environment.blocking(.disk) { () -> String? in
+            do throws(FileError) {
+                let needed = settings.reserveBytes + UInt64(settings.spareBytes)
+                guard try files.freeBytes() >= needed else { return nil }
+                try files.createSpare(bytes: settings.spareBytes)
+                return nil
+            } catch {
+                if case .full = error { return nil }
+                return "\(error)"
+            }
+        }
+        if let failure { await self.diskFailed(failure) }
+    }
+}
+
+/// One round of punching holes. Blocking.
+private struct HolePunching: Sendable {
+    /// The records whose holes are durable.
+    private(set) var dead: [ChunkIndex.DeadRecord] = []
+    /// An error that leaves the disk's contents uncertain.
+    private(set) var failure: String?
+
+    init(atMost limit: Int, _ files: SegmentFiles, _ index: ChunkIndex) {
+        do throws(StoreError) {
+            let found = try index.dead(limit: limit)
+            for segment in Set(found.map(\.position.segment)).sorted() {
+                self.punch(found.filter { $0.position.segment == segment }, segment, files)
+            }
+        } catch { self.failure = "index: \(error)" }
+    }
+
+    private mutating func punch(
+        _ all: [ChunkIndex.DeadRecord], _ segment: UInt64, _ files: SegmentFiles
+    ) {
+        let file: any File
+        do throws(FileError) {
+            file = try files.file(segment)
+            for one in all { try file.punchHole(one.range) }
+        } catch {
+            // A missing segment has no records left. After other errors, retry later.
+            if case .notFound = error { self.dead += all }
+            return
+        }
+        do throws(FileError) { try file.sync() } catch {
+            self.failure = "\(error)"
+            return
+        }
+        self.dead += all
+    }
+}
+
+/// The removal of a compacted segment. Blocking.
+private enum Removal: Sendable {
+    case done
+    /// The disk is too full to flush the index first.
+    case postponed
+    case failed(String)
+
+    init(of segment: UInt64, _ files: SegmentFiles, _ index: ChunkIndex) {
+        do throws(StoreError) {
+            guard try index.flush() else {
+                self = .postponed
+                return
+            }
+        } catch {
+            self = .failed("index: \(error)")
+            return
+        }
+        do throws(FileError) {
+            try files.remove(segment)
+            self = .done
+        } catch { self = .failed("\(error)") }
+    }
+}

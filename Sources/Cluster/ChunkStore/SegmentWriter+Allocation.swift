@@ -1,0 +1,204 @@
+import ChunkProtocol
+import IORuntime
+import Primitives
+
+/// Allocates disk space for records.
+extension SegmentWriter {
+    /// Space is preallocated in steps of an eighth of the segment's size, within these bounds, to
+    /// keep both system calls and unused space low.
+    static let minStepBytes: UInt64 = 1 << 20
+    static let maxStepBytes: UInt64 = 16 << 20
+
+    enum Purpose { case chunk, tombstones }
+
+    /// The disk's free space, measured at most once per commit.
+    struct FreeSpace {
+        private let files: SegmentFiles
+        private let reserveBytes: UInt64
+        private var freeBytes: UInt64?
+
+        init(files: SegmentFiles, reserveBytes: UInt64) {
+            self.files = files
+            self.reserveBytes = reserveBytes
+        }
+
+        /// Returns whether `bytes` are available. Chunks may not use the reserve.
+        mutating func holds(_ bytes: UInt64, for purpose: Purpose) throws(WriteError) -> Bool {
+            let free: UInt64
+            if let known = self.freeBytes {
+                free = known
+            } else {
+                free = try WriteError.onFiles { () throws(FileError) in
+                    try self.files.freeBytes()
+                }
+            }
+            self.freeBytes = free
+            let reserve = purpose == .chunk ? self.reserveBytes : 0
+            return free >= reserve && free - reserve >= bytes
+        }
+
+        mutating func take(_ bytes: UInt64) {
+            if let free = self.freeBytes { self.freeBytes = free - min(bytes, free) }
+        }
+    }
+
+    /// Ensures that a record of this size can be appended. Returns `false` if the disk is full.
+    mutating func allocate(
+        _ bytes: UInt64, for purpose: Purpose, _ space: inout FreeSpace, _ syncs: inout UInt64
+    ) throws(WriteError) -> Bool {
+        if let current = self.current, current.offset > 0,
+            current.offset + bytes > self.limits.segmentBytes
+        {
+            try self.endSegment()
+            syncs += 1
+        }
+        if purpose == .chunk, try !space.holds(0, for: .chunk) { return false }
+        if let current = self.current, current.offset + bytes <= current.allocatedBytes {
+            return true
+        }
+        if try self.current == nil
+            ? self.begin(bytes, for: purpose, &space) : self.extend(bytes, for: purpose, &space)
+        {
+            return true
+        }
+        guard purpose == .tombstones else { return false }
+        if self.current != nil {
+            try self.endSegment()
+            syncs += 1
+        }
+        return try self.beginSpare()
+    }
+
+    /// Returns the allocation sizes to try for a record that ends at `end`: first with
+    /// preallocation, then without.
+    private func steps(to end: UInt64) -> [UInt64] {
+        let step = min(max(end / 8, Self.minStepBytes), Self.maxStepBytes)
+        let ahead = min(end + step, self.limits.segmentBytes)
+        return ahead > end ? [ahead, end] : [end]
+    }
+
+    private mutating func begin(
+        _ bytes: UInt64, for purpose: Purpose, _ space: inout FreeSpace
+    ) throws(WriteError) -> Bool {
+        for allocated in self.steps(to: bytes) where try space.holds(allocated, for: purpose) {
+            let number = self.nextSegment
+            // Never reuse a number. Recovery deals with a half-created file.
+            self.nextSegment += 1
+            do throws(FileError) {
+                let file = try self.files.create(number, bytes: allocated)
+                space.take(allocated)
+                self.current = Current(number: number, file: file, allocatedBytes: allocated)
+                return true
+            } catch {
+                guard case .full = error else { throw .final("\(error)") }
+            }
+        }
+        return false
+    }
+
+    private mutating func extend(
+        _ bytes: UInt64, for purpose: Purpose, _ space: inout FreeSpace
+    ) throws(WriteError) -> Bool {
+        guard let current = self.current else { return false }
+        for end in self.steps(to: current.offset + bytes) {
+            let more = end - current.allocatedBytes
+            guard try space.holds(more, for: purpose) else { continue }
+            do throws(FileError) {
+                try current.file.preallocate(current.allocatedBytes..<end)
+                space.take(more)
+                self.current?.allocatedBytes = end
+                return true
+            } catch {
+                guard case .full = error else { throw .final("\(error)") }
+            }
+        }
+        return false
+    }
+
+    /// Switches to the spare file, so that deletes can free space on a completely full disk.
+    private mutating func beginSpare() throws(WriteError) -> Bool {
+        let number = self.nextSegment
+        let adopted = try WriteError.onFiles { () throws(FileError) in
+            try self.files.adoptSpare(number)
+        }
+        guard let adopted else { return false }
+        self.nextSegment += 1
+        self.current = Current(
+            number: number, file: adopted.file, allocatedBytes: adopted.bytes)
+        return true
+    }
+}
+
+// MARK: - Appending
+
+extension SegmentWriter {
+    /// Returns the first frame with a wrong checksum. Also stages a large record for direct I/O.
+    func firstMismatch(in piece: NewRecord) -> Int? {
+        piece.usesDirectIO
+            ? self.buffer.stage(piece.record, piece.body)
+            : FrameChecksums.firstMismatch(in: piece.body, piece.record.frames)
+    }
+
+    /// Appends a record without syncing and returns its location. After an error, the next record
+    /// overwrites the partial one.
+    mutating func append(_ piece: NewRecord) throws(FileError) -> ChunkIndex.Location {
+        guard let current = self.current else {
+            brokenInvariant("space was allocated for the record")
+        }
+        let header = SegmentFormat.header(
+            of: piece.record, segment: current.number, offset: current.offset)
+        let end = current.offset + UInt64(piece.record.recordBytes)
+        // Compaction moves a record with a corrupt frame as it is, without staging.
+        let isWritten =
+            piece.usesDirectIO
+            ? try self.buffer.write(piece.record, header, to: current.file, at: current.offset)
+            : false
+        if !isWritten {
+            try current.file.write(header, pieces: piece.body, at: current.offset)
+            try current.file.startWriteback(current.offset..<end)
+        }
+        self.advance(to: end)
+        return ChunkIndex.Location(piece.record, current.number, current.offset)
+    }
+
+    mutating func append(
+        _ tombstones: SegmentFormat.Tombstones
+    ) throws(FileError) -> ChunkIndex.Position {
+        guard let current = self.current else {
+            brokenInvariant("space was allocated for the record")
+        }
+        let record = SegmentFormat.record(
+            of: tombstones, segment: current.number, offset: current.offset)
+        try current.file.write(record, at: current.offset)
+        self.advance(to: current.offset + UInt64(record.count))
+        return ChunkIndex.Position(segment: current.number, offset: current.offset)
+    }
+
+    private mutating func advance(to end: UInt64) {
+        guard let current = self.current else { return }
+        self.current?.offset = end
+        self.end = ChunkIndex.Position(segment: current.number, offset: end)
+    }
+}
+
+extension File {
+    /// Writes a header followed by a body. Small buffers are coalesced into one call; large ones
+    /// are not copied.
+    fileprivate func write(
+        _ header: [UInt8], pieces: [[UInt8]], at offset: UInt64
+    ) throws(FileError) {
+        let copied = 128 << 10
+        var head = header
+        var rest = pieces[...]
+        while let piece = rest.first, head.count + piece.count <= copied {
+            head.append(contentsOf: piece)
+            rest = rest.dropFirst()
+        }
+        try self.write(head, at: offset)
+        var position = offset + UInt64(head.count)
+        for piece in rest {
+            try self.write(piece, at: position)
+            position += UInt64(piece.count)
+        }
+    }
+}

@@ -1,0 +1,116 @@
+import Catalog
+import IORuntime
+import PeerTransport
+import Primitives
+import Wire
+
+/// Asks for a new credential. It grants nothing until an authorized command stores it in the
+/// catalog.
+package struct GenerateCredentialRequest: WireMessage, Equatable {
+    package let credential: NewCredential
+    package init(_ credential: NewCredential) { self.credential = credential }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(UInt8(1))
+        switch self.credential {
+        case .accessKey(let id):
+            writer.write(UInt8(1))
+            id.encode(into: &writer)
+        case .linkKey(let id):
+            writer.write(UInt8(2))
+            writer.writeString(id)
+        case .twoFactor(let user, let secret):
+            writer.write(UInt8(3))
+            user.encode(into: &writer)
+            writer.writeBytes(secret)
+        }
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        try reader.expectFirstVersion()
+        let at = reader.offset
+        switch try reader.read(UInt8.self) {
+        case 1: self.credential = .accessKey(try AccessKeyID(from: &reader))
+        case 2:
+            self.credential = .linkKey(
+                id: try reader.readString(
+                    field: "link key", limit: CatalogLimits.linkKeyIDBytes.upperBound))
+        case 3:
+            let user = try UserName(from: &reader)
+            self.credential = .twoFactor(
+                user, secret: Array(try reader.readBytes(field: "secret", limit: 64)))
+        default: throw .invalid(field: "credential", offset: at)
+        }
+    }
+}
+
+/// The kind and name of a credential to generate.
+package enum NewCredential: Equatable, Sendable {
+    case accessKey(AccessKeyID)
+    /// An Ed25519 key pair.
+    case linkKey(id: String)
+    /// An existing secret to wrap, which the user's authenticator app has confirmed.
+    case twoFactor(UserName, secret: [UInt8])
+}
+
+package struct GeneratedCredential: Equatable, Sendable {
+    /// The secret, wrapped by the current master key.
+    package let wrapped: [UInt8]
+    /// What the caller may see: an access key's secret in ASCII, or a link key's public half.
+    package let revealed: [UInt8]
+
+    package init(wrapped: [UInt8], revealed: [UInt8]) {
+        self.wrapped = wrapped
+        self.revealed = revealed
+    }
+}
+
+package enum GenerateCredentialAnswer: WireMessage, Equatable {
+    case made(GeneratedCredential)
+    case refused(GroupRefusal)
+
+    package func encode(into writer: inout ByteWriter) {
+        switch self {
+        case .made(let made):
+            writer.write(UInt8(1))
+            writer.writeBytes(made.wrapped)
+            writer.writeBytes(made.revealed)
+        case .refused(let refusal):
+            writer.write(UInt8(2))
+            refusal.encode(into: &writer)
+        }
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        let at = reader.offset
+        switch try reader.read(UInt8.self) {
+        case 1:
+            let wrapped = try reader.readBytes(
+                field: "wrapped secret", limit: CatalogLimits.wrappedBytes)
+            self = .made(
+                GeneratedCredential(
+                    wrapped: Array(wrapped),
+                    revealed: Array(try reader.readBytes(field: "credential", limit: 256))))
+        case 2: self = .refused(try GroupRefusal(from: &reader))
+        default: throw .invalid(field: "answer", offset: at)
+        }
+    }
+}
+
+extension ClusterClient {
+    /// Generates a credential without storing it. Throws as `query` does.
+    package func generate(
+        _ credential: NewCredential, deadline: Instant
+    ) async throws(ClusterError) -> GeneratedCredential {
+        let head = GenerateCredentialRequest(credential).encoded
+        return try await self.callLeader(
+            of: .system, PeerRequest(kind: MetaCallKind.generateCredential, head: head),
+            deadline: deadline
+        ) { (answer: GenerateCredentialAnswer) in
+            switch answer {
+            case .made(let made): .answer(made)
+            case .refused(let refusal): .refused(refusal)
+            }
+        }
+    }
+}

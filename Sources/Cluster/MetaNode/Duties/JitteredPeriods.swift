@@ -1,0 +1,17 @@
+import IORuntime
+import Primitives
+
+/// Adds jitter to periods, so that groups don't do the same work at the same time.
+struct JitteredPeriods {
+    private var generator: SeededGenerator
+
+    init(_ environment: any Environment) {
+        let seed = environment.randomBytes(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
+        self.generator = SeededGenerator(seed: seed)
+    }
+
+    /// Returns a duration within 25% of `period`.
+    mutating func next(of period: Duration) -> Duration {
+        period * 3 / 4 + period / 1024 * Int.random(in: 0...512, using: &self.generator)
+    }
+}

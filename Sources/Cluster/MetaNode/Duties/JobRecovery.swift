@@ -1,0 +1,41 @@
+import Catalog
+import ClusterClient
+import IORuntime
+import OrderedStorage
+import PeerTransport
+import Placement
+import Primitives
+import Wire
+
+/// Finds folder copy jobs whose edge has died, and asks a random edge to resume them.
+struct JobRecovery: LeaderDuty {
+    static let name = "job recovery"
+    private let lead: LeaderContext
+
+    private static let pause: Duration = .seconds(10)
+    private static let usersPerStep = 64
+
+    init(_ lead: LeaderContext) { self.lead = lead }
+
+    mutating func defaultPause() -> Duration { Self.pause }
+
+    mutating func step() async throws(StoreError) -> Duration? {
+        guard let time = self.lead.time else { return nil }
+        let users = try await self.lead.read { (view) throws(StoreError) in
+            try view.usersWithStalledJobs(
+                since: time + (.zero - ResumeJobsMessage.stallTimeout), limit: Self.usersPerStep)
+        }
+        let cluster = self.lead.cluster
+        let edges = cluster.nodes.filter { $0.roles.contains(.edge) }.map(\.descriptor.id)
+            .filter { cluster.isLive($0) }
+        guard !edges.isEmpty else { return nil }
+        for user in users ?? [] {
+            // If the message is lost, the next step sends another.
+            let place = self.lead.environment.randomBytes(1).first.map(Int.init) ?? 0
+            cluster.peers.send(
+                edges[place % edges.count], kind: ResumeJobsMessage.kind,
+                ResumeJobsMessage(user: user).encoded)
+        }
+        return nil
+    }
+}

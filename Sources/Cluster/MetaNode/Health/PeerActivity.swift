@@ -1,0 +1,56 @@
+import ClusterClient
+import Primitives
+import Synchronization
+
+/// When other nodes were last seen, and what stores reported about their disks.
+final class PeerActivity: Sendable {
+    /// The time of each node's last heartbeat or, outside group 0, its last clock request.
+    private let lastSeen = Mutex<[NodeID: Instant]>([:])
+    /// The disk sizes that stores have reported, and when.
+    private let diskSizes = Mutex<[NodeID: (bytes: UInt64, time: Instant)]>([:])
+    /// When stores last reported a full disk.
+    private let fullStores = Mutex<[NodeID: Instant]>([:])
+
+    // MARK: Liveness
+
+    func heard(_ node: NodeID, at time: Instant) {
+        self.lastSeen.withLock { $0[node] = time }
+    }
+
+    /// Returns the nodes seen at or after `time`.
+    func nodes(heardSince time: Instant) -> Set<NodeID> {
+        self.lastSeen.withLock { Set($0.filter { $0.value >= time }.keys) }
+    }
+
+    /// Returns the nodes not seen for `timeout`, counting from `since` at the earliest.
+    func silent(
+        among nodes: [NodeID], for timeout: Duration, at now: Instant,
+        listeningSince since: Instant
+    ) -> Set<NodeID> {
+        self.lastSeen.withLock { lastSeen in
+            Set(nodes.filter { now - max(lastSeen[$0] ?? since, since) >= timeout })
+        }
+    }
+
+    // MARK: Disks of stores
+
+    func diskSize(of store: NodeID) -> (bytes: UInt64, time: Instant)? {
+        self.diskSizes.withLock { $0[store] }
+    }
+
+    func note(diskSize bytes: UInt64, of store: NodeID, at time: Instant) {
+        self.diskSizes.withLock { $0[store] = (bytes, time) }
+    }
+
+    /// Records the disk state that a store sent with its request for deletions.
+    func storeAsked(_ store: NodeID, isDiskFull: Bool, at time: Instant) {
+        self.fullStores.withLock { $0[store] = isDiskFull ? time : nil }
+    }
+
+    /// Returns the grace period for deletions, which is shorter while any store is full.
+    func deletionGrace(by settings: SweepSettings, at now: Instant) -> Duration {
+        let since = now - settings.fullnessLifetime
+        let isFull = self.fullStores.withLock { $0.values.contains { $0 > since } }
+        return isFull ? min(settings.grace, settings.graceWhenFull) : settings.grace
+    }
+}

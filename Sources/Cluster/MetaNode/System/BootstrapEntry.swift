@@ -1,0 +1,94 @@
+import Catalog
+import ClusterClient
+import IORuntime
+import Primitives
+import Telemetry
+import Wire
+
+/// The entry that initializes a group of a new cluster.
+///
+/// `holdfast init` writes the initial state into every meta node's settings. Each group's first
+/// leader proposes its part as one entry, which makes it atomic. Repeating it has no effect.
+struct BootstrapEntry: Sendable {
+    /// The attempts per leader, and the pause between them.
+    private static let attempts = 20
+    private static let pause: Duration = .milliseconds(250)
+
+    let group: GroupID
+    let bootstrap: Bootstrap
+    let administrator: CreateUser?
+
+    /// Proposes the entry until the group has it or another node leads.
+    func propose(through meta: MetaNode) async {
+        for _ in 0..<Self.attempts {
+            switch await self.isMissing(in: meta) {
+            case false: return
+            case true: await self.proposeOnce(through: meta)
+            case nil: break
+            }
+            do { try await meta.loop.sleep(for: Self.pause) } catch { return }
+        }
+    }
+
+    private func proposeOnce(through meta: MetaNode) async {
+        let commands = self.operations.map { CatalogCommand(operation: $0).encoded }
+        let answer = await meta.propose(ProposeRequest(group: self.group, commands: commands))
+        switch answer {
+        case .applied(_, let results):
+            meta.logger.info(
+                "group bootstrapped",
+                [
+                    "group": "\(self.group)",
+                    "results": results.map { "\($0)" }.joined(separator: ", "),
+                ])
+        case nil: break
+        case .refused(let refusal):
+            // The new leader will do it.
+            meta.logger.info(
+                "group not bootstrapped by this node",
+                ["group": "\(self.group)", "reason": "\(refusal)"])
+        }
+    }
+
+    private var operations: [AnyCommand] {
+        // The first access key and user are created in the same entry as their group's slots, so
+        // group 0 need not keep them.
+        guard self.group != .system else {
+            return [AnyCommand(self.bootstrap), AnyCommand(FinishBootstrap())]
+        }
+        let key = self.bootstrap.firstAccessKey
+        var operations: [AnyCommand] = self.bootstrap.groupTable.slots
+            .filter { $0.group == self.group }
+            .map { AnyCommand(AdoptSlots(slots: $0.slots, epoch: Epoch(1))) }
+        if self.bootstrap.groupTable.group(owning: key.id.slot) == self.group {
+            operations.append(AnyCommand(CreateAccessKey(key)))
+        }
+        if let user = self.administrator,
+            self.bootstrap.groupTable.group(owning: user.name.slot) == self.group
+        {
+            operations.append(AnyCommand(user))
+        }
+        return operations
+    }
+
+    /// Returns whether the group is still uninitialized, or `nil` if it cannot answer now. A group
+    /// whose slots have all moved away counts as initialized.
+    private func isMissing(in meta: MetaNode) async -> Bool? {
+        let query =
+            self.group == .system ? AnyQuery(ClusterQuery()) : AnyQuery(AppliedQuery())
+        let request = QueryRequest(group: self.group, freshness: .linearizable, query: query)
+        switch await meta.query(request) {
+        case .success(.answer(.absent, _)): return true
+        case .success(.answer(let answer, _)):
+            return answer.found(by: AppliedQuery.self)?.isBeforeCommands ?? false
+        // The new leader will do it.
+        case .success(.refused(.notLeader)): return false
+        case .success(.refused), .failure: return nil
+        }
+    }
+}
+
+extension AppliedPosition {
+    /// Whether only entries without commands, which have no timestamp, were applied.
+    fileprivate var isBeforeCommands: Bool { self.time == Self.start.time }
+}

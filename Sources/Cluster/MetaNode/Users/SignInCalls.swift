@@ -1,0 +1,123 @@
+import Catalog
+import ClusterClient
+import Cryptography
+import IORuntime
+import PeerTransport
+import Primitives
+import Synchronization
+import Wire
+
+/// Signs users in on the leader of their group. No other node can create a session.
+final class SignInCalls: Sendable {
+    private let attempts = Mutex(SignInAttempts())
+
+    func answer(_ request: SignInRequest, on meta: MetaNode) async -> PeerReply {
+        let (user, address) = (request.user, request.address)
+        // A repeated code is a new guess, since the correct one changes over time.
+        let guess = request.code == nil ? GuessFingerprint(salted: request.passwordKey) : nil
+        func forgive() { self.attempts.withLock { $0.forgive(user, at: address, guess: guess) } }
+        // Count the attempt as failed until it succeeds, since many may arrive at once.
+        let wait = self.attempts.withLock {
+            $0.begin(for: user, at: address, guess: guess, now: meta.environment.now)
+        }
+        if let wait {
+            let seconds = UInt32(clamping: wait.components.seconds + 1)
+            return Self.response(.tooManyAttempts(waitSeconds: seconds))
+        }
+        let found = await meta.query(
+            QueryRequest(
+                group: request.group, freshness: .linearizable,
+                query: AnyQuery(UserQuery(user))))
+        let account: User?
+        switch found {
+        case .success(.refused(let refusal)):
+            forgive()
+            return Self.response(.refused(refusal))
+        case .success(.answer(.slotNotOwned, _)):
+            forgive()
+            return Self.response(.slotNotOwned)
+        case .success(.answer(let answer, _)): account = answer.found(by: UserQuery.self)
+        case .failure(let error):
+            forgive()
+            return .refused(
+                code: MetaCallRefusal.state, message: "cannot read the group's state: \(error)")
+        }
+        let proof = SHA256.hash(request.passwordKey)
+        guard let password = account?.password, ConstantTime.equal(proof, password.sha256) else {
+            return Self.response(.wrongPassword)
+        }
+        var terms = SessionTerms()
+        terms.scope = request.scope
+        terms.isReauthentication = request.isReauthentication
+        terms.origin = RequestOrigin(address: address, label: request.label)
+        switch await self.proof(for: request, on: meta) {
+        case .success(.some(let proof)): terms.proof = proof
+        case .success(nil):
+            // A client that does not know yet that it needs a code is not guessing.
+            if request.code == nil { forgive() }
+            return Self.response(.codeNeeded)
+        case .failure(.none): break
+        case .failure(.unreadable(let reason)):
+            return .refused(code: MetaCallRefusal.state, message: reason)
+        }
+        // Only the command can tell whether a code was used before, so keep counting until then.
+        if terms.proof == nil { forgive() }
+        return await self.createSession(request, password.sha256, terms, on: meta, forgive)
+    }
+
+    private func createSession(
+        _ request: SignInRequest, _ passwordHash: [UInt8], _ terms: SessionTerms,
+        on meta: MetaNode, _ forgive: () -> Void
+    ) async -> PeerReply {
+        var session = CreateUserSession(
+            user: request.user, token: request.token, label: request.label,
+            lifetimeSeconds: request.lifetimeSeconds, password: passwordHash)
+        session.terms = terms
+        let proposal = ProposeRequest(
+            group: request.group, commands: [CatalogCommand(session).encoded])
+        switch await meta.propose(proposal) {
+        case .applied(_, let results):
+            guard results.first?.read(as: CreateUserSession.Outcome.self) == .signedIn else {
+                return Self.response(terms.proof == nil ? .wrongPassword : .codeNeeded)
+            }
+            if terms.proof != nil { forgive() }
+            self.attempts.withLock { $0.succeeded(for: request.user, at: request.address) }
+            return Self.response(.signedIn)
+        case .refused(let refusal): return Self.response(.refused(refusal))
+        case nil:
+            return .refused(
+                code: MetaCallRefusal.outcomeUnknown,
+                message: "cancelled before the outcome was known")
+        }
+    }
+
+    private enum TwoFactorFailure: Error {
+        /// The user has not enabled two-factor authentication.
+        case none
+        case unreadable(String)
+    }
+
+    /// Verifies the two-factor code. Succeeds with `nil` if it is missing or wrong.
+    private func proof(
+        for request: SignInRequest, on meta: MetaNode
+    ) async -> Result<TwoFactorProof?, TwoFactorFailure> {
+        let found = await meta.query(
+            QueryRequest(
+                group: request.group, freshness: .linearizable,
+                query: AnyQuery(TwoFactorQuery(of: request.user))))
+        guard case .success(.answer(let answer, _)) = found else {
+            return .failure(.unreadable("cannot read the user's two-factor settings"))
+        }
+        guard let factor = answer.found(by: TwoFactorQuery.self) else { return .failure(.none) }
+        guard let code = request.code else { return .success(nil) }
+        do throws(UnwrapError) {
+            return .success(
+                try meta.secrets.proof(
+                    code, of: request.user, by: factor, at: meta.environment.wallClock))
+        } catch { return .failure(.unreadable("cannot unwrap the two-factor secret: \(error)")) }
+    }
+
+    private static func response(_ answer: SignInAnswer) -> PeerReply {
+        .response(PeerResponse(head: answer.encoded))
+    }
+}

@@ -1,0 +1,51 @@
+import Catalog
+import ClusterClient
+import Cryptography
+import IORuntime
+import PeerTransport
+import Primitives
+import Wire
+
+/// Verifies a user's token, and proposes the user's command if it is allowed.
+struct UserCommandCalls: Sendable {
+    private let meta: MetaNode
+
+    init(_ meta: MetaNode) { self.meta = meta }
+
+    /// The timeout for looking up a session in another group.
+    private static let proofTimeout: Duration = .seconds(5)
+
+    func answer(_ request: UserCommandRequest) async throws(FormatError) -> PeerReply {
+        let command = try CatalogCommand(decoding: request.command)
+        let proof: VerifiedCredential?
+        do throws(ClusterError) { proof = try await self.proof(by: request.secret) } catch {
+            return .refused(
+                code: MetaCallRefusal.state, message: "cannot verify the session: \(error)")
+        }
+        guard let proof, command.identity == nil, command.operation.isAllowed(to: proof) else {
+            return .response(PeerResponse(head: UserCommandAnswer.forbidden.encoded))
+        }
+        let proposal = ProposeRequest(group: request.group, commands: [request.command])
+        guard let answer = await self.meta.propose(proposal) else {
+            return .refused(
+                code: MetaCallRefusal.outcomeUnknown,
+                message: "cancelled before the outcome was known")
+        }
+        return .response(PeerResponse(head: UserCommandAnswer.decided(answer).encoded))
+    }
+
+    private func proof(by text: String) async throws(ClusterError) -> VerifiedCredential? {
+        guard let secret = BearerToken(text),
+            let token = TokenHash(sha256: SHA256.hash(Array(text.utf8)))
+        else { return nil }
+        guard secret.kind == .session else { return .secret(token) }
+        let environment = self.meta.environment
+        let signedIn = try await self.meta.cluster.query(
+            UserSessionQuery(token, in: secret.slot),
+            deadline: environment.now + Self.proofTimeout
+        ).found
+        // A restricted session must not gain its user's full permissions.
+        guard let signedIn, signedIn.session.mayManageAccount else { return nil }
+        return .session(signedIn, age: environment.wallClock - signedIn.session.authenticated)
+    }
+}

@@ -1,0 +1,88 @@
+import Catalog
+import ChunkStore
+import ClusterClient
+import IORuntime
+import Primitives
+import Telemetry
+
+/// The holdings check, which finds chunks that this store should have but has lost.
+///
+/// A disk can lose a segment together with its index rows: fsck moves it aside, or a volume is
+/// restored from last week. The groups still list the store as a holder, so nothing is repaired
+/// until a read fails. The store therefore checks soon after each start, and then daily.
+///
+/// A false alarm is harmless: the group asks the store to verify its copy, which succeeds.
+extension Janitor {
+    func checkHoldings(_ jitter: SeededGenerator) async {
+        var jitter = jitter
+        var pause = Self.spread(self.settings.firstHoldingsCheck, &jitter)
+        while true {
+            do { try await self.loop.sleep(for: pause) } catch { return }
+            guard self.cluster.incarnation != nil else { continue }
+            var isComplete = true
+            for group in self.cluster.dataGroups {
+                guard let hasAnswered = await self.checkHoldings(in: group) else { return }
+                isComplete = isComplete && hasAnswered
+            }
+            if isComplete { self.counters.holdingsChecks.add() }
+            pause = Self.spread(
+                isComplete ? self.settings.holdingsCheckPeriod : self.settings.firstHoldingsCheck,
+                &jitter)
+        }
+    }
+
+    /// The number of consecutive failures after which a group is left for the next check.
+    private static let maxHoldingsAttempts = 10
+
+    /// Reports this store's missing chunks to one group. Returns whether the check was completed,
+    /// or `nil` if it was cancelled.
+    private func checkHoldings(in group: GroupID) async -> Bool? {
+        var after: ChunkKey?
+        var (lost, failures) = (0, 0)
+        defer {
+            if lost > 0 {
+                self.logger.error(
+                    "this store has lost chunks, which will be repaired; check the disk",
+                    ["chunks": "\(lost)", "group": "\(group)"])
+            }
+        }
+        repeat {
+            do throws(JanitorError) {
+                let list = ListHoldings(
+                    node: self.node, after: after, limit: self.settings.rowsPerHoldingsStep)
+                let page = try await self.query(HoldingsQuery(list), in: group, .leaderLocal)
+                for chunk in try await self.missing(among: page.chunks) {
+                    try await self.reportBadCopy(chunk)
+                    lost += 1
+                    self.counters.lost.add()
+                }
+                after = page.next
+                failures = 0
+                guard after != nil else { return true }
+            } catch {
+                // Retry the page. Chunks that were already reported no longer appear in it.
+                self.failed("holdings check postponed", "\(error)")
+                failures += 1
+            }
+            do { try await self.loop.sleep(for: self.settings.holdingsStepPause) } catch {
+                return nil
+            }
+        } while failures < Self.maxHoldingsAttempts
+        return false
+    }
+
+    private func missing(among chunks: [ChunkKey]) async throws(JanitorError) -> [ChunkKey] {
+        do throws(ChunkStoreError) {
+            let missing = try await self.store.missing(among: chunks.map(\.name))
+            return chunks.filter { missing.contains($0.name) }
+        } catch { throw .store(error) }
+    }
+
+    /// Reports that this store's copy of a chunk is corrupt or missing.
+    func reportBadCopy(_ chunk: ChunkKey) async throws(JanitorError) {
+        do throws(ClusterError) {
+            _ = try await self.cluster.submit(
+                ReportBadCopy(chunk: chunk, node: self.node), deadline: self.deadline)
+        } catch { throw .cluster(error) }
+    }
+}

@@ -1,0 +1,45 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// Reports that a node's copy of a chunk is missing or corrupt. The node must verify its copy, and
+/// replace it if necessary.
+package struct ReportBadCopy: Command {
+    package static let rules = CommandRules(
+        tag: 132, scope: .dataGroups, proposer: .anyNode, isIdempotent: true, grows: true)
+
+    package let chunk: ChunkKey
+    package let node: NodeID
+
+    package init(chunk: ChunkKey, node: NodeID) {
+        self.chunk = chunk
+        self.node = node
+    }
+
+    package typealias Outcome = ChunkOutcome
+
+    package var slot: Slot? { self.chunk.slot }
+
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        .chunks(
+            try entry.chunks.decide([self.chunk]) { (_, key) throws(StoreError) in
+                guard let before = try entry.view.chunk(key.name, in: key.slot) else {
+                    return .absent
+                }
+                guard before.isLive, before.holders.contains(self.node) else { return .done }
+                try entry.chunks.requestVerification(of: key, from: self.node, before)
+                return .done
+            })
+    }
+}
+
+extension ReportBadCopy: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.chunk)
+        writer.write(self.node.rawValue)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(chunk: try ChunkKey(from: &reader), node: NodeID(try reader.read()))
+    }
+}

@@ -1,0 +1,58 @@
+/// The reason why a drive rejected a user's request. Raw values are stored and never change.
+package enum DriveRefusal: UInt8, CaseIterable, Sendable {
+    /// The drive doesn't exist, or the user may not know that it does.
+    case noSuchDrive = 1
+    /// The item doesn't exist, or the user may not know that it does.
+    case noSuchItem = 2
+    /// The item is a file where a folder is needed, or the reverse.
+    case wrongKind = 3
+    case nameTaken = 4
+    /// The request's precondition failed.
+    case changed = 5
+    /// An item would have more than `CatalogLimits.itemDepth` ancestors.
+    case tooDeep = 6
+    case insideItself = 7
+    case quotaExceeded = 8
+    case isRoot = 9
+    case notDeleted = 10
+    case noSuchUpload = 11
+    /// The user can see the item, but their role doesn't allow the operation.
+    case forbidden = 12
+    /// The recipient of a grant owns the drive.
+    case isOwner = 13
+    /// A limit on grants, links, open uploads or files per log entry was reached.
+    case limitReached = 14
+    /// Trash and old versions fill their allowance, and too little of them can be evicted yet.
+    case trashFull = 15
+    /// An upload's destination folder was deleted. The upload can be completed with another path.
+    case folderGone = 16
+}
+
+extension DriveRefusal: CustomStringConvertible {
+    /// The message for users, without a final period. A missing drive and a missing item read the
+    /// same, so that the message doesn't reveal which drives exist.
+    package var description: String {
+        switch self {
+        case .noSuchDrive, .noSuchItem:
+            "This file or folder doesn't exist, or you don't have access to it"
+        case .wrongKind: "Found a file where a folder is needed, or a folder where a file is needed"
+        case .nameTaken: "A file or folder with this name already exists. Choose a different name"
+        case .changed: "This item has changed since you loaded it. Reload it and try again"
+        case .tooDeep: "Folders can't be nested more than \(CatalogLimits.itemDepth) levels deep"
+        case .insideItself: "You can't move or copy a folder into itself"
+        case .quotaExceeded:
+            "This drive is out of space. Delete some files, or ask an administrator for more space"
+        case .isRoot: "You can't move or delete the drive itself"
+        case .notDeleted: "Only items in the trash can be permanently deleted"
+        case .noSuchUpload: "This upload has expired or was canceled. Upload the file again"
+        case .forbidden: "You don't have permission to do this. Ask the owner for access"
+        case .isOwner: "This user already owns the drive"
+        case .limitReached:
+            "There are too many shares, links or unfinished uploads. Remove some and try again"
+        case .trashFull:
+            "There's no space left for deleted files and old versions. Empty the trash or delete "
+                + "old versions"
+        case .folderGone: "The destination folder was deleted. Choose a different folder"
+        }
+    }
+}

@@ -1,0 +1,78 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// Replaces a file's attributes and modification time, without creating a new version.
+package struct SetFileMetadata: DriveCommand {
+    package static let rules = CommandRules(
+        tag: 92, scope: .dataGroups, proposer: .anyNode, grows: true)
+
+    package let drive: BucketName
+    package let subject: Subject
+    package let path: ItemPath
+    package let attributes: ObjectAttributes
+    /// See `FileDetails.modifiedNanoseconds`.
+    package let modifiedNanoseconds: Int64?
+    package let precondition: ItemPrecondition
+
+    package init(
+        _ path: ItemPath, in drive: BucketName, by subject: some SubjectConvertible,
+        attributes: ObjectAttributes, modifiedNanoseconds: Int64?,
+        precondition: ItemPrecondition = .none
+    ) {
+        self.drive = drive
+        self.subject = subject.subject
+        self.path = path
+        self.attributes = attributes
+        self.modifiedNanoseconds = modifiedNanoseconds
+        self.precondition = precondition
+    }
+
+    package typealias Outcome = DriveOutcome
+
+    package var slot: Slot? { self.drive.slot }
+
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        guard let tree = try entry.tree(of: self.drive) else { return .driveRefused(.noSuchDrive) }
+        let found = try tree.view.find(self.path)
+        if let refusal = try tree.refusal(of: self.subject, as: .editor, on: found.items) {
+            return .driveRefused(refusal)
+        }
+        guard let item = found.item, found.isPresent else { return .driveRefused(.noSuchItem) }
+        guard let file = item.file else { return .driveRefused(.wrongKind) }
+        guard self.precondition.holds(for: item) else { return .driveRefused(.changed) }
+        var details = file.details
+        details.modifiedNanoseconds = self.modifiedNanoseconds
+        var changed = item
+        let head = file.head.copied(
+            as: file.head.version, at: file.head.modified, self.attributes)
+        changed.content = .file(StoredFile(head: head, details: details))
+        changed.markUpdated(by: self.subject.user, entry)
+        try tree.write(changed, from: item)
+        let folders = tree.propagate(found.folders, FolderDelta())
+        return try tree.report(changed, in: folders, for: self.subject, as: .changed)
+    }
+}
+
+extension SetFileMetadata: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.drive)
+        writer.write(self.subject)
+        writer.write(self.path)
+        writer.write(self.attributes)
+        writer.writeOptional(self.modifiedNanoseconds) { $0.write($1) }
+        writer.write(self.precondition)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        let drive = try BucketName(from: &reader)
+        let subject = try Subject(from: &reader)
+        let path = try ItemPath(from: &reader)
+        self.init(
+            path, in: drive, by: subject, attributes: try ObjectAttributes(from: &reader),
+            modifiedNanoseconds: try reader.readOptional { (reader) throws(FormatError) in
+                try reader.read()
+            },
+            precondition: try ItemPrecondition(from: &reader))
+    }
+}

@@ -1,0 +1,78 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// Checks permission and quota before a file's content is uploaded. `PutFile` checks them again.
+package struct UploadPreflightQuery: Query {
+    package static let rules = QueryRules(tag: 79, answerTag: 79, mayAnswerFromMemory: true)
+
+    package let drive: BucketName
+    package let subject: Subject
+    package let path: ItemPath
+    package let sizeBytes: UInt64
+
+    package init(
+        for sizeBytes: UInt64, at path: ItemPath, in drive: BucketName,
+        by subject: some SubjectConvertible
+    ) {
+        self.drive = drive
+        self.subject = subject.subject
+        self.path = path
+        self.sizeBytes = sizeBytes
+    }
+
+    package var slot: Slot? { self.drive.slot }
+
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<UploadPreflight> {
+        let drive = view.drive(self.drive)
+        guard let owner = try drive.owner(), let row = try drive.row() else { return .noSuchBucket }
+        let found = try drive.find(self.path)
+        guard let rights = try drive.rights(of: self.subject, to: found.items, ownedBy: owner)
+        else { return .found(UploadPreflight(refusal: .noSuchItem)) }
+        guard rights.mayAdd else { return .found(UploadPreflight(refusal: .forbidden)) }
+        guard let quota = row.quotaBytes, let root = found.items.first else {
+            return .found(UploadPreflight(refusal: nil))
+        }
+        let used = root.bytes.adding(Int64(clamping: row.reservedBytes))
+        let replaced = found.item?.bytes ?? 0
+        let sum = used.adding(Int64(clamping: self.sizeBytes)).adding(-Int64(clamping: replaced))
+        let isFull = self.sizeBytes > replaced && sum > quota
+        return .found(UploadPreflight(refusal: isFull ? .quotaExceeded : nil))
+    }
+}
+
+package struct UploadPreflight: Equatable, Sendable {
+    /// Why the file would be refused, or `nil` if it would be accepted.
+    package let refusal: DriveRefusal?
+}
+
+extension UploadPreflightQuery: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.drive)
+        writer.write(self.subject)
+        writer.write(self.path)
+        writer.write(self.sizeBytes)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        let drive = try BucketName(from: &reader)
+        let subject = try Subject(from: &reader)
+        let path = try ItemPath(from: &reader)
+        self.init(for: try reader.read(), at: path, in: drive, by: subject)
+    }
+}
+
+extension UploadPreflight: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.refusal?.rawValue ?? 0)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        let at = reader.offset
+        let refusal = try reader.read(UInt8.self)
+        guard refusal == 0 || DriveRefusal(rawValue: refusal) != nil else {
+            throw .invalid(field: "refusal", offset: at)
+        }
+        self.init(refusal: DriveRefusal(rawValue: refusal))
+    }
+}

@@ -1,0 +1,36 @@
+package import Primitives
+
+/// The secret of a session, invitation or link, in the form `hf_SLOT_RANDOM`. The slot identifies
+/// the group that can verify it. That group stores only its `TokenHash`.
+package struct BearerToken: Equatable, Sendable {
+    package enum Kind: String, Sendable {
+        case session = "hf"
+        case invitation = "hi"
+        case link = "hl"
+    }
+
+    /// The number of random bytes in a new token.
+    package static let randomBytes = 24
+
+    package let kind: Kind
+    package let slot: Slot
+    package let text: String
+
+    package init(_ kind: Kind, in slot: Slot, random: [UInt8]) {
+        let digits = Hex.encode([UInt8(slot.rawValue >> 8), UInt8(slot.rawValue & 0xff)])
+        self.kind = kind
+        self.slot = slot
+        self.text = "\(kind.rawValue)_\(digits)_\(Base64.encodeForURL(random))"
+    }
+
+    /// Parses a token. Returns `nil` if it is malformed.
+    package init?(_ text: String) {
+        let words = text.split(separator: "_", maxSplits: 2)
+        guard words.count == 3, let kind = Kind(rawValue: String(words[0])),
+            words[1].utf8.count == 4, let slot = UInt16(words[1], radix: 16)
+        else { return nil }
+        self.kind = kind
+        self.slot = Slot(rawValue: slot)
+        self.text = text
+    }
+}

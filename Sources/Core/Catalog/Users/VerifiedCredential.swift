@@ -1,0 +1,38 @@
+internal import Primitives
+
+/// A user's credential that a group's leader has verified before proposing a command for them.
+///
+/// Account commands are reserved to the operator, but users such as administrators may submit them
+/// through any edge. The edge forwards the secret and the leader verifies it, so a compromised edge
+/// can't manage the accounts of users who don't use it.
+package enum VerifiedCredential: Equatable, Sendable {
+    /// A session, and the time since its user last entered the password.
+    case session(SignedInUser, age: Duration)
+    /// A secret with this hash. The command checks what it authorizes.
+    case secret(TokenHash)
+
+    var isAdministrator: Bool {
+        if case .session(let signedIn, _) = self { signedIn.user.isAdministrator } else { false }
+    }
+
+    func isManager(of team: UserName) -> Bool {
+        guard case .session(let signedIn, _) = self else { return false }
+        return signedIn.user.teams.contains { $0.team == team && $0.role == .manager }
+    }
+
+    func isRecentlyAuthenticated(as name: UserName) -> Bool {
+        if case .session(let signedIn, let age) = self {
+            signedIn.user.name == name && age < UserSession.maxAuthenticationAge
+        } else {
+            false
+        }
+    }
+
+    func isUser(_ owner: OwnerID) -> Bool {
+        if case .session(let signedIn, _) = self {
+            signedIn.user.name.owner == owner
+        } else {
+            false
+        }
+    }
+}

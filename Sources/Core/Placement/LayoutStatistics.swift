@@ -1,0 +1,97 @@
+package import Primitives
+
+/// Measures of a layout's balance and durability.
+package struct LayoutStatistics: Equatable, Sendable {
+    /// The number of nodes that store partitions.
+    package let nodeCount: Int
+    package let homeSetCount: Int
+    /// The highest number of copies per unit of weight on any node, relative to the mean. The
+    /// excess over 1 is disk space that is wasted because copies don't follow the weights exactly,
+    /// for example due to the zone constraint.
+    package let maxLoadByWeight: Double
+    /// The highest ratio of a node's copies to its share. Shares already account for the zone
+    /// constraint, so this measures the quality of the builder.
+    package let maxLoadByShare: Double
+    /// The probability that losing two random nodes at once loses data.
+    package let twoNodeLossProbability: Double
+    /// The probability that losing three random nodes at once loses data.
+    package let threeNodeLossProbability: Double
+}
+
+extension Layout {
+    /// The number of partitions on each node that has any, sorted by ID.
+    package var copies: [(node: NodeID, partitionCount: Int)] {
+        var copies = [Int](repeating: 0, count: self.nodes.count)
+        let positions = Dictionary(
+            uniqueKeysWithValues: self.nodes.enumerated().map { ($0.element.id, $0.offset) })
+        for (homes, count) in zip(self.homeSets, self.partitionsOfHomeSets) {
+            for home in homes {
+                guard let position = positions[home] else {
+                    brokenInvariant("the layout has no descriptor for node \(home)")
+                }
+                copies[position] += count
+            }
+        }
+        return zip(self.nodes, copies).filter { $1 > 0 }.map { ($0.id, $1) }
+    }
+
+    private var partitionsOfHomeSets: [Int] {
+        var counts = [Int](repeating: 0, count: self.homeSets.count)
+        for position in self.assignment { counts[Int(position)] += 1 }
+        return counts
+    }
+
+    private var homeSetsInUse: Set<[NodeID]> {
+        Set(zip(self.homeSets, self.partitionsOfHomeSets).filter { $1 > 0 }.map(\.0))
+    }
+
+    package var statistics: LayoutStatistics {
+        let copies = self.copies
+        let active = self.nodes.filter { $0.state == .active }
+        let shares = NodeShares.shares(
+            of: active, replicaCount: self.replicaCount, partitionCount: self.partitionCount)
+        let totalWeight = active.reduce(0) { $0 + Int($1.weight) }
+        let copiesOfWeight =
+            Double(self.replicaCount * self.partitionCount) / Double(max(1, totalWeight))
+        var maxLoadByWeight = 0.0
+        var maxLoadByShare = 0.0
+        for (node, count) in copies {
+            guard let weight = self.descriptor(of: node)?.weight else { continue }
+            maxLoadByWeight = max(maxLoadByWeight, Double(count) / Double(weight) / copiesOfWeight)
+            if let share = shares[node], share > 0 {
+                maxLoadByShare = max(maxLoadByShare, Double(count) / Double(share))
+            }
+        }
+        return LayoutStatistics(
+            nodeCount: copies.count, homeSetCount: self.homeSetsInUse.count,
+            maxLoadByWeight: maxLoadByWeight, maxLoadByShare: maxLoadByShare,
+            twoNodeLossProbability: self.lossProbability(ofNodes: 2),
+            threeNodeLossProbability: self.lossProbability(ofNodes: 3))
+    }
+
+    /// Returns the probability that `count` random nodes hold every copy of some partition. Only
+    /// nodes that store partitions are counted.
+    ///
+    /// The result is exact: the fraction of all `count`-node sets that contain a home set. The
+    /// running time is proportional to the number of home sets, multiplied by the number of nodes
+    /// for each step that `count` exceeds `replicaCount`.
+    package func lossProbability(ofNodes count: Int) -> Double {
+        var fatal = self.homeSetsInUse
+        let nodes = Set(fatal.joined()).sorted()
+        guard count >= self.replicaCount else { return 0 }
+        guard count < nodes.count else { return 1 }
+        for _ in self.replicaCount..<count {
+            // The iteration order is irrelevant, because only the final count is used.
+            var wider: Set<[NodeID]> = []
+            for set in fatal {
+                for node in nodes where !set.contains(node) {
+                    wider.insert((set + [node]).sorted())
+                }
+            }
+            fatal = wider
+        }
+        var possible = 1.0
+        for step in 0..<count { possible *= Double(nodes.count - step) / Double(step + 1) }
+        return Double(fatal.count) / possible
+    }
+}

@@ -1,0 +1,207 @@
+import Catalog
+import Primitives
+
+/// The operations on the items of one drive, on behalf of one user.
+///
+/// Each operation is a single command or query. The drive's group checks the user's permission,
+/// and a change returns the item in its new state. Every operation throws `Failure`, which the
+/// caller derives from a `DriveError`, so that an API gets its own error type.
+package struct DriveHandle<Failure: Error> {
+    private let access: DriveAccess
+    private let name: BucketName
+    private let subject: Subject
+    private let deadline: () -> Instant
+    private let mapError: (DriveError) async -> Failure
+
+    /// - Parameter deadline: Evaluated for each operation, so `now + timeout` gives each its own.
+    package init(
+        _ name: BucketName, of access: DriveAccess, for subject: Subject,
+        deadline: @autoclosure @escaping () -> Instant,
+        mapError: @escaping (DriveError) async -> Failure
+    ) {
+        self.access = access
+        self.name = name
+        self.subject = subject
+        self.deadline = deadline
+        self.mapError = mapError
+    }
+
+    // MARK: Reading
+
+    /// Returns the drive's quota and usage, and the user's role in it.
+    package func usage() async throws(Failure) -> DriveUsage {
+        try await self.query(DriveQuery(self.name, for: self.subject))
+    }
+
+    /// Returns one page of a folder's children, in the order of their name keys.
+    ///
+    /// - Parameter after: The `nextKey` of the previous page, or `nil` for the first page.
+    package func page(
+        of folder: ItemPath, after: [UInt8]? = nil, limit: Int = CatalogLimits.itemPage
+    ) async throws(Failure) -> FolderPage {
+        try await self.query(
+            ChildrenQuery(of: folder, in: self.name, for: self.subject, after: after, limit: limit))
+    }
+
+    /// Returns all children of a folder, which may be in the trash. Pages are fetched on demand.
+    package func children(
+        of folder: ItemNumber, pageSize: Int = CatalogLimits.itemPage
+    ) -> Children {
+        Children(drive: self, folder: ItemPath(from: folder), pageSize: pageSize)
+    }
+
+    /// The children of a folder, in the order of their name keys.
+    package struct Children {
+        fileprivate let drive: DriveHandle
+        fileprivate let folder: ItemPath
+        fileprivate let pageSize: Int
+        fileprivate var buffered: ArraySlice<Item> = []
+        fileprivate var after: [UInt8]?
+        fileprivate var hasMore = true
+
+        /// Returns the next child, or `nil` after the last one.
+        package mutating func next() async throws(Failure) -> Item? {
+            if self.buffered.isEmpty, self.hasMore {
+                let page = try await self.drive.page(
+                    of: self.folder, after: self.after, limit: self.pageSize)
+                (self.buffered, self.after) = (page.children[...], page.nextKey)
+                self.hasMore = self.after != nil
+            }
+            return self.buffered.popFirst()
+        }
+    }
+
+    /// Returns why the drive would refuse a file of this size at a path, or `nil` if it wouldn't.
+    package func refusalOfUpload(
+        to path: ItemPath, sizeBytes: UInt64 = 0
+    ) async throws(Failure) -> DriveRefusal? {
+        try await self.query(
+            UploadPreflightQuery(for: sizeBytes, at: path, in: self.name, by: self.subject)
+        ).refusal
+    }
+
+    // MARK: Changing
+
+    /// Creates a folder. With `createsParents` it behaves like `mkdir -p`.
+    @discardableResult
+    package func createFolder(
+        _ path: ItemPath, createsParents: Bool = false
+    ) async throws(Failure) -> LocatedItem {
+        try await self.change(
+            CreateFolder(path, in: self.name, by: self.subject, createsParents: createsParents))
+    }
+
+    /// Moves or renames an item within the drive.
+    @discardableResult
+    package func move(
+        _ source: ItemPath, to target: ItemPath, createsParents: Bool = false,
+        replaces: Bool = false, precondition: ItemPrecondition = .none
+    ) async throws(Failure) -> LocatedItem {
+        try await self.change(
+            MoveItem(
+                source, to: target, in: self.name, by: self.subject,
+                createsParents: createsParents, replaces: replaces, precondition: precondition))
+    }
+
+    /// Copies a file within the drive, without moving any bytes.
+    ///
+    /// - Parameters:
+    ///   - version: The version to copy, or `nil` for the current one. Copying an old version
+    ///     onto its own file restores it.
+    ///   - precondition: Applies to the target.
+    @discardableResult
+    package func copyFile(
+        _ source: ItemPath, version: VersionID? = nil, to target: ItemPath,
+        createsParents: Bool = false, precondition: ItemPrecondition = .none
+    ) async throws(Failure) -> LocatedItem {
+        try await self.change(
+            CopyFile(
+                source, version: version, to: target, in: self.name, by: self.subject,
+                missingFolders: createsParents ? .created : .refused, precondition: precondition))
+    }
+
+    /// Moves an item to the trash.
+    @discardableResult
+    package func delete(
+        _ path: ItemPath, precondition: ItemPrecondition = .none
+    ) async throws(Failure) -> LocatedItem {
+        try await self.change(
+            DeleteItem(path, in: self.name, by: self.subject, precondition: precondition))
+    }
+
+    /// Restores a deleted item to its former folder, or to the nearest ancestor that still exists.
+    /// A user who sees nothing above a shared folder restores to that folder.
+    package func restore(
+        _ place: LocatedItem, as name: ItemName
+    ) async throws(Failure) -> LocatedItem {
+        let folder = place.folders.prefix { $0.isPresent }.last?.number ?? place.top
+        return try await self.move(
+            ItemPath(from: place.item.number), to: ItemPath(from: folder, [name]))
+    }
+
+    /// Permanently deletes an item that is in the trash.
+    @discardableResult
+    package func purge(_ item: ItemNumber) async throws(Failure) -> LocatedItem {
+        try await self.change(PurgeItem(item, in: self.name, by: self.subject))
+    }
+
+    /// Grants a user or team a role on an item, or revokes the grant if `role` is `nil`.
+    @discardableResult
+    package func setRole(
+        _ role: DriveRole?, of recipient: UserName, on path: ItemPath
+    ) async throws(Failure) -> LocatedItem {
+        try await self.change(
+            SetGrant(role, to: recipient, on: path, in: self.name, by: self.subject))
+    }
+
+    /// Replaces an item's encoded WebDAV properties.
+    @discardableResult
+    package func setProperties(
+        _ properties: [UInt8], of path: ItemPath, precondition: ItemPrecondition = .none
+    ) async throws(Failure) -> LocatedItem {
+        try await self.change(
+            SetProperties(
+                properties, of: path, in: self.name, by: self.subject, precondition: precondition))
+    }
+
+    /// Replaces a file's attributes and client modification time, and keeps its content.
+    package func setMetadata(
+        _ attributes: ObjectAttributes, modifiedNanoseconds: Int64?, of path: ItemPath,
+        precondition: ItemPrecondition
+    ) async throws(Failure) {
+        _ = try await self.change(
+            SetFileMetadata(
+                path, in: self.name, by: self.subject, attributes: attributes,
+                modifiedNanoseconds: modifiedNanoseconds, precondition: precondition))
+    }
+
+    private func query<Q: Query>(_ query: Q) async throws(Failure) -> Q.Answer {
+        do throws(DriveError) {
+            return try await self.access.query(query, deadline: self.deadline())
+        } catch { throw await self.mapError(error) }
+    }
+
+    private func change<C: Command>(
+        _ command: C
+    ) async throws(Failure) -> LocatedItem where C.Outcome == DriveOutcome {
+        do throws(DriveError) {
+            return try await self.access.change(command, deadline: self.deadline())
+        } catch { throw await self.mapError(error) }
+    }
+}
+
+extension DriveAccess {
+    /// Returns a handle whose operations throw `DriveError`.
+    ///
+    /// - Parameter deadline: Evaluated for each operation.
+    package func drive(
+        _ name: BucketName, for subject: Subject, deadline: @autoclosure @escaping () -> Instant
+    ) -> DriveHandle<DriveError> {
+        DriveHandle(name, of: self, for: subject, deadline: deadline()) { $0 }
+    }
+}
+
+extension FolderPage {
+    /// The key after which the next page begins, or `nil` if this is the last page.
+    package var nextKey: [UInt8]? { self.hasMore ? self.children.last?.name.key : nil }
+}

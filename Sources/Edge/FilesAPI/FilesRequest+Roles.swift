@@ -1,0 +1,71 @@
+import Catalog
+import DriveAccess
+import Gateway
+import HTTPSyntax
+import Primitives
+
+/// Operations whose 403 responses name the role that the user lacks.
+extension FilesRequest {
+    /// Returns a handle on a drive, for the request's user.
+    ///
+    /// - Parameters:
+    ///   - role: The role that the operation requires, or `nil` to keep the generic message.
+    ///   - files: The items on which the role is required.
+    func drive(
+        _ name: BucketName, requiring role: DriveRole? = nil, on files: FileReference...
+    ) throws(Refusal) -> DriveHandle<Refusal> {
+        DriveHandle(name, of: self.drives, for: try self.subject, deadline: self.deadline) {
+            guard let role else { return Refusal(of: $0) }
+            return await self.refusal($0, as: role, on: files)
+        }
+    }
+
+    /// Runs a call that requires a role on some items, which need not exist.
+    func perform<Value>(
+        as role: DriveRole, on files: FileReference..., call: () async throws(DriveError) -> Value
+    ) async throws(Refusal) -> Value {
+        do throws(DriveError) { return try await call() } catch {
+            throw await self.refusal(error, as: role, on: files)
+        }
+    }
+
+    func refusal(
+        _ error: DriveError, as role: DriveRole, on files: [FileReference]
+    ) async -> Refusal {
+        guard error == .refused(.forbidden) else { return Refusal(of: error) }
+        var lower: DriveRole?
+        for file in files where lower == nil {
+            lower = await self.role(on: file).flatMap { $0 < role ? $0 : nil }
+        }
+        return .needs(role, has: lower)
+    }
+
+    /// Returns the user's role on an item or on its nearest existing ancestor, or `nil` if it is
+    /// unknown.
+    private func role(on file: FileReference) async -> DriveRole? {
+        let subject: Subject
+        do throws(Refusal) { subject = try self.subject } catch { return nil }
+        var path = file.path
+        while true {
+            do throws(DriveError) {
+                return try await self.drives.find(
+                    path, in: file.drive, for: subject, deadline: self.deadline
+                ).role
+            } catch {
+                guard case .refused = error, !path.names.isEmpty else { return nil }
+                path = ItemPath(from: path.start, path.names.dropLast())
+            }
+        }
+    }
+
+}
+
+extension Refusal {
+    /// - Parameter role: The user's role, or `nil` if it suffices on the item but not its folder.
+    static func needs(_ needed: DriveRole, has role: DriveRole?) -> Refusal {
+        let detail =
+            role.map { "This requires the \(needed) role, but your role is \($0)" }
+            ?? "This requires the \(needed) role on the parent folder"
+        return Refusal(.forbidden, code: "forbidden", detail)
+    }
+}

@@ -1,0 +1,342 @@
+import Catalog
+import Cryptography
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import IORuntime
+import ObjectAccess
+import Primitives
+
+/// The textbook API's calls below `/files`.
+enum TextbookOperations {
+    /// Resolves a name or relative path in the user's own drive.
+    static func place(
+        _ name: String, field: String, _ request: FilesRequest
+    ) throws(Refusal) -> FileReference {
+        try FileReference(
+            path: [try request.user.drive.text]
+                + name.splitBytes(separator: "/").map(String.init),
+            field: field)
+    }
+
+    // MARK: Storing
+
+    static let documentLimitBytes = 2 << 20
+
+    private static func open(
+        _ plan: FileUpload.Plan, named name: String, type: String?, _ request: FilesRequest
+    ) async throws(Refusal) -> (UploadName, FileUpload) {
+        let target = try self.place(name, field: "name", request)
+        var plan = plan
+        plan.attributes.contentType = type
+        let (wanted, subject) = (plan, try request.subject)
+        let upload = try await mappingErrors { () throws(DriveError) in
+            try await FileUploads(request.drives).open(
+                wanted, to: target.path, in: target.drive, by: subject, createsParents: true,
+                deadline: request.deadline)
+        }
+        return (UploadName(bucket: target.drive, id: upload.id), upload)
+    }
+
+    /// `POST /files/upload {metadata: {name, size, type}}`.
+    static func beginUpload(_ request: FilesRequest) async throws(Refusal) {
+        guard let metadata = try await request.document().document("metadata") else {
+            throw .invalid("metadata", "metadata is missing")
+        }
+        let size = try UploadOperations.size(metadata, field: "metadata.size")
+        let plan = FileUpload.Plan(sizeBytes: size, chunkBytes: FileUploads.chunkBytes(for: size))
+        let (name, upload) = try await self.open(
+            plan, named: try metadata.requiredText("name"),
+            type: try metadata.mediaType("type"), request)
+        let chunks = try await UploadOperations.chunks(of: upload, name, hashes: nil, request)
+        await request.respond(
+            .created,
+            .object(
+                self.members(of: upload, name) + [
+                    Member("upload_urls", .array(chunks.map { $0.url.map { .text($0) } ?? .null }))
+                ]))
+    }
+
+    private static func members(of upload: FileUpload, _ name: UploadName) -> [Member] {
+        [
+            Member("file_id", .text(FileDocument.id(upload.item, in: name.bucket))),
+            Member("upload_id", .text(UploadOperations.id(name))),
+            Member("chunk_size", .size(upload.plan.chunkBytes)),
+        ]
+    }
+
+    /// `POST /files/presigned-url {name, size, mimeType, chunks: [{id, size}]}`, where an ID is the
+    /// chunk's SHA-256. Repeating the call returns the same unfinished upload.
+    static func beginUploadByHashes(_ request: FilesRequest) async throws(Refusal) {
+        let document = try await request.document(limitBytes: self.documentLimitBytes)
+        let size = try UploadOperations.size(document, field: "size")
+        let stated = try self.chunks(in: document)
+        guard let first = stated.first, let last = stated.last else {
+            throw .invalid("chunks", "chunks is missing")
+        }
+        guard stated.dropLast().allSatisfy({ $0.size == first.size }), last.size <= first.size,
+            last.size > 0 || stated.count == 1
+        else {
+            throw .invalid(
+                "chunks",
+                "All chunks must have the same size. The last may be smaller, but not empty"
+            )
+        }
+        // Check the first chunk before summing, since the sum could overflow.
+        guard first.size <= size, stated.reduce(0, { $0 + $1.size }) == size else {
+            throw .invalid("size", "size must be the sum of the sizes of all chunks")
+        }
+        var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: max(first.size, 1))
+        plan.fingerprint = SHA256.hash(stated.flatMap(\.hash))
+        let (name, upload) = try await self.open(
+            plan, named: try document.requiredText("name"),
+            type: try document.mediaType("mimeType"), request)
+        let hashes = stated.map(\.hash)
+        let chunks = try await UploadOperations.chunks(of: upload, name, hashes: hashes, request)
+        let described = chunks.map { chunk in
+            JSONValue.object([
+                Member("index", .integer(chunk.number - 1)),
+                Member("id", .text(Hex.encode(hashes[chunk.number - 1]))),
+                Member("status", .text(chunk.url == nil ? "uploaded" : "not-uploaded")),
+                Member("url", chunk.url.map { .text($0) } ?? .null),
+            ])
+        }
+        await request.respond(
+            .created,
+            .object(
+                self.members(of: upload, name) + [
+                    Member("upload_urls", .array(chunks.map { $0.url.map { .text($0) } ?? .null })),
+                    Member("chunks", .array(described)),
+                ]))
+    }
+
+    private static func chunks(
+        in document: JSONBody
+    ) throws(Refusal) -> [(hash: [UInt8], size: UInt64)] {
+        let limit = Int(CatalogLimits.partsPerUpload)
+        var chunks: [(hash: [UInt8], size: UInt64)] = []
+        for value in try document.list("chunks", limit: limit) ?? [] {
+            guard value.names != nil else {
+                throw .invalid("chunks", "Each chunk must be an object")
+            }
+            let chunk = JSONBody(value)
+            guard let hash = Hex.decode(try chunk.requiredText("id")), hash.count == 32,
+                let size = try chunk.number("size")
+            else {
+                throw .invalid(
+                    "chunks", "Each chunk needs its SHA-256 in hexadecimal as id, and its size")
+            }
+            chunks.append((hash, size))
+        }
+        return chunks
+    }
+
+    /// `PATCH /files/{id}/chunks {chunks: [{id, status}]}`. The server doesn't trust the reported
+    /// status, and only verifies that the named chunks are stored.
+    static func checkChunks(_ request: FilesRequest) async throws(Refusal) {
+        let file = try request.file
+        let subject = try request.subject
+        let named = try self.hashes(
+            in: try await request.document(limitBytes: self.documentLimitBytes))
+        let present = try await mappingErrors { () throws(DriveError) -> Set<[UInt8]> in
+            let uploads = FileUploads(request.drives)
+            let known = try await request.drives.query(
+                FileUploadsQuery(of: subject.user, in: file.drive),
+                deadline: request.deadline)
+            let unfinished = known.last { $0.item == file.path.start && $0.finished == nil }
+            if let unfinished,
+                let hashes = try await uploads.hashes(
+                    of: UploadName(bucket: file.drive, id: unfinished.id),
+                    deadline: request.deadline)
+            {
+                return Set(hashes.values)
+            }
+            let found = try await request.drives.find(
+                file.path, in: file.drive, for: subject, deadline: request.deadline)
+            guard let stored = found.item.file else { throw .refused(.wrongKind) }
+            return try await uploads.hashes(of: stored, in: file.drive, deadline: request.deadline)
+        }
+        let missing = named.filter { !present.contains($0) }
+        if let first = missing.first {
+            throw Refusal(
+                .conflict, code: "incomplete",
+                "\(missing.count) of these \(named.count) chunks are missing. The first is "
+                    + Hex.encode(first), field: "chunks")
+        }
+        try await FileOperations.get(request)
+    }
+
+    private static let chunkStatuses = ["not-uploaded", "uploading", "uploaded"]
+
+    /// Returns the chunk IDs, which are SHA-256s.
+    private static func hashes(in document: JSONBody) throws(Refusal) -> [[UInt8]] {
+        let limit = Int(CatalogLimits.partsPerUpload)
+        guard let values = try document.list("chunks", limit: limit), !values.isEmpty else {
+            throw .invalid("chunks", "chunks is missing, or empty")
+        }
+        return try values.map { (value) throws(Refusal) in
+            guard let hash = value["id"]?.text.flatMap({ Hex.decode($0) }), hash.count == 32 else {
+                throw .invalid("chunks", "Each chunk needs its SHA-256 in hexadecimal as id")
+            }
+            guard let status = value["status"]?.text, self.chunkStatuses.contains(status) else {
+                throw .invalid(
+                    "chunks",
+                    "Each chunk needs a status: \(self.chunkStatuses.joined(separator: ", "))")
+            }
+            return hash
+        }
+    }
+
+    /// `POST /files` with a small file, as the body or in a form. The name comes from the query, a
+    /// form field before the file, or the `filename` parameter.
+    static func store(_ request: FilesRequest) async throws(Refusal) {
+        let body: any BodySource
+        var names = [request.parameter("name")]
+        if let form = FormFiles(request.exchange) {
+            let given: String?
+            do throws(BodyError) { given = try await form.nextFile() } catch {
+                throw form.refusal ?? Refusal(of: error)
+            }
+            guard let given else { throw .invalid("file", "The form has no file") }
+            names += [form.fields["name"], given]
+            body = form
+        } else {
+            let disposition = request.exchange.head.headers.text("content-disposition")
+            names.append(disposition.flatMap { HeaderParameters($0)["filename"] })
+            body = ExchangeBody(request.exchange)
+        }
+        let name = names.compactMap(\.self).first { !$0.isEmpty } ?? self.generatedName(request)
+        let target = try self.place(name, field: "name", request)
+        var upload = DriveAccess.Upload(to: target.path, in: target.drive, by: try request.subject)
+        upload.createsParents = true
+        let stored: LocatedItem
+        do throws(DriveError) {
+            stored = try await request.drives.store(
+                body, upload, on: request.exchange.loop, deadline: request.deadline)
+        } catch { throw Refusal(of: error) }
+        await request.respond(
+            .created,
+            .object([
+                Member("file_id", .text(FileDocument.id(stored.item.number, in: target.drive))),
+                Member("name", .text(stored.item.name.description)),
+                Member("size", .size(stored.item.bytes)),
+            ]))
+    }
+
+    /// Returns a name for a file that was sent without one.
+    private static func generatedName(_ request: FilesRequest) -> String {
+        let environment = request.drives.environment
+        let time = ISOTime.textInSeconds(environment.wallClock).replacing(":", with: "-")
+        // Two files sent in the same second must not become versions of one file.
+        let random = Hex.encode(environment.randomBytes(4))
+        let type = request.exchange.head.headers.text("content-type")
+        let suffix = type.flatMap { MediaTypes.system.fileExtension(of: $0) }.map { ".\($0)" } ?? ""
+        return "upload-\(time)-\(random)\(suffix)"
+    }
+
+    // MARK: Reading
+
+    private static func describe(_ item: Item) -> JSONValue {
+        .object([
+            Member("name", .text(item.name.description)), Member("size", .size(item.bytes)),
+            Member("type", .text(item.mediaType ?? MediaTypes.unknown)),
+            Member("upload_date", .text(ISOTime.text(item.file?.head.modified ?? item.updated))),
+            Member("version_id", item.file.map { .text($0.head.version.description) } ?? .null),
+        ])
+    }
+
+    static func metadata(_ request: FilesRequest) async throws(Refusal) {
+        let place = try await request.findPresent(try request.file)
+        await request.respond(.ok, .object([Member("metadata", self.describe(place.item))]))
+    }
+
+    /// Returns a signed download URL that is valid for five minutes.
+    static func download(_ request: FilesRequest) async throws(Refusal) {
+        let file = try request.file
+        let place = try await request.findPresent(file)
+        guard let session = request.signedIn?.session else { throw .notSignedIn }
+        guard !place.item.isFolder else { throw Refusal(of: DriveRefusal.wrongKind) }
+        let id = FileDocument.id(place.item.number, in: file.drive)
+        let target = try await mappingErrors { () throws(DriveError) in
+            try await SignedRequests(request.drives).sign(
+                "GET", "/v1/content/\(id)", in: file.drive, for: session,
+                lifetime: SignedRequests.readLifetime, deadline: request.deadline)
+        }
+        await request.respond(
+            .ok,
+            .object([
+                Member("download_url", .text(request.exchange.url(of: target))),
+                Member("metadata", self.describe(place.item)),
+            ]))
+    }
+
+    static func delete(_ request: FilesRequest) async throws(Refusal) {
+        let file = try request.file
+        try await request.drive(file.drive).delete(file.path)
+        await request.respond(.ok, .object([Member("status", .text("deleted"))]))
+    }
+
+    // MARK: Sharing
+
+    /// `POST /files/share {file_id, shared_with | users, permissions}`. The default permission is
+    /// `read`.
+    static func share(_ request: FilesRequest) async throws(Refusal) {
+        let document = try await request.document()
+        let file = try FileReference(id: try document.requiredText("file_id"), field: "file_id")
+        try document.allow(only: ["file_id", "shared_with", "users", "permissions", "auth_token"])
+        let role = try self.role(document)
+        let drive = try request.drive(file.drive)
+        for name in try await self.users(document, toShare: file, request) {
+            try await drive.setRole(role, of: name, on: file.path)
+        }
+        await request.respond(
+            .created,
+            .object([
+                Member("share_id", .text(FileDocument.id(file.path.start, in: file.drive))),
+                Member("status", .text("shared")),
+            ]))
+    }
+
+    private static func role(_ document: JSONBody) throws(Refusal) -> DriveRole {
+        switch try document.text("permissions") ?? "read" {
+        case "read": return .viewer
+        case "write": return .editor
+        case let word:
+            guard let role = DriveRole.allCases.first(where: { "\($0)" == word }) else {
+                throw .invalid("permissions", "permissions must be read, write, or a role")
+            }
+            return role
+        }
+    }
+
+    /// Returns the recipients. All names are validated before any grant, so that an invalid request
+    /// changes nothing.
+    private static func users(
+        _ document: JSONBody, toShare file: FileReference, _ request: FilesRequest
+    ) async throws(Refusal) -> [UserName] {
+        let owner = try await request.find(file).place.owner
+        var users: [UserName] = []
+        for field in ["shared_with", "users"] {
+            for value in try document.members(field, limit: CatalogLimits.grantsPerItem) {
+                guard let name = value.text.flatMap({ UserName($0) }) else {
+                    throw .invalid(field, "\(field) must be a username, or a list of them")
+                }
+                guard name.owner != owner else {
+                    throw .invalid(field, "\(name) already owns this file")
+                }
+                let isKnown = try await mappingErrors { () throws(AccountError) in
+                    try await request.accounts.isKnown(name, deadline: request.deadline)
+                }
+                guard isKnown else {
+                    throw .invalid(field, "There is no user or team named \(name)")
+                }
+                if !users.contains(name) { users.append(name) }
+            }
+        }
+        guard !users.isEmpty else {
+            throw .invalid("shared_with", "Name at least one user in shared_with or users")
+        }
+        return users
+    }
+}

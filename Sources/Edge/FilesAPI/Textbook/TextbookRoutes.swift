@@ -1,0 +1,58 @@
+import HTTPSyntax
+
+/// The textbook API: the file service that system design textbooks use as their example. Programs
+/// written for it work unchanged. Each call is a thin adapter over `/v1`, on the user's own drive.
+extension FilesRoute {
+    package static let textbook: [FilesRoute] = [
+        .init(.post, "files", TextbookOperations.store),
+        .init(.post, "files/upload", TextbookOperations.beginUpload),
+        .init(.post, "files/presigned-url", TextbookOperations.beginUploadByHashes),
+        .init(.post, "files/share", TextbookOperations.share),
+        .init(.get, "files/metadata/{}", TextbookOperations.metadata),
+        .init(.get, "files/download/{}", TextbookOperations.download),
+        .init(.get, "files/{}", FileOperations.get),
+        .init(.delete, "files/{}", TextbookOperations.delete),
+        .init(.get, "files/{}/presigned-url", TextbookOperations.download),
+        .init(.patch, "files/{}/chunks", TextbookOperations.checkChunks),
+        // A multipart upload can write anywhere in the user's drive, so scoped sessions can't use
+        // it.
+        .init(.post, "api/initiate-upload", for: .allFiles, PartOperations.begin),
+        .init(.post, "api/get-presigned-url", for: .allFiles, PartOperations.sign),
+        .init(.put, "api/parts/{}/{}", for: .allFiles, signedBy: .ownDrive, PartOperations.put),
+        .init(.post, "api/complete-upload", for: .allFiles, PartOperations.complete),
+    ]
+
+    private static let textbookPrefixes = ["/files/", "/dropbox/v1/files/", "/api/"]
+    private static let textbookPaths = ["/files", "/dropbox/v1/files"]
+
+    /// Returns whether a request is a textbook call. Buckets may have the same names, but S3
+    /// clients authenticate differently.
+    static func isTextbook(_ head: RequestHead) -> Bool {
+        let hasBearerToken =
+            head.headers.text("authorization")?.lowercased().hasPrefix("bearer ") == true
+        let isSigned =
+            head.query.map { String(decoding: $0, as: UTF8.self) }?
+            .contains("&signature=") == true
+        guard hasBearerToken || isSigned else { return self.mayHaveTokenInBody(head) }
+        return self.textbookPaths.contains { head.path.elementsEqual($0.utf8) }
+            || self.textbookPrefixes.contains { head.path.starts(with: $0.utf8) }
+    }
+
+    /// Returns whether a request is a textbook call with a JSON body and no other credential, so
+    /// that the body may have an `auth_token`. S3 uploads JSON only by PUT, and the body of `POST
+    /// /files` is a file.
+    static func mayHaveTokenInBody(_ head: RequestHead) -> Bool {
+        head.method != .put && head.query == nil && head.contentLength != 0
+            && self.textbookPrefixes.contains {
+                head.path.starts(with: $0.utf8)
+                    && head.path.dropFirst($0.utf8.count).contains { $0 != UInt8(ascii: "/") }
+            }
+            && !head.headers.contains("authorization")
+            && head.headers.text("content-type")?.lowercased().hasPrefix("application/json") == true
+    }
+
+    /// Returns the length of the prefix that precedes a route's pattern in a path.
+    static func textbookPrefixBytes(of path: ArraySlice<UInt8>) -> Int {
+        path.starts(with: "/dropbox/v1/".utf8) ? "/dropbox/v1/".utf8.count : 1
+    }
+}

@@ -1,0 +1,53 @@
+// Gateway holds what all APIs of an edge share, independent of their protocols: authentication,
+// authorization, errors, conditional and range requests, and CORS.
+//
+// Start with `EdgeAPI`, which every API implements, then `APIExchange` (one request and its
+// response) and `Refusal` (an error response). `RequestAuthenticator` verifies S3 signatures,
+// `UserAuthenticator` verifies sessions and passwords, and `ObjectResponse` serves stored content.
+
+import HTTPSyntax
+import IORuntime
+
+/// One of the HTTP APIs that share an edge's listeners.
+///
+/// To add an API, conform to this protocol and add it to the list in `EdgeNode`. Bucket names have
+/// at least three characters, so shorter first path segments can't collide with S3.
+package protocol EdgeAPI: Sendable {
+    /// The offset in bytes of the bucket name in this API's paths, or `nil` (the default) if the
+    /// API serves drives.
+    ///
+    /// Requests for buckets are subject to the bucket's CORS rules and may have a
+    /// `Content-Encoding`.
+    static var bucketNameOffset: Int? { get }
+
+    /// Returns whether a request belongs to this API. It runs for every request, so keep it cheap.
+    static func handles(_ head: RequestHead) -> Bool
+
+    /// Serves a request that `handles(_:)` accepted, and sends its own error responses.
+    func respond(to exchange: APIExchange) async
+
+    /// Sends an error response in this API's format.
+    func refuse(_ refusal: Refusal, _ exchange: APIExchange) async
+
+    /// Starts background work once other edges can be reached. The default does nothing.
+    func begin(on loop: any EventLoop)
+
+    /// Handles a message from another edge, ignoring unknown kinds. The default does nothing.
+    ///
+    /// - Parameter reply: Sends a message of the same kind back to that edge.
+    func receive(_ message: [UInt8], kind: UInt16, reply: ([UInt8]) -> Void)
+}
+
+extension EdgeAPI {
+    package static var bucketNameOffset: Int? { nil }
+    package func begin(on loop: any EventLoop) {}
+    package func receive(_ message: [UInt8], kind: UInt16, reply: ([UInt8]) -> Void) {}
+
+    /// Returns whether a request belongs to this API, taking its host into account.
+    ///
+    /// - Parameter hostNamesBucket: If `true`, the whole path is an object key, so only APIs
+    ///   without a path prefix of their own apply.
+    package static func handles(_ head: RequestHead, hostNamesBucket: Bool) -> Bool {
+        (!hostNamesBucket || self.bucketNameOffset == 1) && self.handles(head)
+    }
+}

@@ -1,0 +1,138 @@
+import Catalog
+import ClusterClient
+import DriveAccess
+import HTTPSyntax
+import ObjectAccess
+
+/// An error of a lower layer that an API can report to its client.
+package protocol RefusalConvertible: Error {
+    var refusal: Refusal { get }
+}
+
+extension AccessError: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
+extension AccountError: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
+extension DriveError: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
+
+extension Refusal {
+    package init(of error: DriveError) {
+        switch error {
+        case .refused(let reason): self.init(of: reason)
+        case .access(let error): self.init(of: error)
+        }
+    }
+
+    package init(of reason: DriveRefusal) {
+        let (status, code): (Status, String) =
+            switch reason {
+            // The same response for both, so that it doesn't reveal which drives exist.
+            case .noSuchDrive, .noSuchItem: (.notFound, "no-such-file")
+            case .noSuchUpload: (.notFound, "no-such-upload")
+            case .forbidden: (.forbidden, "forbidden")
+            case .changed: (.preconditionFailed, "changed")
+            case .wrongKind: (.conflict, "wrong-kind")
+            case .nameTaken: (.conflict, "name-taken")
+            case .tooDeep: (.conflict, "too-deep")
+            case .insideItself: (.conflict, "inside-itself")
+            case .isRoot: (.conflict, "is-drive")
+            case .notDeleted: (.conflict, "not-deleted")
+            case .folderGone: (.conflict, "folder-gone")
+            case .isOwner: (.conflict, "is-owner")
+            case .limitReached: (.conflict, "too-many")
+            case .quotaExceeded: (.insufficientStorage, "quota-exceeded")
+            case .trashFull: (.insufficientStorage, "trash-full")
+            }
+        self.init(
+            status, code: code, reason.description, field: reason == .folderGone ? "path" : nil)
+    }
+
+    package init(of error: AccountError) {
+        func make(_ status: Status, _ code: String, field: String? = nil) -> Refusal {
+            Refusal(status, code: code, error.description, field: field)
+        }
+        self =
+            switch error {
+            case .forbidden: make(.forbidden, "forbidden")
+            case .noSuchUser: make(.notFound, "no-such-user")
+            case .noSuchKey: make(.notFound, "no-such-key")
+            case .noSuchTeam: make(.notFound, "no-such-team")
+            case .noSuchDrive: make(.notFound, "no-such-drive")
+            case .nameTaken, .nameReserved: make(.conflict, "name-taken", field: "username")
+            case .driveNameTaken: make(.conflict, "name-taken", field: "name")
+            case .lastAdministrator: make(.conflict, "last-administrator")
+            case .tooManyMembers, .tooManyKeys: make(.conflict, "too-many")
+            case .wrongCode: make(.badRequest, "wrong-code", field: "code")
+            case .heirIsSame: make(.badRequest, "invalid", field: "heir")
+            case .badPassword: make(.badRequest, "invalid", field: "password")
+            case .invitationExpired: make(.gone, "invitation-expired")
+            case .masterKeyRotating: Refusal(.unavailable, error.description)
+            case .cluster(let error): Refusal(of: error)
+            }
+    }
+
+    package init(of error: AccessError) {
+        switch error {
+        case .noSuchBucket(let name):
+            self.init(.noSuchBucket)
+            self.details = [Detail("BucketName", name.text)]
+        case .noSuchKey: self.init(.noSuchKey)
+        case .noSuchVersion: self.init(.noSuchVersion)
+        case .isDeleteMarker(let marker, let time):
+            self.init(.methodNotAllowed)
+            self.deleteMarker = marker
+            self.lastModified = time
+            self.allowedMethods = "DELETE"
+        case .noSuchUpload: self.init(.noSuchUpload)
+        case .bucketNotEmpty: self.init(.bucketNotEmpty)
+        case .bucketTaken: self.init(.bucketTaken)
+        case .preconditionFailed: self.init(.preconditionFailed)
+        case .forbidden: self.init(.forbidden)
+        case .encodedContent: self = .encodedContent
+        case .unusablePath(let reason): self.init(.invalidArgument, "This is a drive: \(reason)")
+        case .bodyMismatch(.sha256): self.init(.wrongSignedDigest)
+        case .bodyMismatch(.md5), .bodyMismatch(.crc32), .bodyMismatch(.crc32c),
+            .bodyMismatch(.chunk):
+            self.init(.wrongDigest)
+        case .bodyIncomplete: self.init(.incompleteBody)
+        case .bodyTooLarge(let limitBytes):
+            self.init(.bodyTooLarge)
+            self.details = [Detail("MaxSizeAllowed", "\(limitBytes)")]
+        case .source(let error): self.init(of: error)
+        case .unavailable(let reason): self.init(.unavailable, cause: reason)
+        case .overloaded: self.init(.overloaded)
+        case .quotaExceeded: self.init(.quotaExceeded)
+        case .diskFull(let reason): self.init(.diskFull, cause: reason)
+        case .unreadable(let reason): self.init(.unavailable, cause: reason)
+        // Never 412 or 409: the write may have been applied.
+        case .outcomeUnknown(let reason): self.init(.internalError, cause: reason)
+        case .broken(let reason): self.init(.internalError, cause: reason)
+        }
+    }
+
+    package init(of error: BodyError) {
+        switch error {
+        case .truncated: self.init(.incompleteBody)
+        case .malformed(let reason): self.init(.invalidRequest, cause: reason)
+        case .tooSlow: self.init(.bodyTooSlow)
+        // The connection is gone, so this only reaches the log.
+        case .connection(let reason): self.init(.bodyTooSlow, cause: reason)
+        case .revoked: self.init(.forbidden, "Access was revoked during the upload")
+        case .unavailable(let reason): self.init(.unavailable, cause: reason)
+        }
+    }
+
+    package init(of error: ClusterError) {
+        switch error {
+        case .unavailable(let reason): self.init(.unavailable, cause: reason)
+        case .diskFull(let reason): self.init(.diskFull, cause: reason)
+        case .outcomeUnknown(let reason), .malformed(let reason):
+            self.init(.internalError, cause: reason)
+        }
+    }
+}
+
+extension Refusal {
+    /// 415, for an upload to a drive that has a `Content-Encoding` (RFC 9110 §15.5.16).
+    package static let encodedContent = Refusal(
+        .invalidRequest, status: .unsupportedMediaType,
+        "Drives don't accept Content-Encoding. Send the file uncompressed")
+}

@@ -1,0 +1,49 @@
+import Catalog
+import DriveAccess
+import Gateway
+import HTTPSyntax
+import ObjectAccess
+import Primitives
+import WebDAV
+
+/// Serves thumbnails to the mobile apps. The requested size is ignored.
+enum PreviewOperations {
+    static let path = "/index.php/core/preview"
+    private static let paths = [Self.path, Self.path + ".png"]
+
+    /// Serves a preview request. Returns `false` for any other request.
+    static func handle(_ request: DAVRequest) async throws(DAVProblem) -> Bool {
+        guard request.head.method == .get,
+            self.paths.contains(String(decoding: request.head.path, as: UTF8.self))
+        else { return false }
+        let form = try await RequestParameters(request.exchange)
+        let (path, drive) = try await self.file(form, request)
+        let (subject, exchange) = (request.subject, request.exchange)
+        let thumbnail = try await mappingErrors { () throws(DriveError) in
+            try await request.drives.thumbnail(
+                of: path, in: drive, for: subject, on: exchange.loop, deadline: exchange.deadline)
+        }
+        guard let thumbnail else {
+            throw DAVProblem(.notFound, "No preview is available for this file")
+        }
+        var response = ObjectResponse()
+        response.overrides = [("cache-control", "private, no-cache")]
+        try await mappingErrors { () throws(Refusal) in
+            try await response.serve(thumbnail, in: drive, of: request.drives.objects, to: exchange)
+        }
+        return true
+    }
+
+    private static func file(
+        _ form: RequestParameters, _ request: DAVRequest
+    ) async throws(DAVProblem) -> (ItemPath, BucketName) {
+        if let number = form["fileId"].flatMap({ UInt64($0) }) {
+            let item = try await request.item(ofSyncID: number)
+            return (ItemPath(from: item.number), item.drive)
+        }
+        guard let file = form["file"] else { throw .malformed("fileId is missing") }
+        let place = try await request.locate(inTree: file)
+        guard case .item(let drive, let path) = place.place else { throw .notFound }
+        return (path, drive)
+    }
+}

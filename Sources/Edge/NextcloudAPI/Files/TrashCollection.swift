@@ -1,0 +1,166 @@
+import Catalog
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import ObjectAccess
+import Primitives
+import WebDAV
+
+/// The `trashbin` collection, which lists, restores and purges deleted items, including those of
+/// shared folders. Names aren't unique, so each has the suffix `.d` and the item's ID.
+struct TrashCollection {
+    /// The number of items per drive after which a listing stops. The newest come first.
+    private static let maxItems = 10_000
+
+    let request: DAVRequest
+    /// The percent-encoded path of the collection.
+    let base: String
+
+    func respond(_ names: [String]) async throws(DAVProblem) {
+        switch (self.request.head.method.description, names.count) {
+        case ("PROPFIND", 1): try await self.list()
+        case ("PROPFIND", _): try await self.listFolder(names)
+        case ("DELETE", 1): try await self.empty()
+        case ("DELETE", 2):
+            let item = try await self.item(names[1])
+            try await self.request.drive(item.drive).purge(item.number)
+            await self.request.respond(.noContent)
+        case ("MOVE", 2):
+            let item = try await self.item(names[1])
+            let target = self.request.head.headers.stated("destination").flatMap(DAVPath.path)
+            guard let target, target.path.starts(with: (self.base + "/restore/").utf8) else {
+                throw DAVProblem(.forbidden, "To restore an item, move it to \(self.base)/restore")
+            }
+            let place = try await mappingErrors { () throws(DriveError) in
+                try await self.request.drives.restore(
+                    item, by: self.request.subject, deadline: self.request.deadline)
+            }
+            await FileMethods.respond(place, in: item.drive, isNew: true, self.request)
+        default: throw DAVProblem(Refusal.methodNotAllowed(but: "PROPFIND, MOVE, DELETE"))
+        }
+    }
+
+    /// Returns the item that an entry's name refers to.
+    private func item(_ name: String) async throws(DAVProblem) -> DriveItem {
+        guard let mark = name.utf8.lastIndex(of: UInt8(ascii: "d")),
+            let number = UInt64(name[name.index(after: mark)...])
+        else { throw .notFound }
+        return try await self.request.item(ofSyncID: number)
+    }
+
+    // MARK: Listing
+
+    private func list() async throws(DAVProblem) {
+        let wanted = try PropertySelection(try await self.request.document())
+        var response = MultiStatus()
+        let top = self.base + "/trash/"
+        wanted.describe([.resourceType(isFolder: true)], at: top, in: &response)
+        guard try self.request.depth(default: .children) != .item else {
+            return try await self.request.respond(response)
+        }
+        let mounts = try await FoundMounts(self.request).present
+        let shared = Set(mounts.map(\.mount.item.drive)).sorted { $0.text < $1.text }
+        var drives = ([self.request.user.drive] + shared)[...]
+        var after: TrashPosition?
+        var count = 0
+        try await self.request.respond(response) { (response) async throws(DAVProblem) in
+            guard let drive = drives.first else { return false }
+            let query = TrashQuery(of: drive, for: self.request.subject, after: after)
+            let page = try await mappingErrors { () throws(DriveError) in
+                try await self.request.drives.query(query, deadline: self.request.exchange.deadline)
+            }
+            for item in page.items {
+                self.describe(item, in: drive, mounts, at: top, wanted, &response)
+            }
+            count += page.items.count
+            after = page.next
+            if after == nil || count >= Self.maxItems {
+                (drives, after, count) = (drives.dropFirst(), nil, 0)
+            }
+            return true
+        }
+    }
+
+    private func describe(
+        _ place: LocatedItem, in drive: BucketName, _ mounts: [FoundMount], at top: String,
+        _ wanted: PropertySelection, _ response: inout MultiStatus
+    ) {
+        guard case .deleted(let time, _) = place.item.state else { return }
+        let id = self.request.syncID(of: place.item, in: drive)
+        let name = place.item.name.description
+        let above = mounts.first { $0.mount.item == DriveItem(place.top, in: drive) }
+        let folders = (above.map { [$0.mount.name] } ?? []) + place.folders.map(\.name)
+        let location = (folders.map(\.description) + [name]).joined(separator: "/")
+        let values =
+            Self.defaultValues(place.item, id) + [
+                DAVProperty(.nextcloud("trashbin-filename"), name),
+                DAVProperty(.nextcloud("trashbin-original-location"), location),
+                DAVProperty(.nextcloud("trashbin-deletion-time"), "\(time.milliseconds / 1_000)"),
+            ]
+        let href = top + DAVPath.escaped("\(name).d\(id.number)")
+        wanted.describe(values, at: href + (place.item.isFolder ? "/" : ""), in: &response)
+    }
+
+    /// Lists the contents of a deleted folder.
+    private func listFolder(_ names: [String]) async throws(DAVProblem) {
+        let wanted = try PropertySelection(try await self.request.document())
+        let item = try await self.item(names[1])
+        let below = names.dropFirst(2).compactMap { ItemName($0) }
+        let href = self.base + DAVPath.escaped(names)
+        let drive = self.request.drive(item.drive)
+        var after: [UInt8]?
+        var hasMore = true
+        try await self.request.respond(MultiStatus()) { (response) async throws(DAVProblem) in
+            guard hasMore else { return false }
+            let page = try await drive.page(of: ItemPath(from: item.number, below), after: after)
+            guard !page.folder.isPresent, below.count == names.count - 2 else { throw .notFound }
+            if after == nil {
+                let id = self.request.syncID(of: page.folder.item, in: item.drive)
+                wanted.describe(
+                    Self.defaultValues(page.folder.item, id),
+                    at: href + (page.folder.item.isFolder ? "/" : ""), in: &response)
+            }
+            for child in page.children {
+                let id = self.request.syncID(of: child, in: item.drive)
+                let place = "\(href)/\(DAVPath.escaped(child.name.description))"
+                let name = DAVProperty(.nextcloud("trashbin-filename"), child.name.description)
+                wanted.describe(
+                    Self.defaultValues(child, id) + [name],
+                    at: place + (child.isFolder ? "/" : ""), in: &response)
+            }
+            (after, hasMore) = (page.children.last?.name.key, page.hasMore)
+            return true
+        }
+    }
+
+    private static func defaultValues(_ item: Item, _ id: SyncID) -> [DAVProperty] {
+        var values: [DAVProperty] = [
+            .resourceType(isFolder: item.isFolder),
+            DAVProperty(.dav("getlastmodified"), HTTPDate.text(item.modified)),
+            DAVProperty(.dav("getetag"), "\"\(item.davETag)\""),
+            DAVProperty(.ownCloud("size"), "\(item.bytes)"),
+            // The mobile apps expect a number here, unlike in other listings.
+            DAVProperty(.ownCloud("id"), "\(id.number)"),
+            DAVProperty(.ownCloud("fileid"), "\(id.number)"),
+        ]
+        if let file = item.file {
+            let type = item.name.mediaType(with: file.head.attributes)
+            values.append(DAVProperty(.dav("getcontenttype"), type))
+            values.append(DAVProperty(.dav("getcontentlength"), "\(file.head.size)"))
+        }
+        return values
+    }
+
+    // MARK: Permanent deletion
+
+    /// Empties the trash of the user's own drive only.
+    private func empty() async throws(DAVProblem) {
+        try await mappingErrors { () throws(DriveError) in
+            try await self.request.drives.emptyTrash(
+                of: self.request.user.drive, by: self.request.subject,
+                deadline: self.request.deadline)
+        }
+        await self.request.respond(.noContent)
+    }
+}

@@ -1,0 +1,86 @@
+import Catalog
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import ObjectAccess
+import Primitives
+import WebDAV
+
+/// The `versions` collection, which lists, downloads and restores earlier versions of files.
+struct VersionCollection {
+    let request: DAVRequest
+    /// The percent-encoded path of the collection.
+    let base: String
+
+    func respond(_ names: [String]) async throws(DAVProblem) {
+        guard names.count > 1, let number = UInt64(names[1]) else { throw .notFound }
+        let item = try await self.request.item(ofSyncID: number)
+        guard names.count > 2 else {
+            guard self.request.head.method == Method("PROPFIND") else { throw Self.notAllowed }
+            return try await self.list(item, as: names[1])
+        }
+        guard let version = UInt64(names[2]).map(VersionID.init) else { throw .notFound }
+        switch self.request.head.method.description {
+        case "GET", "HEAD": try await self.get(version, of: item)
+        case "MOVE": try await self.restore(version, of: item)
+        default: throw Self.notAllowed
+        }
+    }
+
+    private static let notAllowed = DAVProblem(
+        Refusal.methodNotAllowed(but: "PROPFIND, GET, HEAD, MOVE"))
+
+    private func list(_ item: DriveItem, as name: String) async throws(DAVProblem) {
+        let wanted = try PropertySelection(try await self.request.document())
+        let query = FileVersionsQuery(
+            of: ItemPath(from: item.number), in: item.drive, for: self.request.subject)
+        let versions = try await mappingErrors { () throws(DriveError) in
+            try await self.request.drives.query(query, deadline: self.request.deadline)
+        }
+        let fileName = try await mappingErrors { () throws(DriveError) in
+            try await self.request.drives.find(
+                ItemPath(from: item.number), in: item.drive, for: self.request.subject,
+                deadline: self.request.deadline)
+        }.item.name
+        var response = MultiStatus()
+        let top = "\(self.base)/versions/\(name)/"
+        wanted.describe([.resourceType(isFolder: true)], at: top, in: &response)
+        for version in versions {
+            let head = version.file.head
+            let type = fileName.mediaType(with: head.attributes)
+            wanted.describe(
+                [
+                    .resourceType(isFolder: false),
+                    DAVProperty(.dav("getlastmodified"), HTTPDate.text(head.modified)),
+                    DAVProperty(.dav("getcontentlength"), "\(head.size)"),
+                    DAVProperty(.dav("getcontenttype"), type),
+                    DAVProperty(.dav("getetag"), "\"\(item.number)-\(head.version)\""),
+                    DAVProperty(.ownCloud("size"), "\(head.size)"),
+                ], at: top + "\(head.version.rawValue)", in: &response)
+        }
+        try await self.request.respond(response)
+    }
+
+    private func get(_ version: VersionID, of item: DriveItem) async throws(DAVProblem) {
+        let found = try await mappingErrors { () throws(DriveError) in
+            try await self.request.drives.find(
+                ItemPath(from: item.number), version: version, in: item.drive,
+                for: self.request.subject, withBytes: true, deadline: self.request.deadline)
+        }
+        try await mappingErrors { () throws(Refusal) in
+            try await FileResponse.serve(
+                found, in: item.drive, for: self.request.subject, of: self.request.drives,
+                to: self.request.exchange, isDownload: true)
+        }
+    }
+
+    /// Restores a version. The current content is kept as another version.
+    private func restore(_ version: VersionID, of item: DriveItem) async throws(DAVProblem) {
+        let path = ItemPath(from: item.number)
+        try await self.request.checkLocks(
+            try await self.request.target(path, in: item.drive), .item)
+        try await self.request.drive(item.drive).copyFile(path, version: version, to: path)
+        await self.request.respond(.noContent)
+    }
+}

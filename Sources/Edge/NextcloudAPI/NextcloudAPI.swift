@@ -1,0 +1,167 @@
+// NextcloudAPI serves what the Nextcloud and ownCloud clients need in addition to WebDAV: the OCS
+// API, browser sign-in, push notifications, chunked and bulk uploads, previews, trash, versions and
+// search. Requests for ordinary files are passed on to `WebDAVAPI`.
+//
+// Start with `NextcloudAPI`, which routes requests. `DesktopDevice` keeps desktop sync clients from
+// deleting changes that they have not seen.
+
+import Catalog
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import Primitives
+import Telemetry
+import WebDAV
+
+/// The API for Nextcloud and ownCloud clients.
+///
+/// It must precede `WebDAVAPI` in an edge's list of APIs, because it also takes the requests below
+/// `/dav` that need its extensions.
+package struct NextcloudAPI: EdgeAPI {
+    let dav: WebDAVAPI
+    let links: RecentLinks
+    let unknown: UnknownEndpoints
+    private let logins: LoginOperations
+    private let seen = SyncStateCache()
+
+    private static let prefixes = ["/remote.php", "/ocs", "/index.php", "/status.php"]
+        .map { Array($0.utf8) }
+    /// The kinds of the messages in which edges exchange login flows and new links.
+    private static let loginMessageKind: UInt16 = 0x0303
+    private static let linkMessageKind: UInt16 = 0x0306
+
+    /// Creates the API on top of `dav`, whose locks it shares.
+    ///
+    /// - Parameter broadcast: Sends a message of a given kind to all other edges, unreliably.
+    package init(
+        _ dav: WebDAVAPI, logger: Logger, broadcast: @escaping @Sendable (UInt16, [UInt8]) -> Void
+    ) {
+        let environment = dav.drives.environment
+        self.dav = dav
+        self.links = RecentLinks(environment) { broadcast(Self.linkMessageKind, $0) }
+        self.unknown = UnknownEndpoints(logger)
+        self.logins = LoginOperations(
+            users: dav.users,
+            flows: LoginFlows(environment) { broadcast(Self.loginMessageKind, $0) })
+    }
+
+    package static func handles(_ head: RequestHead) -> Bool {
+        if self.prefixes.contains(where: head.hasPathPrefix) { return !head.isOnlyForS3 }
+        return WebDAVAPI.handles(head)
+            && (!WebDAVAPI.implements(head.method) || ClientQuirks(head).isDesktopSync)
+    }
+
+    package func receive(_ message: [UInt8], kind: UInt16, reply: ([UInt8]) -> Void) {
+        if kind == Self.loginMessageKind { self.logins.flows.receive(message) }
+        if kind == Self.linkMessageKind { self.links.receive(message) }
+    }
+
+    package func respond(to exchange: APIExchange) async {
+        do throws(DAVProblem) {
+            if try await self.respondWithoutCredentials(to: exchange) { return }
+            var request = try await self.dav.authenticate(exchange)
+            if ClientQuirks(exchange.head).isDesktopSync {
+                request.makeDevice = { [seen] in DesktopDevice($0, in: $1, seen) }
+            }
+            if try await OCSOperations.handle(request, self) { return }
+            if try await PreviewOperations.handle(request) { return }
+            if exchange.head.path.elementsEqual("/remote.php/dav/bulk".utf8) {
+                return try await BulkUpload.serve(request)
+            }
+            if try await SearchMethods.handle(request) { return }
+            try await self.respondWithWebDAV(to: request)
+        } catch {
+            if error == .unknownEndpoint { self.unknown.note(exchange.head) }
+            await self.refuse(error, exchange)
+        }
+    }
+
+    /// Serves the endpoints that need no `Authorization` header. Returns `false` for all others.
+    private func respondWithoutCredentials(
+        to exchange: APIExchange
+    ) async throws(DAVProblem) -> Bool {
+        let head = exchange.head
+        let isRead = head.method == .get || head.method == .head
+        if head.method == .options {
+            await WebDAVAPI.options(exchange)
+        } else if isRead, head.path.elementsEqual("/status.php".utf8) {
+            await OCSOperations.respond(exchange, OCSOperations.status(for: head))
+        } else if isRead, head.path.elementsEqual("/index.php/204".utf8) {
+            // The mobile apps' connectivity check.
+            await exchange.respond(.noContent, exchange.makeHeaders())
+        } else if PushConnection.isRequested(by: head) {
+            try await PushConnection.serve(
+                exchange, self.dav.drives, self.dav.mounts, self.dav.users)
+        } else {
+            return try await self.logins.handle(exchange)
+        }
+        return true
+    }
+
+    private func respondWithWebDAV(to request: DAVRequest) async throws(DAVProblem) {
+        let segments = try DAVPath.segments(of: request.head.path)
+        let collection = try UserCollection(segments: segments, for: request.user)
+        let path = collection == nil ? try await request.locate(segments: segments) : nil
+        do throws(DAVProblem) {
+            try await collection?.respond(to: request)
+            guard let path else { return }
+            if request.head.method == Method("REPORT") {
+                return try await SearchMethods.report(request, path)
+            }
+            if !WebDAVAPI.implements(request.head.method) { self.unknown.note(request.head) }
+            try await WebDAVAPI.perform(request, at: path)
+        } catch {
+            if error.status.rawValue < 500 { try await self.noteRefusal(of: request, at: path) }
+            throw error
+        }
+    }
+
+    // MARK: Errors
+
+    /// Records a desktop client's refused change, at its source and at its destination.
+    private func noteRefusal(of request: DAVRequest, at path: DAVPath?) async throws(DAVProblem) {
+        let isMove = request.head.method == Method("MOVE")
+        guard isMove || [.put, .delete, Method("MKCOL")].contains(request.head.method),
+            request.makeDevice != nil
+        else { return }
+        var request = request
+        request.deadline = request.stepDeadline
+        func note(_ path: DAVPath?) async throws(DAVProblem) {
+            guard case .item(let drive, let item) = path?.place else { return }
+            try await DesktopDevice(request, in: drive, self.seen).noteRefusal(at: item)
+        }
+        try await note(path)
+        if isMove { try await note(CopyMoveMethods.destination(request)) }
+    }
+
+    package func refuse(_ refusal: Refusal, _ exchange: APIExchange) async {
+        await self.refuse(DAVProblem(refusal), exchange)
+    }
+
+    private func refuse(_ problem: DAVProblem, _ exchange: APIExchange) async {
+        let head = exchange.head
+        guard ClientQuirks(head).isDesktopSync else {
+            return await WebDAVAPI.refuse(problem, exchange)
+        }
+        // Except for transfers, desktop clients ignore the body and show this header.
+        if head.method != .put, head.method != .get {
+            exchange.extendHeaders { headers in
+                do throws(HeaderError) { try headers.add("OC-ErrorString", problem.message) } catch
+                {
+                    // The message quotes a name with control characters. The body still has it.
+                }
+            }
+        }
+        let isTemporary =
+            problem.status == .preconditionFailed || problem.status == .tooManyRequests
+            || problem.status.rawValue >= 500
+        guard isTemporary, head.method == Method("PROPFIND"), head.headers.text("depth") == "1"
+        else { return await WebDAVAPI.refuse(problem, exchange) }
+        // If a listing fails with a status above 402, the client skips the folder but records the
+        // ETags above it, so it never lists the folder again. After a 400 it repeats the sync run.
+        let refusal = Refusal(
+            .protocolSpecific, status: .badRequest, problem.message, cause: problem.refusal.cause)
+        await WebDAVAPI.refuse(DAVProblem(refusal), exchange)
+    }
+}

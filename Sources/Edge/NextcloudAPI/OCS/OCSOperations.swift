@@ -1,0 +1,190 @@
+import Catalog
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import Primitives
+import WebDAV
+
+/// The server status and the OCS (Open Collaboration Services) API below `/ocs/`.
+enum OCSOperations {
+    /// Returns the server version to report. Clients reject old servers, and Nextcloud and ownCloud
+    /// number their versions differently.
+    private static func version(for head: RequestHead) -> [Int] {
+        self.isNextcloud(head) ? [25, 0, 0] : [10, 11, 0]
+    }
+
+    private static func isNextcloud(_ head: RequestHead) -> Bool {
+        head.headers.text("user-agent")?.lowercased().contains("nextcloud") == true
+    }
+
+    /// Returns how often a client without push should poll: 60 seconds for Nextcloud clients, and
+    /// 30,000 milliseconds for others.
+    private static func pollInterval(for head: RequestHead) -> Int {
+        self.isNextcloud(head) ? 60 : 30_000
+    }
+
+    static func status(for head: RequestHead) -> JSONValue {
+        let version = self.version(for: head).map(String.init).joined(separator: ".")
+        return [
+            "installed": true, "maintenance": false, "needsDbUpgrade": false,
+            "version": .text("\(version).0"), "versionstring": .text(version), "edition": "",
+            // Without `extendedSupport`, the mobile apps warn that the server is outdated.
+            "productname": "Holdfast", "extendedSupport": true,
+        ]
+    }
+
+    /// Serves a request below `/ocs/`. Returns `false` for any other request.
+    static func handle(
+        _ request: DAVRequest, _ api: NextcloudAPI
+    ) async throws(DAVProblem) -> Bool {
+        let path = String(decoding: request.head.path, as: UTF8.self)
+        let words = path.splitBytes(separator: "/").map(String.init)
+        guard words.first == "ocs" else { return false }
+        let isV2 = words.dropFirst().first == "v2.php"
+        var (status, message) = (Status.ok, "OK")
+        var data: JSONValue = []
+        do throws(DAVProblem) {
+            data = try await self.call(Array(words.dropFirst(2)), request, api)
+        } catch {
+            if error == .unknownEndpoint { api.unknown.note(request.head) }
+            guard error.status.rawValue < 500 else { throw error }
+            (status, message) = (error.status, error.message)
+        }
+        // OCS v1 always responds with HTTP 200, and has its own status codes.
+        let code =
+            isV2
+            ? status.rawValue : status == .ok ? 100 : status == .notFound ? 998 : status.rawValue
+        let document: JSONValue = [
+            "meta": [
+                "status": status == .ok ? "ok" : "failure", "statuscode": .integer(code),
+                "message": .text(message),
+            ],
+            "data": data,
+        ]
+        let query = request.head.query.map { String(decoding: $0, as: UTF8.self) } ?? ""
+        let accepts = request.head.headers.text("accept") ?? ""
+        if query.contains("format=json") || accepts.contains("application/json") {
+            await self.respond(
+                request.exchange, JSONValue.object([.init("ocs", document)]).line,
+                "application/json", isV2 ? status : .ok)
+        } else {
+            let body = XMLWriter.document("ocs") { document.write(to: &$0) }
+            await self.respond(
+                request.exchange, body, XMLWriter.contentType,
+                isV2 ? status : .ok)
+        }
+        return true
+    }
+
+    private static func call(
+        _ words: [String], _ request: DAVRequest, _ api: NextcloudAPI
+    ) async throws(DAVProblem) -> JSONValue {
+        switch (request.head.method.description, words.joined(separator: "/")) {
+        case ("GET", "cloud/capabilities"): return self.capabilities(for: request.exchange)
+        case ("GET", "cloud/user"): return try await self.user(request)
+        case ("DELETE", "core/apppassword"):
+            _ = try await mappingErrors { () throws(Refusal) in
+                try await api.dav.users.revoke(
+                    request.signedIn.session.token, of: request.user, deadline: request.deadline)
+            }
+            return []
+        case ("GET", "config"): return ["version": "1.7", "website": "Holdfast", "ssl": "false"]
+        case ("GET", _) where words.starts(with: ["search", "providers"]):
+            return try await SearchMethods.call(words.dropFirst(2), request)
+        default:
+            guard words.starts(with: OCSShareOperations.prefix) else { throw .unknownEndpoint }
+            return try await OCSShareOperations(request, api.links).call(
+                Array(words.dropFirst(OCSShareOperations.prefix.count)))
+        }
+    }
+
+    /// Returns the capabilities. Clients enable features from this list alone, so it has only
+    /// features that are tested.
+    private static func capabilities(for exchange: APIExchange) -> JSONValue {
+        let numbers = self.version(for: exchange.head)
+        // http becomes ws, and https becomes wss.
+        let push = "ws" + exchange.url(of: PushConnection.path).dropFirst("http".count)
+        var dav: [JSONValue.Member] = [.init("chunking", "1.0")]
+        if BulkUpload.isSupported(by: exchange.head) { dav.append(.init("bulkupload", "1.0")) }
+        return [
+            "version": [
+                "major": .integer(numbers[0]), "minor": .integer(numbers[1]),
+                "micro": .integer(numbers[2]),
+                "string": .text(numbers.map(String.init).joined(separator: ".")), "edition": "",
+                "extendedSupport": true,
+            ],
+            "capabilities": [
+                // The mobile apps ignore all capabilities if `pollinterval` is missing.
+                "core": [
+                    "webdav-root": "remote.php/webdav",
+                    "pollinterval": .integer(self.pollInterval(for: exchange.head)),
+                ],
+                "dav": .object(dav),
+                "files": ["bigfilechunking": true, "undelete": true, "versioning": true],
+                "files_sharing": OCSShareOperations.capabilities,
+                "notify_push": ["type": ["files"], "endpoints": ["websocket": .text(push)]],
+                "checksums": [
+                    "supportedTypes": ["SHA1", "MD5"], "preferredUploadType": "SHA1",
+                ],
+                // Otherwise a conflicted copy stays local, and the client deletes it with its
+                // folder.
+                "uploadConflictFiles": true,
+            ],
+        ]
+    }
+
+    private static func user(_ request: DAVRequest) async throws(DAVProblem) -> JSONValue {
+        let use = try await request.drive(request.user.drive).usage()
+        let used = use.root.bytes + use.row.reservedBytes
+        var quota: [JSONValue.Member] = [.init("used", .integer(used))]
+        if let total = use.row.quotaBytes {
+            let share = total > 0 ? Double(used) / Double(total) * 100 : 100
+            quota += [
+                .init("free", .integer(total - min(total, used))), .init("total", .integer(total)),
+                .init("relative", .number("\((share * 100).rounded() / 100)")),
+                .init("quota", .integer(total)),
+            ]
+        } else {
+            // -3 means unlimited.
+            quota += [.init("relative", .integer(0)), .init("quota", .integer(-3))]
+        }
+        let name = JSONValue.text(request.user.text)
+        return [
+            "id": name, "display-name": name, "displayname": name, "email": "",
+            "enabled": true, "quota": .object(quota),
+        ]
+    }
+
+    static func respond(
+        _ exchange: APIExchange, _ document: JSONValue, _ status: Status = .ok
+    ) async {
+        await self.respond(exchange, document.line, "application/json", status)
+    }
+
+    private static func respond(
+        _ exchange: APIExchange, _ body: [UInt8], _ type: String, _ status: Status = .ok
+    ) async {
+        var headers = exchange.makeHeaders()
+        headers.addChecked("Content-Type", type)
+        headers.addChecked("Cache-Control", "no-store")
+        await exchange.respond(status, headers, body: body)
+    }
+}
+
+extension JSONValue {
+    /// Writes the value in the XML form of OCS, for clients that don't ask for JSON.
+    fileprivate func write(to xml: inout XMLWriter) {
+        switch self {
+        case .null, .bool(false): break
+        case .bool(true): xml.text("1")
+        case .number(let text), .text(let text): xml.text(text)
+        case .array(let values):
+            for value in values { xml.element("element") { value.write(to: &$0) } }
+        case .object(let members):
+            for member in members {
+                xml.element(XMLName("", member.name)) { member.value.write(to: &$0) }
+            }
+        }
+    }
+}

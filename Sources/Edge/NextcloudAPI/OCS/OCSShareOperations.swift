@@ -1,0 +1,419 @@
+import Catalog
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import IORuntime
+import ObjectAccess
+import Primitives
+import WebDAV
+
+/// The OCS Share API, which lists, creates, updates and deletes grants and share links.
+struct OCSShareOperations {
+    static let prefix = ["apps", "files_sharing", "api", "v1"]
+
+    static let capabilities: JSONValue = [
+        "api_enabled": true, "resharing": true, "group_sharing": true,
+        "default_permissions": .integer(SharePermissions.editor),
+        "user": ["expire_date": ["enabled": false]],
+        "public": [
+            "enabled": true, "upload": true, "multiple_links": true,
+            "password": ["enforced": false], "expire_date": ["enabled": false],
+        ],
+    ]
+
+    /// The placeholder that clients receive instead of a link's password.
+    private static let hiddenPassword = "***redacted***"
+
+    private enum Kind: UInt64 {
+        case user = 0
+        case team = 1
+        case link = 3
+    }
+
+    /// A share as OCS sees it: a grant or a link.
+    private enum Share {
+        case grant(ItemGrant, BucketName)
+        case link(DriveLink, LocatedItem)
+
+        /// A stable ID of 31 bits, which is what the mobile apps can parse.
+        var id: UInt64 {
+            let text =
+                switch self {
+                case .grant(let grant, let drive):
+                    "\(drive):\(grant.place.item.number):\(grant.recipient)"
+                case .link(let link, _): Hex.encode(link.token.sha256)
+                }
+            return StableHash.of(text.utf8) & 0x7fff_ffff
+        }
+    }
+
+    private let request: DAVRequest
+    private let links: RecentLinks
+    private var own: BucketName { self.request.user.drive }
+
+    init(_ request: DAVRequest, _ links: RecentLinks) {
+        self.request = request
+        self.links = links
+    }
+
+    func call(_ words: [String]) async throws(DAVProblem) -> JSONValue {
+        let form = try await RequestParameters(self.request.exchange)
+        switch (self.request.head.method.description, words.first, words.count) {
+        case ("GET", "sharees", 1): return try await self.recipients(form["search"] ?? "")
+        case ("GET", "shares", 1): return try await self.list(form)
+        case ("POST", "shares", 1): return try await self.create(form)
+        case ("GET", "shares", 2): return .array([self.describe(try await self.share(words[1]))])
+        case ("PUT", "shares", 2):
+            return try await self.change(try await self.share(words[1]), form)
+        case ("DELETE", "shares", 2):
+            try await self.delete(try await self.share(words[1]))
+            return []
+        default: throw .unknownEndpoint
+        }
+    }
+
+    private func withDrives<Value>(
+        _ call: (DriveAccess, Subject, Instant) async throws(DriveError) -> Value
+    ) async throws(DAVProblem) -> Value {
+        try await mappingErrors { () throws(DriveError) in
+            try await call(self.request.drives, self.request.subject, self.request.deadline)
+        }
+    }
+
+    // MARK: Listing
+
+    private func list(_ form: RequestParameters) async throws(DAVProblem) -> JSONValue {
+        if form["shared_with_me"] == "true" {
+            let mounts = try await FoundMounts(self.request).present
+            return .array(mounts.filter { $0.mount.origin != .teamDrive }.map(self.describe))
+        }
+        guard let path = form["path"] else {
+            return .array(try await self.all().map(self.describe))
+        }
+        let (place, drive) = try await self.place(path)
+        if form["subfiles"] == "true" {
+            let all = drive == self.own ? try await self.all() : []
+            return .array(
+                all.filter { self.item(of: $0).item.folder == place.item.number }
+                    .map(self.describe))
+        }
+        // Only managers see who else has access.
+        guard place.role == .manager else { return [] }
+        return .array(try await self.shares(of: place, in: drive).map(self.describe))
+    }
+
+    private func place(_ path: String) async throws(DAVProblem) -> (LocatedItem, BucketName) {
+        let target = try await self.request.target(
+            try await self.request.locate(inTree: path), withFolder: false)
+        guard let place = target.place else { throw .notFound }
+        return (place, target.drive)
+    }
+
+    private func shares(
+        of place: LocatedItem, in drive: BucketName
+    ) async throws(DAVProblem) -> [Share] {
+        let path = ItemPath(from: place.item.number)
+        let grants = try await self.withDrives { drives, subject, deadline throws(DriveError) in
+            try await drives.query(
+                GrantsQuery(on: path, in: drive, for: subject), deadline: deadline)
+        }
+        let links = try await self.withDrives { drives, subject, deadline throws(DriveError) in
+            try await drives.query(
+                DriveLinksQuery(to: path, in: drive, for: subject), deadline: deadline)
+        }
+        return grants.filter { $0.place.item.number == place.item.number }
+            .map { .grant($0, drive) } + links.map { .link($0, place) }
+    }
+
+    /// Returns all shares in the user's own drive.
+    private func all() async throws(DAVProblem) -> [Share] {
+        let own = self.own
+        let grants = try await self.withDrives { drives, subject, deadline throws(DriveError) in
+            try await drives.query(GrantsQuery(on: nil, in: own, for: subject), deadline: deadline)
+        }
+        let links = try await self.withDrives { drives, subject, deadline throws(DriveError) in
+            try await drives.query(AllDriveLinksQuery(in: own, for: subject), deadline: deadline)
+        }
+        var shares = grants.map { Share.grant($0, own) }
+        for link in links {
+            let found = try await self.request.find(ItemPath(from: link.item.number), in: own)
+            if let found { shares.append(.link(link, found.place)) }
+        }
+        return shares
+    }
+
+    private func share(_ id: String) async throws(DAVProblem) -> Share {
+        let number = UInt64(id)
+        if let share = try await self.all().first(where: { $0.id == number }) { return share }
+        for found in try await FoundMounts(self.request).present where found.place.role == .manager
+        {
+            let shares = try await self.shares(of: found.place, in: found.mount.item.drive)
+            if let share = shares.first(where: { $0.id == number }) { return share }
+        }
+        throw DAVProblem(.notFound, "The share doesn't exist or has expired")
+    }
+
+    // MARK: Changes
+
+    private func create(_ form: RequestParameters) async throws(DAVProblem) -> JSONValue {
+        guard let path = form["path"] else { throw .malformed("path is missing") }
+        guard let kind = form["shareType"].flatMap({ UInt64($0) }).flatMap(Kind.init) else {
+            throw .malformed("shareType must be 0 (user), 1 (team) or 3 (link)")
+        }
+        let (place, drive) = try await self.place(path)
+        let role = try SharePermissions.role(in: form, on: place.item, isLink: kind == .link)
+        guard kind == .link else {
+            let name = form["shareWith"].flatMap { UserName($0) }
+            guard let name, try await self.isKnown(name, kind) else {
+                throw DAVProblem(.notFound, "No user or team has this name")
+            }
+            try await self.set(role ?? .editor, for: name, on: place, in: drive)
+            let shares = try await self.shares(of: place, in: drive)
+            for case .grant(let grant, _) in shares where grant.recipient == name {
+                return self.describe(.grant(grant, drive))
+            }
+            throw DAVProblem(.notFound, "The share was just removed")
+        }
+        return try await self.createLink(to: place, in: drive, as: role ?? .viewer, form)
+    }
+
+    private func createLink(
+        to place: LocatedItem, in drive: BucketName, as role: DriveRole, _ form: RequestParameters
+    ) async throws(DAVProblem) -> JSONValue {
+        var link = DriveAccess.NewLink(
+            to: ItemPath(from: place.item.number), in: drive, by: self.request.subject)
+        link.label = (form["label"] ?? form["note"] ?? "").prefix(
+            bytes: CatalogLimits.userLabelBytes)
+        link.password = form["password"]
+        link.terms.role = role
+        link.lifetimeSeconds = try self.lifetimeSeconds(form)
+        let wanted = link
+        let secret = try await self.withDrives { drives, _, deadline throws(DriveError) in
+            try await drives.createLink(wanted, deadline: deadline)
+        }
+        self.links.add(secret.text, of: self.request.user)
+        let token = TokenHash(of: secret.text)
+        let shares = try await self.shares(of: place, in: drive)
+        for case .link(let made, _) in shares where made.token == token {
+            return self.describe(.link(made, place))
+        }
+        throw DAVProblem(.notFound, "The link was just revoked")
+    }
+
+    /// Returns the lifetime that `expireDate` implies, or `nil` if the link doesn't expire.
+    private func lifetimeSeconds(_ form: RequestParameters) throws(DAVProblem) -> UInt32? {
+        guard let date = form["expireDate"] else { return nil }
+        // The link is valid until the end of that day. The metadata group's clock may be slightly
+        // ahead.
+        guard let day = ISOTime.nanoseconds(of: date.prefix(10) + "T23:59:00Z") else {
+            throw .malformed("expireDate must be a date such as 2026-12-31")
+        }
+        let now = self.request.drives.environment.wallClock.milliseconds
+        let seconds = (day / 1_000_000 - now) / 1_000
+        guard seconds > 0 else { throw .malformed("expireDate is in the past") }
+        return UInt32(clamping: seconds)
+    }
+
+    private func change(_ share: Share, _ form: RequestParameters) async throws(DAVProblem)
+        -> JSONValue
+    {
+        if case .link(let link, let place) = share {
+            return try await self.change(link, to: place, form)
+        }
+        guard case .grant(let grant, let drive) = share else { throw .notFound }
+        guard let role = try SharePermissions.role(in: form, on: grant.place.item, isLink: false)
+        else { return self.describe(share) }
+        try await self.set(role, for: grant.recipient, on: grant.place, in: drive)
+        let shares = try await self.shares(of: grant.place, in: drive)
+        return shares.first { $0.id == share.id }.map { self.describe($0) } ?? []
+    }
+
+    /// Updates a link. Clients send only changed parameters, and an empty value to clear one.
+    private func change(
+        _ link: DriveLink, to place: LocatedItem, _ form: RequestParameters
+    ) async throws(DAVProblem) -> JSONValue {
+        var changes = LinkChanges()
+        if form.has("label") {
+            changes.label = (form["label"] ?? "").prefix(bytes: CatalogLimits.userLabelBytes)
+        }
+        changes.role = try SharePermissions.role(in: form, on: place.item, isLink: true)
+        if form.has("expireDate") {
+            changes.lifetimeSeconds = NewSetting(try self.lifetimeSeconds(form))
+        }
+        // Some clients echo the placeholder.
+        let isNew = form.has("password") && form["password"] != Self.hiddenPassword
+        let password = isNew ? NewSetting(form["password"]) : nil
+        let wanted = changes
+        try await self.withDrives { drives, subject, deadline throws(DriveError) in
+            try await drives.change(
+                link, wanted, password: password, by: subject, deadline: deadline)
+        }
+        let shares = try await self.shares(of: place, in: link.item.drive)
+        for case .link(let changed, _) in shares where changed.token == link.token {
+            return self.describe(.link(changed, place))
+        }
+        throw DAVProblem(.notFound, "The link was just revoked")
+    }
+
+    private func delete(_ share: Share) async throws(DAVProblem) {
+        switch share {
+        case .grant(let grant, let drive):
+            try await self.set(nil, for: grant.recipient, on: grant.place, in: drive)
+        case .link(let link, _):
+            let isRevoked = try await self.withDrives {
+                drives, subject, deadline throws(DriveError) in
+                try await drives.revoke(link, by: subject, deadline: deadline)
+            }
+            guard isRevoked else { throw .notFound }
+        }
+    }
+
+    private func set(
+        _ role: DriveRole?, for name: UserName, on place: LocatedItem, in drive: BucketName
+    ) async throws(DAVProblem) {
+        try await self.request.drive(drive)
+            .setRole(role, of: name, on: ItemPath(from: place.item.number))
+    }
+
+    // MARK: Recipients
+
+    private func isKnown(_ name: UserName, _ kind: Kind) async throws(DAVProblem) -> Bool {
+        do throws(DriveError) {
+            let (drives, deadline) = (self.request.drives, self.request.deadline)
+            if kind == .team {
+                _ = try await drives.query(TeamQuery(name), deadline: deadline)
+                return true
+            }
+            return try await !drives.query(UserQuery(name), deadline: deadline).isRemoved
+        } catch {
+            guard error == .refused(.noSuchItem) else { throw DAVProblem(error) }
+            return false
+        }
+    }
+
+    /// Searches for recipients. Users can't enumerate accounts, so this finds only an exact
+    /// username and the user's own teams.
+    private func recipients(_ text: String) async throws(DAVProblem) -> JSONValue {
+        func entry(_ name: String, _ kind: Kind) -> JSONValue {
+            [
+                "label": .text(name),
+                "value": ["shareType": .integer(kind.rawValue), "shareWith": .text(name)],
+            ]
+        }
+        let text = text.lowercased()
+        var users: [JSONValue] = []
+        if let name = UserName(text), name != self.request.user,
+            try await self.isKnown(name, .user)
+        {
+            users = [entry(name.text, .user)]
+        }
+        let teams = self.request.subject.teams.map(\.team.text).filter { $0.contains(text) }
+        let others = ["remotes", "remote_groups", "emails", "circles", "rooms", "lookup"]
+            .map { JSONValue.Member($0, []) }
+        let exact: [JSONValue.Member] = [
+            .init("users", .array(users)),
+            .init("groups", .array(teams.filter { $0 == text }.map { entry($0, .team) })),
+        ]
+        return .object(
+            [
+                .init("exact", .object(exact + others)), .init("users", []),
+                .init("groups", .array(teams.filter { $0 != text }.map { entry($0, .team) })),
+            ] + others)
+    }
+}
+
+extension OCSShareOperations {
+    // MARK: Responses
+
+    private func item(of share: Share) -> LocatedItem {
+        switch share {
+        case .grant(let grant, _): grant.place
+        case .link(_, let place): place
+        }
+    }
+
+    private func describe(_ share: Share) -> JSONValue {
+        let place = self.item(of: share)
+        var members: [JSONValue.Member] = [.init("id", .text("\(share.id)"))]
+        let drive: BucketName
+        switch share {
+        case .grant(let grant, let ofGrant):
+            drive = ofGrant
+            let isTeam = self.request.subject.teams.contains { $0.team == grant.recipient }
+            members += [
+                .init("share_type", .integer((isTeam ? Kind.team : .user).rawValue)),
+                .init("share_with", .text(grant.recipient.text)),
+                .init("share_with_displayname", .text(grant.recipient.text)),
+                .init("permissions", .integer(SharePermissions.of(grant.grant.role))),
+                .init("stime", .integer(grant.grant.granted.milliseconds / 1_000)),
+                .init("uid_owner", .text(grant.grant.grantedBy.text)),
+                .init("displayname_owner", .text(grant.grant.grantedBy.text)),
+                .init("expiration", .null),
+            ]
+        case .link(let link, _):
+            drive = link.item.drive
+            let secret = self.links.secret(of: link.token, for: self.request.user)
+            let url = secret.map { self.request.exchange.url(of: "/s/\($0)") }
+            members += [
+                .init("share_type", .integer(Kind.link.rawValue)),
+                .init("share_with", link.password == nil ? .null : .text(Self.hiddenPassword)),
+                .init("share_with_displayname", .text(link.label)),
+                .init("password", link.password == nil ? .null : .text(Self.hiddenPassword)),
+                .init("permissions", .integer(SharePermissions.of(link.terms.role))),
+                .init("stime", .integer(link.created.milliseconds / 1_000)),
+                .init("uid_owner", .text(link.creator.text)),
+                .init("displayname_owner", .text(link.creator.text)),
+                .init(
+                    "expiration",
+                    link.expires.map { .text("\(ISOTime.text($0).prefix(10)) 00:00:00") } ?? .null),
+                .init("label", .text(link.label)), .init("name", .text(link.label)),
+                .init("url", .text(url ?? "")), .init("token", .text(secret ?? "")),
+            ]
+        }
+        let names = place.folders.map(\.name) + [place.item.name]
+        return .object(
+            members
+                + self.members(
+                    of: place, in: drive, at: "/" + names.map(\.description).joined(separator: "/"))
+        )
+    }
+
+    /// Describes an item that is shared with the user.
+    private func describe(_ found: FoundMount) -> JSONValue {
+        let (mount, place) = (found.mount, found.place)
+        let id = StableHash.of("\(mount.item.drive):\(mount.item.number)".utf8) & 0x7fff_ffff
+        let isTeam = mount.origin == .teamShare
+        return .object(
+            [
+                .init("id", .text("\(id)")),
+                .init("share_type", .integer((isTeam ? Kind.team : .user).rawValue)),
+                .init("share_with", .text(self.request.user.text)),
+                .init("share_with_displayname", .text(self.request.user.text)),
+                .init("permissions", .integer(SharePermissions.of(place.role))),
+                .init("stime", .integer(place.item.created.milliseconds / 1_000)),
+                .init("uid_owner", .text(place.owner.text)),
+                .init("displayname_owner", .text(place.owner.text)), .init("expiration", .null),
+            ] + self.members(of: place, in: mount.item.drive, at: "/\(mount.name)"))
+    }
+
+    private func members(
+        of place: LocatedItem, in drive: BucketName, at path: String
+    ) -> [JSONValue.Member] {
+        let item = place.item
+        let number = JSONValue.integer(self.request.syncID(of: item, in: drive).number)
+        let type = item.mediaType
+        return [
+            .init("path", .text(path)), .init("file_target", .text(path)),
+            .init("item_type", item.isFolder ? "folder" : "file"),
+            .init("mimetype", .text(type ?? "httpd/unix-directory")),
+            .init("item_source", number), .init("file_source", number),
+            .init("file_parent", .integer(item.folder.rawValue)), .init("parent", .null),
+            .init("uid_file_owner", .text(place.owner.text)),
+            .init("displayname_file_owner", .text(place.owner.text)),
+            .init("storage", .integer(1)), .init("mail_send", .integer(0)),
+            .init("hide_download", .integer(0)), .init("note", ""), .init("has_preview", false),
+            .init("can_edit", true), .init("can_delete", true),
+        ]
+    }
+}

@@ -1,0 +1,75 @@
+import Formats
+import Gateway
+import HTTPSyntax
+import HTTPTransport
+import ObjectAccess
+import Primitives
+import WebDAV
+
+/// A request's parameters, from its query and from a URL-encoded or JSON body.
+struct RequestParameters {
+    private static let limitBytes = 16 << 10
+
+    private var values: [String: String] = [:]
+
+    init(_ exchange: APIExchange) async throws(DAVProblem) {
+        if let query = exchange.head.query { try self.read(query) }
+        let body = ExchangeBody(exchange, limitBytes: UInt64(Self.limitBytes))
+        var bytes: [UInt8] = []
+        while true {
+            let next: [UInt8]
+            do throws(BodyError) { next = try await body.next(upTo: Self.limitBytes) } catch {
+                throw DAVProblem(body.refusal ?? Refusal(of: error))
+            }
+            if next.isEmpty { break }
+            bytes += next
+        }
+        let type = exchange.head.headers.text("content-type")?.lowercased() ?? ""
+        guard bytes.isEmpty || !type.hasBytePrefix("multipart/") else {
+            throw DAVProblem(.unsupportedMediaType, "The body must be a URL-encoded form or JSON")
+        }
+        guard type.contains("json") else {
+            try self.read(bytes[...])
+            return
+        }
+        guard let document = JSONValue(bytes) else {
+            throw .malformed("The request body is not valid JSON")
+        }
+        for name in document.names ?? [] {
+            switch document[name] {
+            case .text(let text), .number(let text): self.values[name] = text
+            case .bool(let flag): self.values[name] = "\(flag)"
+            case .null: self.values[name] = ""
+            case .array, .object, nil:
+                self.values[name] = String(decoding: document[name]?.bytes ?? [], as: UTF8.self)
+            }
+        }
+    }
+
+    private mutating func read(_ text: ArraySlice<UInt8>) throws(DAVProblem) {
+        // Form encoding writes a space as a plus sign.
+        let plain = text.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }
+        for parameter in QueryParameter.split(plain[...]) {
+            guard let name = PercentCoding.decode(parameter.name),
+                let value = PercentCoding.decode(parameter.value ?? [])
+            else {
+                throw .malformed("A parameter has invalid percent-encoding")
+            }
+            self.values[String(decoding: name, as: UTF8.self)] = String(
+                decoding: value, as: UTF8.self)
+        }
+    }
+
+    /// The parameter's value, or `nil` if it is missing or empty.
+    subscript(_ name: String) -> String? {
+        self.values[name].flatMap { $0.isEmpty ? nil : $0 }
+    }
+
+    /// Returns whether the parameter is present, even with an empty value.
+    func has(_ name: String) -> Bool { self.values[name] != nil }
+
+    /// Returns whether the client sent a PHP-style array: `name[0][key]=value`.
+    func hasArray(_ name: String) -> Bool {
+        self.values.keys.contains { $0.hasBytePrefix("\(name)[") }
+    }
+}

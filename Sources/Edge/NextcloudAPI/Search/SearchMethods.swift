@@ -1,0 +1,129 @@
+import Catalog
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import Primitives
+import WebDAV
+
+/// `SEARCH`, `REPORT` and unified search: by name, by date and type for galleries, and for
+/// favorites.
+enum SearchMethods {
+    static let method = Method("SEARCH")
+    private static let maxFiles = 5_000
+    /// The limit for `SearchCondition.cost`. A gallery search costs about 300.
+    private static let maxConditionCost = 4_096
+    /// The maximum number of unified search results.
+    private static let maxEntries = 100
+
+    /// Serves a `SEARCH` of the user's tree (RFC 5323). Returns `false` for any other request.
+    static func handle(_ request: DAVRequest) async throws(DAVProblem) -> Bool {
+        guard request.head.method == self.method else { return false }
+        guard let search = try await request.document()?.first("basicsearch"),
+            let properties = search.first("select")?.first("prop"),
+            let condition = search.first("where")?.children.first.flatMap(SearchCondition.init)
+        else {
+            throw .malformed("The request body must be a basicsearch with supported conditions")
+        }
+        guard condition.cost <= Self.maxConditionCost else {
+            throw DAVProblem(.contentTooLarge, "The search has too many or too long conditions")
+        }
+        let order = search.first("orderby")?.first("order")?.first("prop")?.children.first?.name
+        let limit = (search.first("limit")?.first("nresults")?.text).flatMap { Int($0) }
+        let criteria = TreeSearch.Criteria(
+            condition: condition, isLatestFirst: order == "getlastmodified",
+            limit: min(max(limit ?? Self.maxFiles, 1), Self.maxFiles))
+        let scope = search.first("from")?.first("scope")?.first("href")?.text ?? ""
+        try await self.respond(
+            request, criteria, below: try await self.top(scope, request), properties)
+        return true
+    }
+
+    /// Resolves a search scope such as `/files/ada/photos`.
+    private static func top(
+        _ scope: String, _ request: DAVRequest
+    ) async throws(DAVProblem) -> DAVPath {
+        // Some clients percent-encode the scope.
+        let text = PercentCoding.decode(Array(scope.utf8)[...])
+            .flatMap { String(validating: $0, as: UTF8.self) }
+        let words = (text ?? scope).splitBytes(separator: "/")
+        guard words.count >= 2, words[0] == "files", words[1] == request.user.text else {
+            throw DAVProblem(.notFound, "Only /files/\(request.user) can be searched")
+        }
+        return try await request.locate(inTree: words.dropFirst(2).joined(separator: "/"))
+    }
+
+    /// Lists the favorites below a folder. All other reports are empty.
+    static func report(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
+        let document = try await request.document()
+        guard let document, document.name == "filter-files",
+            document.first("filter-rules")?.first("favorite")?.text == "1"
+        else {
+            return try await request.respond(MultiStatus())
+        }
+        let criteria = TreeSearch.Criteria(
+            condition: .compares(.equal, property: "favorite", with: "1"), limit: self.maxFiles)
+        try await self.respond(request, criteria, below: path, document.first("prop"))
+    }
+
+    private static func respond(
+        _ request: DAVRequest, _ criteria: TreeSearch.Criteria, below top: DAVPath,
+        _ properties: XMLElement?
+    ) async throws(DAVProblem) {
+        let wanted = PropertySelection.named(
+            try PropertySelection.propertyNames(in: properties))
+        let base = DAVPath.treePrefix(of: request.user)
+        var response = MultiStatus()
+        for found in try await TreeSearch(request).find(criteria, below: top) {
+            let item = found.place.item
+            var view = ItemView(
+                item, id: found.id, owner: found.place.owner, role: found.place.role,
+                mount: found.mount)
+            view.displayName = found.names.last?.description
+            let path = base + DAVPath.escaped(found.names.map(\.description))
+            wanted.describe(
+                view, at: item.isFolder ? path + "/" : path, in: &response)
+        }
+        try await request.respond(response)
+    }
+
+    // MARK: Unified search
+
+    /// Lists the search providers or runs a search. `words` is the path after `search/providers`.
+    static func call(
+        _ words: ArraySlice<String>, _ request: DAVRequest
+    ) async throws(DAVProblem) -> JSONValue {
+        guard !words.isEmpty else {
+            return [["id": "files", "name": "Files", "order": .integer(0)]]
+        }
+        guard words.elementsEqual(["files", "search"]) else { throw .unknownEndpoint }
+        let term = try await RequestParameters(request.exchange)["term"] ?? ""
+        guard !FoldedName.of(term).isEmpty else { throw .malformed("term is missing") }
+        let criteria = TreeSearch.Criteria(
+            condition: .compares(.like, property: "displayname", with: "%\(term)%"),
+            limit: self.maxEntries)
+        let found = try await TreeSearch(request).find(
+            criteria, below: try await request.locate(inTree: ""))
+        return [
+            "name": "Files", "isPaginated": false, "cursor": .null,
+            "entries": .array(found.map { self.entry($0, request.exchange) }),
+        ]
+    }
+
+    private static func entry(_ found: TreeSearch.Found, _ exchange: APIExchange) -> JSONValue {
+        let names = found.names.map(\.description)
+        let thumbnail =
+            found.place.item.mayHaveThumbnail
+            ? exchange.url(of: "\(PreviewOperations.path)?fileId=\(found.id.number)") : ""
+        return [
+            "title": .text(names.last ?? ""),
+            "subline": .text("/" + names.dropLast().joined(separator: "/")),
+            "thumbnailUrl": .text(thumbnail), "resourceUrl": .text(exchange.url(of: "/")),
+            "icon": "", "rounded": false,
+            "attributes": [
+                "fileId": .text("\(found.id.number)"),
+                "path": .text("/" + names.joined(separator: "/")),
+            ],
+        ]
+    }
+}

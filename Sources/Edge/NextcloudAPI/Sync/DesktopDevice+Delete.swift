@@ -1,0 +1,106 @@
+import Catalog
+import DriveAccess
+import Gateway
+import HTTPSyntax
+import IORuntime
+import Primitives
+import WebDAV
+
+extension DesktopDevice {
+    /// A subtree that the device has seen completely.
+    private struct Part: Sendable {
+        let number: ItemNumber
+        let change: VersionID
+        let folders: [ItemNumber]
+    }
+
+    /// The maximum number of concurrent deletions.
+    private static let maxConcurrency = 16
+
+    /// Deletes only what the device has seen.
+    ///
+    /// The user deleted the device's copy. Files that others have written since remain, with their
+    /// ancestors, as if they had arrived just after the deletion. The client downloads them in its
+    /// next sync run.
+    ///
+    /// - Throws: Status 412 if the client must list the item again first.
+    func delete(_ place: LocatedItem, at target: DAVTarget) async throws(DAVProblem) {
+        let item = place.item
+        let verdict = self.seen.verdict(
+            on: SyncStateCache.State(item), at: place.ancestors, for: self.id)
+        switch verdict {
+        case nil:
+            throw DAVProblem(
+                .preconditionFailed, "The server restarted during the sync. Sync again")
+        case .unseen:
+            throw DAVProblem(.preconditionFailed, "The item has changed on the server. Sync again")
+        case .seen: break
+        case .folderSeen(let evidence):
+            var parts: [Part] = []
+            guard try await self.collect(&parts, in: target.ancestors, from: evidence) else {
+                return try await self.delete(parts, of: item)
+            }
+        }
+        try await FileMethods.delete(target, if: .change(item.change), self.request)
+    }
+
+    /// Collects the subtrees of a folder that the device has seen, and returns whether it has seen
+    /// them all.
+    ///
+    /// - Parameter ancestors: The path of item numbers that ends with the folder.
+    private func collect(
+        _ parts: inout [Part], in ancestors: [ItemNumber], from evidence: SyncStateCache.Evidence
+    ) async throws(DAVProblem) -> Bool {
+        var isAllSeen = true
+        var children = self.children(of: ancestors[ancestors.count - 1])
+        while let child = try await children.next() {
+            switch self.seen.verdict(on: SyncStateCache.State(child), from: evidence) {
+            case .unseen:
+                isAllSeen = false
+                continue
+            case .seen: break
+            case .folderSeen(let evidence):
+                var inner: [Part] = []
+                guard
+                    try await self.collect(&inner, in: ancestors + [child.number], from: evidence)
+                else {
+                    parts += inner
+                    isAllSeen = false
+                    continue
+                }
+            }
+            parts.append(Part(number: child.number, change: child.change, folders: ancestors))
+        }
+        return isAllSeen
+    }
+
+    /// Deletes the given subtrees and keeps the rest of the folder.
+    private func delete(_ parts: [Part], of folder: Item) async throws(DAVProblem) {
+        // The client forgets the folder, and finds it again only if its ancestors' ETags change.
+        if parts.isEmpty {
+            try await self.renewETag(of: folder)
+        }
+        for start in stride(from: 0, to: parts.count, by: Self.maxConcurrency) {
+            let (drives, locks, deadline) = (
+                self.request.drives, self.request.locks, self.request.stepDeadline
+            )
+            let errors = await withTaskGroup(of: DriveError?.self) { group in
+                for part in parts[start...].prefix(Self.maxConcurrency) {
+                    let (name, subject) = (self.drive, self.request.subject)
+                    group.addTask {
+                        do throws(DriveError) {
+                            try await drives.drive(name, for: subject, deadline: deadline).delete(
+                                ItemPath(from: part.number), precondition: .change(part.change))
+                            locks.remove(below: part.folders + [part.number], in: name)
+                            return nil
+                        } catch {
+                            return error.isLostRace ? nil : error
+                        }
+                    }
+                }
+                return await group.reduce(into: []) { $0.append($1) }
+            }
+            if let failure = errors.compactMap(\.self).first { throw DAVProblem(failure) }
+        }
+    }
+}

@@ -1,0 +1,33 @@
+import Gateway
+import HTTPSyntax
+import Primitives
+import Synchronization
+import Telemetry
+
+/// Logs requests for unknown endpoints, once per endpoint and client version, so that operators see
+/// what a new client release needs.
+final class UnknownEndpoints: Sendable {
+    private static let maxCount = 1_000
+    /// The number of path segments to log. Later ones contain user and file names.
+    private static let pathWords = 3
+    private static let agentBytes = 200
+
+    private let logger: Logger
+    private let known = Mutex<Set<String>>([])
+
+    init(_ logger: Logger) { self.logger = logger }
+
+    func note(_ head: RequestHead) {
+        let words = head.redactedPath.splitBytes(separator: "/")
+        let isCall = words.first == "ocs"
+        let path = "/" + (isCall ? words[...] : words.prefix(Self.pathWords)).joined(separator: "/")
+        let agent = (head.headers.text("user-agent") ?? "").prefix(bytes: Self.agentBytes)
+        let isNew = self.known.withLock { known in
+            known.count < Self.maxCount && known.insert("\(head.method) \(path) \(agent)").inserted
+        }
+        guard isNew else { return }
+        self.logger.info(
+            "sync client requested an unknown endpoint",
+            ["method": "\(head.method)", "path": path, "client": agent])
+    }
+}

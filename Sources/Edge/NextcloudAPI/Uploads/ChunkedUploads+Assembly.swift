@@ -1,0 +1,148 @@
+import Catalog
+import Cryptography
+import DriveAccess
+import Gateway
+import HTTPSyntax
+import IORuntime
+import ObjectAccess
+import Primitives
+import WebDAV
+
+extension ChunkedUploads {
+    /// Assembles the chunks into the file at `Destination`.
+    func complete(_ folder: Folder) async throws(DAVProblem) {
+        let target = try await self.request.prepareForFile(
+            at: self.request.target(CopyMoveMethods.destination(self.request)))
+        guard target.item?.isFolder != true else { throw DAVProblem(DriveRefusal.nameTaken) }
+        guard target.place != nil || target.folder != nil else { throw .noFolder }
+        guard target.place == nil || self.request.overwrites != false else {
+            throw DAVProblem(.preconditionFailed, "The destination already exists")
+        }
+        try await self.request.check(target, .item)
+        let precondition = try self.request.precondition(forBytesAt: target)
+        let sums = try ClientChecksums(self.request.head.headers)
+        let (parts, revision) = try await self.parts(of: folder)
+        guard let chunks = folder.plan.file(of: parts.map(\.chunk), size: self.statedSize) else {
+            throw .malformed("Some chunks of the file are missing")
+        }
+        let chosen = Set(chunks.map(\.number))
+        var table = PartTable()
+        var leftOut = PartSet()
+        for part in parts {
+            if !chosen.contains(part.number) {
+                _ = leftOut.append(part.number)
+            } else if !table.append(part.number, sizeBytes: part.size) {
+                throw DAVProblem(.contentTooLarge, "The file is too large")
+            }
+        }
+        guard target.drive == self.drive else {
+            return try await self.copy(table, of: folder, to: target, if: precondition, sums)
+        }
+        if let sha1 = sums.sha1 {
+            try await self.check(table, of: folder, against: sha1)
+            try await self.request.checkLocksAgain(target)
+        }
+        let file = try self.file(
+            of: parts.filter { chosen.contains($0.number) }, table, sha1: sums.sha1, at: target)
+        let put = PutFile(
+            file, .upload(folder.id, revision: revision, table, leftOut: leftOut),
+            to: target.path, in: self.drive, by: self.request.subject,
+            precondition: precondition)
+        // The request's deadline may have passed by now.
+        let deadline = self.request.stepDeadline
+        let place = try await mappingErrors { () throws(DriveError) in
+            try await self.request.drives.change(put, deadline: deadline)
+        }
+        await FileMethods.respond(
+            place, in: self.drive, isNew: target.place == nil, self.request)
+    }
+
+    /// Verifies the SHA-1 by reading the chunks back, since no edge has seen the whole file.
+    private func check(
+        _ parts: PartTable, of folder: Folder, against sha1: [UInt8]
+    ) async throws(DAVProblem) {
+        let source = try await self.body(of: parts, in: folder)
+        let body = SHA1Body(source, expected: sha1)
+        do throws(BodyError) {
+            while try await !body.next(upTo: Self.readBytes).isEmpty {}
+        } catch {
+            if let problem = body.problem { throw problem }
+            throw DAVProblem(source.error.map { Refusal(of: $0) } ?? Refusal(of: error))
+        }
+    }
+
+    private static let readBytes = 8 << 20
+
+    private func body(
+        of parts: PartTable, in folder: Folder
+    ) async throws(DAVProblem) -> ObjectBody {
+        let found = try await mappingErrors { () throws(DriveError) in
+            try await self.request.drives.query(
+                UploadQuery(UploadName(bucket: self.drive, id: folder.id)),
+                deadline: self.request.deadline)
+        }
+        guard case .open(let upload, _) = found else { throw Self.noFolder }
+        let sealedFor = upload.sealedFor
+        let head = ObjectHead(
+            version: sealedFor, manifest: folder.id.manifest, isInline: false,
+            sealedFor: sealedFor, size: parts.sizeBytes, modified: upload.opened,
+            etag: try self.etag("0"), sha256: nil, checksums: [],
+            attributes: ObjectAttributes())
+        let reader = try await mappingErrors { () throws(AccessError) in
+            try await self.request.drives.objects.read(
+                FoundObject(head, .parts(parts)), in: self.drive, on: self.request.exchange.loop,
+                deadline: self.request.deadline)
+        }
+        return ObjectBody(reader)
+    }
+
+    /// Copies the content into another drive, which encrypts it with a different key.
+    private func copy(
+        _ parts: PartTable, of folder: Folder, to target: DAVTarget,
+        if precondition: ItemPrecondition, _ sums: ClientChecksums
+    ) async throws(DAVProblem) {
+        var copy = FileMethods.upload(to: target, self.request)
+        copy.stated.sizeBytes = parts.sizeBytes
+        copy.details.modifiedNanoseconds = try FileMethods.modified(self.request.head.headers)
+        copy.precondition = precondition
+        let body = try await self.body(of: parts, in: folder)
+        let checked = SHA1Body(body, expected: sums.sha1) {
+            () throws(DAVProblem) in try await self.request.checkLocksAgain(target)
+        }
+        let place: LocatedItem
+        do throws(DAVProblem) {
+            place = try await FileMethods.store(checked, copy, self.request)
+        } catch { throw body.error.map { DAVProblem(Refusal(of: $0)) } ?? error }
+        await FileMethods.respond(
+            place, in: target.drive, isNew: target.place == nil, self.request)
+        do throws(DAVProblem) { try await self.abort(folder) } catch {
+            // The chunks will be collected like those of an abandoned upload.
+        }
+    }
+
+    private func file(
+        of parts: [ListedPart], _ table: PartTable, sha1: [UInt8]?, at target: DAVTarget
+    ) throws(DAVProblem) -> NewFile {
+        var digest = MD5Digest()
+        for part in parts { digest.update(Hex.decode(part.etag.text) ?? []) }
+        var details = FileDetails()
+        details.modifiedNanoseconds = try FileMethods.modified(self.request.head.headers)
+        let checksums = [
+            ObjectChecksum.crc32(ofParts: parts),
+            sha1.map { ObjectChecksum(algorithm: .sha1, value: $0) },
+        ]
+        return NewFile(
+            size: table.sizeBytes,
+            etag: try self.etag("\(Hex.encode(digest.finish()))-\(parts.count)"),
+            checksums: checksums.compactMap(\.self),
+            attributes: FileMethods.upload(to: target, self.request).attributes,
+            details: details)
+    }
+
+    private func etag(_ text: String) throws(DAVProblem) -> ObjectETag {
+        guard let etag = ObjectETag(text) else {
+            throw DAVProblem(Refusal(.internalError, cause: "\(text) is not a valid ETag"))
+        }
+        return etag
+    }
+}

@@ -1,0 +1,336 @@
+import CachePolicy
+import Catalog
+import ClusterClient
+import IORuntime
+import PeerTransport
+import Primitives
+import Synchronization
+import Telemetry
+
+/// Caches the current versions of objects, and follows the invalidation streams that keep them
+/// valid.
+///
+/// The edge follows a group from its first use until it has been idle for `idleTime`, preferring
+/// the local replica while that keeps up. `FollowedCache` decides which entries are valid; this
+/// type does the I/O and the waiting.
+final class HeadCache: Sendable {
+    /// How long a reader waits for the stream to reach its read index. After that the stream counts
+    /// as lagging, and the reader queries the leader.
+    private static let timeout: Duration = .milliseconds(100)
+    /// How long readers bypass a lagging stream.
+    private static let lagTime: Duration = .milliseconds(250)
+    /// The timeout for one long poll for invalidations, including the round trip.
+    private static let followTimeout: Duration = .seconds(2)
+    private static let retryDelay: Duration = .milliseconds(50)
+    /// How long a group may go unused before the edge stops following it.
+    private static let idleTime: Duration = .seconds(60)
+    /// The timeout for one read index request.
+    private static let roundTimeout: Duration = .seconds(2)
+    /// How often the cache is revalidated while it serves reads with bounded staleness.
+    private static let refreshAge: Duration = .seconds(1)
+
+    private typealias RoundWaiter = UnsafeContinuation<Result<LogIndex, ClusterError>, Never>
+
+    private struct Group: Sendable {
+        var rounds = RequestCoalescer<RoundWaiter>()
+        var source: StreamSource
+        let waiters = IndexWaiters()
+        /// The ID of the task that follows the group, or 0 if there is none. Older tasks exit.
+        var follower: UInt64 = 0
+        var lastUsed: Instant
+        var lagsUntil: Instant?
+        var isRefreshing = false
+    }
+
+    private struct State: Sendable {
+        var cache: FollowedCache<ObjectName, CurrentObject>
+        var groups: [GroupID: Group] = [:]
+        var lastFollower: UInt64 = 0
+        /// Also receives every update.
+        var observer: (@Sendable (InvalidationUpdate) -> Void)?
+    }
+
+    private let environment: any Environment
+    private let cluster: ClusterClient
+    private let counters: HeadCounters
+    private let boundedAge: Duration
+    private let state: Mutex<State>
+
+    init(
+        _ settings: ObjectAccessSettings, environment: any Environment, cluster: ClusterClient,
+        counters: HeadCounters
+    ) {
+        self.environment = environment
+        self.cluster = cluster
+        self.counters = counters
+        self.boundedAge = settings.boundedAge
+        self.state = Mutex(
+            State(cache: FollowedCache(capacityBytes: settings.headCacheBytes)))
+    }
+
+    // MARK: Lookups
+
+    /// Returns the cached version if it reflects all writes acknowledged more than `boundedAge`
+    /// ago.
+    func findRecent(
+        _ object: HashedObject, in group: GroupID, withContent: Bool
+    ) -> CurrentObject? {
+        let now = self.environment.now
+        let (found, isDue) = self.state.withLock { state -> (CurrentObject?, Bool) in
+            guard let confirmed = state.cache.confirmedTime(of: group),
+                now - confirmed < self.boundedAge,
+                let found = state.cache.find(object.name, object.hashes, in: group)?.value,
+                found.hasContent || !withContent
+            else { return (nil, false) }
+            let isDue =
+                now - confirmed >= Self.refreshAge
+                && state.groups[group].map { !$0.isRefreshing } ?? false
+            if isDue { state.groups[group]?.isRefreshing = true }
+            return (found, isDue)
+        }
+        if isDue { self.cluster.loop.spawn { await self.refresh(group) } }
+        return self.counted(found)
+    }
+
+    /// Returns the cached version if it is valid at `index` or later. Waits briefly for the stream
+    /// to reach that index.
+    func find(
+        _ object: HashedObject, in group: GroupID, through index: LogIndex, withContent: Bool
+    ) async -> CurrentObject? {
+        let now = self.environment.now
+        for mayWait in [true, false] {
+            let (found, lags, waiters) = self.state.withLock {
+                state -> (FollowedCache<ObjectName, CurrentObject>.Found?, Bool, IndexWaiters?) in
+                let followed = state.groups[group]
+                return (
+                    state.cache.find(object.name, object.hashes, in: group),
+                    followed?.lagsUntil.map { $0 > now } ?? false, followed?.waiters
+                )
+            }
+            guard let found, found.value.hasContent || !withContent else { break }
+            if found.through >= index { return self.counted(found.value) }
+            guard mayWait, !lags, let waiters else { break }
+            guard await waiters.wait(for: index, atMost: Self.timeout, on: self.cluster.loop)
+            else {
+                self.streamLags(group)
+                break
+            }
+        }
+        return nil
+    }
+
+    private func counted(_ found: CurrentObject?) -> CurrentObject? {
+        switch found {
+        case .present: self.counters.hits.add()
+        case .absent: self.counters.absenceHits.add()
+        case nil: break
+        }
+        return found
+    }
+
+    /// Caches a version, unless it may have been invalidated since it was read.
+    ///
+    /// - Returns: Whether the version is valid as far as this edge knows.
+    @discardableResult
+    func admit(
+        _ current: CurrentObject, of object: HashedObject, in group: GroupID, readAt: LogIndex
+    ) -> Bool {
+        let isAdmitted = self.state.withLock { state in
+            // Don't replace an entry that has content with one that lacks it.
+            if !current.hasContent,
+                let known = state.cache.find(object.name, object.hashes, in: group)?.value,
+                known.hasContent
+            {
+                return true
+            }
+            return state.cache.admit(
+                current, of: object.name, object.hashes, in: group, readAt: readAt,
+                sizeBytes: current.sizeBytes + object.name.key.utf8.count)
+        }
+        if !isAdmitted { self.counters.fillsRefused.add() }
+        return isAdmitted
+    }
+
+    /// Returns whether the cache has a version that may still be valid. Starts following the group.
+    func knows(_ object: HashedObject, in group: GroupID, withContent: Bool) -> Bool {
+        let now = self.environment.now
+        return self.state.withLock { state in
+            self.use(group, at: now, &state)
+            let found = state.cache.find(object.name, object.hashes, in: group)?.value
+            return found.map { $0.hasContent || !withContent } ?? false
+        }
+    }
+
+    /// Registers an observer for the invalidations of all followed groups.
+    func watch(_ observer: @escaping @Sendable (InvalidationUpdate) -> Void) {
+        self.state.withLock { $0.observer = observer }
+    }
+
+    /// Follows a group for at least `idleTime`, even if no request uses it.
+    func follow(_ group: GroupID) {
+        let now = self.environment.now
+        self.state.withLock { self.use(group, at: now, &$0) }
+    }
+
+    // MARK: Read indexes
+
+    /// Returns a read index that was obtained after this call began. Concurrent callers share one
+    /// request.
+    func readIndex(
+        of group: GroupID, deadline: Instant
+    ) async throws(ClusterError) -> LogIndex {
+        while true {
+            let answer = await withUnsafeContinuation { (waiter: RoundWaiter) in
+                let now = self.environment.now
+                let mustStart = self.state.withLock { state in
+                    self.use(group, at: now, &state)
+                    return state.groups[group]?.rounds.join(waiter) ?? false
+                }
+                if mustStart { self.cluster.loop.spawn { await self.runRounds(of: group) } }
+            }
+            switch answer {
+            case .success(let index): return index
+            case .failure(let error):
+                guard case .unavailable = error, self.environment.now < deadline,
+                    !Task.isCancelled
+                else { throw error }
+            }
+        }
+    }
+
+    private func runRounds(of group: GroupID) async {
+        while self.state.withLock({ $0.groups[group]?.rounds.begin() ?? false }) {
+            let asked = self.environment.now
+            let answer: Result<LogIndex, ClusterError>
+            do throws(ClusterError) {
+                answer = .success(
+                    try await self.cluster.readIndex(
+                        of: group, deadline: asked + Self.roundTimeout))
+            } catch { answer = .failure(error) }
+            let served = self.state.withLock { state -> [RoundWaiter] in
+                if case .success(let index) = answer {
+                    state.cache.confirmed(index, askedAt: asked, of: group)
+                }
+                return state.groups[group]?.rounds.end() ?? []
+            }
+            for waiter in served { waiter.resume(returning: answer) }
+        }
+    }
+
+    /// Gets a read index and waits for the stream to reach it, so that reads with bounded staleness
+    /// can keep using the cache.
+    private func refresh(_ group: GroupID) async {
+        defer { self.state.withLock { $0.groups[group]?.isRefreshing = false } }
+        let index: LogIndex
+        do throws(ClusterError) {
+            index = try await self.readIndex(
+                of: group, deadline: self.environment.now + Self.roundTimeout)
+        } catch { return }
+        guard let waiters = self.state.withLock({ $0.groups[group]?.waiters }) else { return }
+        if await !waiters.wait(for: index, atMost: Self.timeout, on: self.cluster.loop) {
+            self.streamLags(group)
+        }
+    }
+
+    // MARK: Streams
+
+    /// Records a use of the group, and starts following it if necessary.
+    private func use(_ id: GroupID, at now: Instant, _ state: inout State) {
+        if state.groups[id] == nil {
+            state.groups[id] = Group(
+                source: StreamSource(self.cluster.replicasToFollow(in: id)), lastUsed: now)
+        }
+        state.groups[id]?.lastUsed = now
+        if state.groups[id]?.follower == 0 { self.startFollowing(id, &state) }
+    }
+
+    private func startFollowing(_ id: GroupID, _ state: inout State) {
+        state.lastFollower += 1
+        let follower = state.lastFollower
+        state.groups[id]?.follower = follower
+        self.cluster.loop.spawn { await self.follow(id, as: follower) }
+    }
+
+    /// Switches to another replica, because the stream did not reach a reader's index in time.
+    private func streamLags(_ group: GroupID) {
+        let now = self.environment.now
+        let isNew = self.state.withLock { state in
+            guard let known = state.groups[group], known.lagsUntil.map({ $0 <= now }) ?? true
+            else { return false }
+            state.groups[group]?.lagsUntil = now + Self.lagTime
+            state.groups[group]?.source.failed(at: now)
+            self.startFollowing(group, &state)
+            return true
+        }
+        if isNew { self.counters.streamsLagging.add() }
+    }
+
+    /// Long-polls for invalidations for as long as the group is in use.
+    private func follow(_ group: GroupID, as follower: UInt64) async {
+        while let (node, after) = self.nextPoll(about: group, follower) {
+            var isAnswered = false
+            do throws(CallError) {
+                let answer = try await self.cluster.follow(
+                    group, after: after, at: node,
+                    deadline: self.environment.now + Self.followTimeout)
+                switch answer {
+                case .invalidations(let update):
+                    self.heard(update, of: group)
+                    isAnswered = true
+                case .nothing: isAnswered = true
+                case .refused: break
+                }
+            } catch {
+                if case .shuttingDown = error { return self.stopFollowing(group, follower) }
+            }
+            if isAnswered { continue }
+            let now = self.environment.now
+            self.state.withLock { state in
+                guard state.groups[group]?.follower == follower else { return }
+                state.groups[group]?.source.failed(at: now)
+            }
+            do { try await self.cluster.loop.sleep(for: Self.retryDelay) } catch {
+                return self.stopFollowing(group, follower)
+            }
+        }
+    }
+
+    /// Returns the next poll's target, or `nil` if the group is idle or another task has taken
+    /// over.
+    private func nextPoll(
+        about group: GroupID, _ follower: UInt64
+    ) -> (node: NodeID, after: LogIndex)? {
+        let now = self.environment.now
+        let replicas = self.cluster.replicasToFollow(in: group)
+        return self.state.withLock { state in
+            guard var known = state.groups[group], known.follower == follower else { return nil }
+            guard now - known.lastUsed < Self.idleTime else {
+                state.groups[group]?.follower = 0
+                return nil
+            }
+            // The group's membership may have changed.
+            known.source.replicasChanged(to: replicas, at: now)
+            let node = known.source.target(at: now)
+            state.groups[group] = known
+            return (node, state.cache.through(group))
+        }
+    }
+
+    private func stopFollowing(_ group: GroupID, _ follower: UInt64) {
+        self.state.withLock { state in
+            if state.groups[group]?.follower == follower { state.groups[group]?.follower = 0 }
+        }
+    }
+
+    private func heard(_ update: InvalidationUpdate, of group: GroupID) {
+        let (wasReset, through, waiters, observer) = self.state.withLock { state in
+            let wasReset = state.cache.apply(update, of: group)
+            return (
+                wasReset, state.cache.through(group), state.groups[group]?.waiters, state.observer
+            )
+        }
+        observer?(update)
+        if wasReset { self.counters.streamResets.add() }
+        waiters?.reached(through)
+    }
+}

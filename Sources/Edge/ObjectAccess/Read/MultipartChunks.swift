@@ -1,0 +1,102 @@
+import Catalog
+import Primitives
+import Synchronization
+
+/// The chunks of a multipart version. Locates a part in the table of sizes, and reads the part rows
+/// one page at a time.
+///
+/// Part rows are immutable while the version exists. They are removed some time after it is
+/// deleted, and reads then fail.
+final class MultipartChunks: ChunkSource {
+    private let metadata: Metadata
+    private let bucket: BucketName
+    private let manifest: ManifestID
+    private let parts: PartTable
+    /// The offset of this manifest in the object.
+    private let start: UInt64
+    /// The most recently read part that has a manifest of its own.
+    private let inner = Mutex<(number: PartNumber, chunks: MultipartChunks)?>(nil)
+
+    init(
+        _ manifest: ManifestID, _ parts: PartTable, in bucket: BucketName, startingAt start: UInt64,
+        metadata: Metadata
+    ) {
+        self.manifest = manifest
+        self.parts = parts
+        self.bucket = bucket
+        self.start = start
+        self.metadata = metadata
+    }
+
+    func run(at position: UInt64, deadline: Instant) async throws(AccessError) -> ChunkRun {
+        guard let extent = self.parts.part(at: position - self.start) else {
+            throw .broken("manifest \(self.manifest) is shorter than its version")
+        }
+        if let inner = self.inner.withLock({ $0 }), inner.number == extent.number {
+            return try await inner.chunks.run(at: position, deadline: deadline)
+        }
+        let rows = try await self.metadata.parts(
+            of: self.manifest, in: self.bucket, from: extent.number, deadline: deadline)
+        guard let first = rows.first, first.number == extent.number else {
+            throw .unreadable("part \(extent.number) of manifest \(self.manifest) was deleted")
+        }
+        switch first.content {
+        case .chunks: return try self.run(of: rows, from: extent)
+        case .manifest(let id):
+            let inner = try await self.open(id, at: extent, deadline: deadline)
+            self.inner.withLock { $0 = (extent.number, inner) }
+            return try await inner.run(at: position, deadline: deadline)
+        }
+    }
+
+    /// Returns the chunks of `first` and the parts that directly follow it in the page, up to about
+    /// one row of chunks.
+    private func run(
+        of rows: [ManifestPart], from first: PartTable.Extent
+    ) throws(AccessError) -> ChunkRun {
+        var chunks: [ChunkReference] = []
+        var extent = first
+        for row in rows where chunks.count < CatalogLimits.chunksPerRow {
+            // The client may have omitted parts when it completed the upload.
+            if row.number < extent.number { continue }
+            guard row.number == extent.number, case .chunks(let ofPart) = row.content else { break }
+            let size = ofPart.reduce(0) { $0 + UInt64($1.plainLength) }
+            guard size == extent.sizeBytes else {
+                throw .broken("part \(row.number) of manifest \(self.manifest) has the wrong size")
+            }
+            chunks += ofPart
+            guard let next = self.parts.part(at: extent.range.upperBound) else { break }
+            extent = next
+        }
+        return ChunkRun(start: self.start + first.start, chunks: chunks)
+    }
+
+    private func open(
+        _ id: ManifestID, at extent: PartTable.Extent, deadline: Instant
+    ) async throws(AccessError) -> MultipartChunks {
+        let query = ManifestQuery(id, in: self.bucket)
+        switch try await self.metadata.query(query, deadline: deadline) {
+        case .found(.parts(let parts)) where parts.sizeBytes == extent.sizeBytes:
+            return MultipartChunks(
+                id, parts, in: self.bucket, startingAt: self.start + extent.start,
+                metadata: self.metadata)
+        case .absent, .noSuchBucket:
+            throw .unreadable("part \(extent.number) of manifest \(self.manifest) was deleted")
+        case .found: throw .broken("part \(extent.number) has a manifest of the wrong kind or size")
+        }
+    }
+}
+
+extension Metadata {
+    /// Returns a page of a manifest's part rows starting at `first`, or none at the end.
+    func parts(
+        of manifest: ManifestID, in bucket: BucketName, from first: PartNumber, deadline: Instant
+    ) async throws(AccessError) -> [ManifestPart] {
+        let query = ManifestPartsQuery(
+            manifest, in: bucket, from: first, limit: CatalogLimits.partRowsPerPage)
+        switch try await self.query(query, deadline: deadline) {
+        case .found(let rows): return rows
+        case .absent, .noSuchBucket: return []
+        }
+    }
+}

@@ -1,0 +1,26 @@
+import Catalog
+import Primitives
+
+/// The outcome of a command that references stored chunks.
+package protocol ChunkCommitOutcome {
+    /// The chunk whose mark for deletion caused a refusal, or `nil` for any other outcome.
+    var markedChunk: ChunkName? { get }
+}
+
+extension PutObject.Outcome: ChunkCommitOutcome {
+    package var markedChunk: ChunkName? {
+        if case .chunkMarkedForDeletion(let name) = self { name } else { nil }
+    }
+}
+
+extension PutPart.Outcome: ChunkCommitOutcome {
+    package var markedChunk: ChunkName? {
+        if case .chunkMarkedForDeletion(let name) = self { name } else { nil }
+    }
+}
+
+extension DriveOutcome: ChunkCommitOutcome {
+    package var markedChunk: ChunkName? {
+        if case .chunkMarkedForDeletion(let name) = self { name } else { nil }
+    }
+}

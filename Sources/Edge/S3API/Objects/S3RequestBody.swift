@@ -1,0 +1,174 @@
+import Catalog
+import Cryptography
+import Gateway
+import ObjectAccess
+import Primitives
+import Signing
+
+/// The content of a request's body. Decodes `aws-chunked`, and verifies the chunk signatures and
+/// the checksum.
+package final class S3RequestBody: BodySource {
+    private let source: any BodySource
+    private let form: BodyFormat
+    private var decoder: AWSChunkedDecoder?
+    private var chain: SigV4ChunkChain?
+    /// The digest of the current chunk, if chunks are signed.
+    private var chunkDigest = SHA256Digest()
+    private var checksum: BodyChecksum?
+    private var input: [UInt8] = []
+    private var position = 0
+    /// The range of `input` that is decoded but not yet returned.
+    private var unread = 0..<0
+    private var isEnded = false
+
+    /// The read size for an `aws-chunked` body.
+    private static let inputBytes = 64 << 10
+
+    package private(set) var verifiedChecksums: [ObjectChecksum]
+    /// The specific S3 error, if the body was rejected.
+    package private(set) var refusal: S3Refusal?
+
+    /// Wraps a body.
+    ///
+    /// - Parameters:
+    ///   - source: The body without its HTTP framing.
+    ///   - chain: Verifies chunk signatures, starting from the request's. Required for signed
+    ///     chunks.
+    package init(_ source: any BodySource, _ form: BodyFormat, chain: SigV4ChunkChain?) {
+        self.source = source
+        self.form = form
+        self.verifiedChecksums = form.verifiedElsewhere
+        self.checksum = form.checksum.map { BodyChecksum($0.algorithm) }
+        if case .chunks(let isSigned) = form.encoding {
+            self.decoder = AWSChunkedDecoder()
+            invariant(!isSigned || chain != nil, "signed chunks require a chunk signature chain")
+            self.chain = isSigned ? chain : nil
+        }
+    }
+
+    package func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
+        var bytes = [UInt8](repeating: 0, count: limit)
+        let count = try await self.read(into: &bytes, at: 0..<limit)
+        bytes.removeLast(limit - count)
+        return bytes
+    }
+
+    package func read(
+        into bytes: inout [UInt8], at part: Range<Int>
+    ) async throws(BodyError) -> Int {
+        if self.isEnded { return 0 }
+        guard self.decoder != nil else {
+            let count = try await self.source.read(into: &bytes, at: part)
+            if count == 0 {
+                self.isEnded = true
+                try self.finish(trailer: [])
+            } else {
+                self.checksum?.update(bytes[part.prefix(count)])
+            }
+            return count
+        }
+        while true {
+            if let run = try self.unwrapped() {
+                let taken = run.prefix(part.count)
+                self.unread = run.dropFirst(part.count)
+                bytes.replaceSubrange(part.prefix(taken.count), with: self.input[taken])
+                return taken.count
+            }
+            self.input = try await self.source.next(upTo: Self.inputBytes)
+            self.position = 0
+            if self.input.isEmpty {
+                try self.inputEnded()
+                return 0
+            }
+        }
+    }
+
+    /// Returns the next range of content in `input`, or `nil` if more input is needed.
+    private func unwrapped() throws(BodyError) -> Range<Int>? {
+        if !self.unread.isEmpty { return self.unread }
+        while let event = try self.nextEvent() {
+            switch event {
+            case .bytes(let range):
+                if self.chain != nil { self.chunkDigest.update(self.input[range]) }
+                self.checksum?.update(self.input[range])
+                return range
+            case .chunkEnded(let signature): try self.chunkEnded(signature)
+            // Keep reading, to verify that nothing follows the trailer.
+            case .ended(let trailer): try self.finish(trailer: trailer)
+            }
+        }
+        return nil
+    }
+
+    private func nextEvent() throws(BodyError) -> AWSChunkedDecoder.Event? {
+        do throws(AWSChunkedDecoder.Failure) {
+            return try self.decoder?.next(self.input, from: &self.position)
+        } catch { throw self.refused(error) }
+    }
+
+    private func inputEnded() throws(BodyError) {
+        self.isEnded = true
+        let event: AWSChunkedDecoder.Event?
+        do throws(AWSChunkedDecoder.Failure) {
+            event = try self.decoder?.inputEnded()
+        } catch { throw self.refused(error) }
+        if case .ended(let trailer) = event { try self.finish(trailer: trailer) }
+    }
+
+    private func chunkEnded(_ signature: String?) throws(BodyError) {
+        guard self.chain != nil else { return }
+        let hash = self.chunkDigest.finish()
+        self.chunkDigest = SHA256Digest()
+        let holds = self.chain?.accepts(
+            chunkHash: hash, signature: signature ?? "", using: OpenSSLPrimitives())
+        guard holds == true else { throw self.refused(S3Refusal(.signatureDoesNotMatch)) }
+    }
+
+    private static let trailerSignature = "x-amz-trailer-signature"
+
+    /// Verifies the content against the checksum from the headers or the trailer.
+    private func finish(trailer: [AWSChunkedDecoder.TrailerLine]) throws(BodyError) {
+        try self.checkSignature(of: trailer)
+        guard let wanted = self.form.checksum, let checksum = self.checksum else { return }
+        let expected: [UInt8]
+        if let stated = wanted.expected {
+            expected = stated
+        } else {
+            let name = "x-amz-checksum-\(wanted.algorithm.name)"
+            guard let line = trailer.first(where: { $0.name == name }),
+                let value = Base64.decode(line.value), value.count == wanted.algorithm.sizeBytes
+            else { throw self.refused(S3Refusal(.malformedTrailer)) }
+            expected = value
+        }
+        guard expected == checksum.finish() else { throw self.refused(S3Refusal(.badDigest)) }
+        self.verifiedChecksums.append(
+            ObjectChecksum(algorithm: wanted.algorithm, value: expected))
+        self.checksum = nil
+    }
+
+    private func checkSignature(
+        of trailer: [AWSChunkedDecoder.TrailerLine]
+    ) throws(BodyError) {
+        guard self.chain != nil, !trailer.isEmpty else { return }
+        let signed = trailer.filter { $0.name != Self.trailerSignature }
+        let text = signed.map { "\($0.name):\($0.value)\n" }.joined()
+        let signature = trailer.first { $0.name == Self.trailerSignature }?.value ?? ""
+        let holds = self.chain?.accepts(
+            trailer: Array(text.utf8), signature: signature, using: OpenSSLPrimitives())
+        guard holds == true else { throw self.refused(S3Refusal(.signatureDoesNotMatch)) }
+    }
+
+    private func refused(_ error: AWSChunkedDecoder.Failure) -> BodyError {
+        switch error {
+        case .truncated: .truncated
+        case .trailer: self.refused(S3Refusal(.malformedTrailer))
+        case .chunkLine, .chunkEnd, .trailingBytes:
+            self.refused(S3Refusal(.invalidRequest, "The aws-chunked body is malformed"))
+        }
+    }
+
+    private func refused(_ refusal: S3Refusal) -> BodyError {
+        self.refusal = refusal
+        return .malformed(refusal.code)
+    }
+}

@@ -1,0 +1,67 @@
+import Formats
+import Gateway
+import ObjectAccess
+import Signing
+
+/// A `Refusal` with its S3 error code.
+@dynamicMemberLookup
+package struct S3Refusal: Error, Equatable, Sendable {
+    /// The `Code` element. It is a string because signature errors have codes beyond `S3ErrorCode`.
+    package let code: String
+    package private(set) var refusal: Refusal
+
+    package init(_ code: S3ErrorCode, _ message: String? = nil, cause: String? = nil) {
+        self.code = code.rawValue
+        self.refusal = Refusal(
+            code.kind ?? .protocolSpecific, status: code.status, message ?? code.message,
+            cause: cause)
+    }
+
+    package init(_ refusal: Refusal) {
+        self.code = refusal.signature?.code ?? S3ErrorCode(refusal.kind).rawValue
+        self.refusal = refusal
+    }
+
+    package init(of error: AccessError) { self.init(Refusal(of: error)) }
+    package init(of error: BodyError) { self.init(Refusal(of: error)) }
+
+    /// Returns a 405 error that lists the allowed methods.
+    static func methodNotAllowed(but allowed: String) -> S3Refusal {
+        S3Refusal(.methodNotAllowed(but: allowed))
+    }
+
+    package subscript<Value>(dynamicMember path: KeyPath<Refusal, Value>) -> Value {
+        self.refusal[keyPath: path]
+    }
+
+    package subscript<Value>(dynamicMember path: WritableKeyPath<Refusal, Value>) -> Value {
+        get { self.refusal[keyPath: path] }
+        set { self.refusal[keyPath: path] = newValue }
+    }
+
+    /// Returns the XML body of the error response.
+    package func document(resource: ArraySlice<UInt8>, id: RequestID) -> [UInt8] {
+        var xml = XMLWriter()
+        xml.element("Error") { xml in
+            xml.element("Code", self.code)
+            xml.element("Message", self.refusal.message)
+            for detail in self.refusal.details { xml.element(named: detail.name, detail.value) }
+            xml.element("Resource", utf8: resource)
+            xml.element("RequestId", id.text)
+            xml.element("HostId", id.host)
+        }
+        return xml.bytes
+    }
+}
+
+/// Runs `work` and converts its `AccessError` to an `S3Refusal`.
+func mappingErrors<Value>(
+    _ work: () async throws(AccessError) -> Value
+) async throws(S3Refusal) -> Value {
+    do throws(AccessError) { return try await work() } catch { throw S3Refusal(of: error) }
+}
+
+/// Runs `read` and converts its `Refusal` to an `S3Refusal`.
+func mappingRefusals<Value>(_ read: () throws(Refusal) -> Value) throws(S3Refusal) -> Value {
+    do throws(Refusal) { return try read() } catch { throw S3Refusal(error) }
+}

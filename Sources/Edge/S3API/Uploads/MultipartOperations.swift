@@ -1,0 +1,215 @@
+import Catalog
+import Gateway
+import HTTPSyntax
+import HTTPTransport
+import ObjectAccess
+import Primitives
+import Signing
+
+/// Multipart uploads (Amazon S3 API Reference, "Uploading and copying objects using multipart
+/// upload").
+enum MultipartOperations {
+    static func create(_ object: ObjectName, _ request: S3Request) async throws(S3Refusal) {
+        try PutRequest.refuseConditions(request.headers)
+        let put = try PutRequest(
+            request.exchange.head, payload: request.requester.payload, mayLackLength: true)
+        let checksum = try UploadChecksum.read(request.headers)
+        let upload = try await mappingErrors { () throws(AccessError) in
+            try await request.access.openUpload(
+                of: object.key, in: object.bucket, attributes: put.options.attributes,
+                checksum: checksum, deadline: request.deadline)
+        }
+        var headers = request.exchange.makeHeaders()
+        if let checksum {
+            headers.addChecked(
+                "x-amz-checksum-algorithm", checksum.algorithm.name.uppercased())
+            headers.addChecked("x-amz-checksum-type", checksum.kind.text)
+        }
+        await request.respond(
+            UploadDocuments.opened(upload, of: object.key, in: object.bucket), headers)
+    }
+
+    /// Serves UploadPart and UploadPartCopy.
+    static func putPart(_ object: ObjectName, _ request: S3Request) async throws(S3Refusal) {
+        let upload = try request.query.uploadID()
+        let number = try request.query.partNumber()
+        try PutRequest.refuseConditions(request.headers)
+        if request.headers.contains("x-amz-copy-source") {
+            return try await CopyOperations.copyPart(number, of: upload, of: object, request)
+        }
+        let put = try PutRequest(request.exchange.head, payload: request.requester.payload)
+        let body = request.body(put.form)
+        let stored: StoredPart
+        do throws(AccessError) {
+            try await request.access.checkEncoding(
+                of: put.options.attributes, in: object.bucket, deadline: request.deadline)
+            stored = try await request.access.putPart(
+                number, of: upload, of: object.key, in: object.bucket, body,
+                stated: put.options.stated, chunks: put.options.statedChunks,
+                on: request.exchange.loop, deadline: request.deadline)
+        } catch {
+            throw body.refusal ?? put.refusal(of: error)
+        }
+        var headers = request.exchange.makeHeaders()
+        headers.add(etag: stored.etag)
+        stored.checksums.add(to: &headers, withType: false)
+        await request.exchange.respond(.ok, headers)
+    }
+
+    static func listParts(_ object: ObjectName, _ request: S3Request) async throws(S3Refusal) {
+        let upload = UploadName(bucket: object.bucket, id: try request.query.uploadID())
+        let limit = try request.query.pageLimit("max-parts")
+        let marker = try PageParameter.partNumber(
+            request.query.text("part-number-marker"), of: "part-number-marker")
+        let state = try await mappingErrors { () throws(AccessError) in
+            try await request.access.upload(
+                upload.id, of: object.key, in: upload.bucket, deadline: request.deadline)
+        }
+        guard case .open(let opened, _) = state else { throw S3Refusal(.noSuchUpload) }
+        var page = try await mappingErrors { () throws(AccessError) in
+            try await request.access.listParts(
+                of: upload.id, in: upload.bucket, after: marker, limit: max(1, limit),
+                deadline: request.deadline)
+        }
+        // With `max-parts=0`, the query only checks that the upload exists.
+        if limit == 0 { page = UploadPartPage(revision: page.revision) }
+        await request.respond(
+            UploadDocuments.listing(
+                of: page, of: upload, object.key, checksum: opened.checksum, after: marker,
+                limit: limit, owner: request.owner))
+    }
+
+    static func complete(_ object: ObjectName, _ request: S3Request) async throws(S3Refusal) {
+        let upload = try request.query.uploadID()
+        let precondition = try mappingRefusals { () throws(Refusal) in
+            try ObjectPrecondition(request.headers)
+        }
+        let stated = try StatedCompletion(request.headers)
+        // The checksum headers describe the object, not this request's body.
+        let body = try await request.collectBody(
+            limitBytes: CompleteDocument.limitBytes, statesChecksum: false)
+        let document = try CompleteDocument(body)
+        let outcome = try await mappingErrors { () throws(AccessError) in
+            try await request.access.completeUpload(
+                upload, of: object.key, in: object.bucket, deadline: request.deadline
+            ) { (contents) -> Result<UploadCompletion, S3Refusal> in
+                do throws(S3Refusal) {
+                    try stated.check(contents.upload.checksum)
+                    let chosen = try ChosenParts(
+                        document, of: contents.parts, checksum: contents.upload.checksum)
+                    try stated.check(chosen)
+                    return .success(chosen.completion(precondition))
+                } catch {
+                    return .failure(error)
+                }
+            }
+        }
+        let completed = try outcome.get()
+        let path = String(decoding: request.exchange.path, as: UTF8.self)
+        var headers = request.exchange.makeHeaders()
+        headers.add(version: completed.version)
+        await request.respond(
+            UploadDocuments.completed(
+                object.key, in: object.bucket, location: request.exchange.url(of: path),
+                etag: completed.etag.text, checksums: completed.checksums), headers)
+    }
+
+    static func abort(_ object: ObjectName, _ request: S3Request) async throws(S3Refusal) {
+        let upload = try request.query.uploadID()
+        if let text = request.headers.combined("x-amz-if-match-initiated-time"), !text.isEmpty {
+            try await self.checkOpened(upload, of: object, at: text[...], request)
+        }
+        try await mappingErrors { () throws(AccessError) in
+            try await request.access.abortUpload(
+                upload, of: object.key, in: object.bucket, deadline: request.deadline)
+        }
+        await request.respond(.noContent)
+    }
+
+    /// Throws unless the upload was created in the second that the client names.
+    private static func checkOpened(
+        _ upload: UploadID, of object: ObjectName, at text: ArraySlice<UInt8>, _ request: S3Request
+    ) async throws(S3Refusal) {
+        guard let time = HTTPDate.parse(text) else {
+            throw S3Refusal(.invalidArgument, "x-amz-if-match-initiated-time is not a valid date")
+        }
+        let state = try await mappingErrors { () throws(AccessError) in
+            try await request.access.upload(
+                upload, of: object.key, in: object.bucket, deadline: request.deadline)
+        }
+        guard case .open(let opened, _) = state else { throw S3Refusal(.noSuchUpload) }
+        guard opened.opened.seconds == time.seconds else { throw S3Refusal(.preconditionFailed) }
+    }
+
+    static func list(_ bucket: BucketName, _ request: S3Request) async throws(S3Refusal) {
+        let listing = try MemberListingRequest<UploadID>(uploads: request.query)
+        var page = try await mappingErrors { () throws(AccessError) in
+            try await request.access.listUploads(
+                listing.list(in: bucket), deadline: request.deadline)
+        }
+        if listing.limit == 0 { page = UploadPage() }
+        await request.respond(
+            UploadDocuments.listing(of: page, in: bucket, listing, owner: request.owner))
+    }
+}
+
+/// The object size and checksums that a client declares in CompleteMultipartUpload.
+struct StatedCompletion {
+    private let sizeBytes: UInt64?
+    private let checksums: [(algorithm: ChecksumAlgorithm, text: String)]
+    private let kind: UploadChecksum.Kind?
+
+    init(_ headers: Headers) throws(S3Refusal) {
+        if let text = headers.text("x-amz-mp-object-size") {
+            guard let size = UInt64(text) else {
+                throw S3Refusal(.invalidRequest, "x-amz-mp-object-size is not a valid size")
+            }
+            self.sizeBytes = size
+        } else {
+            self.sizeBytes = nil
+        }
+        var checksums: [(algorithm: ChecksumAlgorithm, text: String)] = []
+        for index in 0..<headers.count {
+            let name = String(decoding: headers.name(at: index), as: UTF8.self)
+            guard
+                let algorithm = ChecksumAlgorithm.allCases.first(where: {
+                    name == "x-amz-checksum-\($0.name)"
+                })
+            else { continue }
+            checksums.append(
+                (algorithm, String(decoding: headers.value(at: index), as: UTF8.self)))
+        }
+        self.checksums = checksums
+        self.kind = try headers.stated("x-amz-checksum-type").map { text throws(S3Refusal) in
+            guard let kind = UploadChecksum.Kind(text: text.uppercased()) else {
+                throw S3Refusal(
+                    .invalidRequest, "Value for x-amz-checksum-type header is invalid")
+            }
+            return kind
+        }
+    }
+
+    /// Throws if the declared checksum type differs from the upload's.
+    func check(_ checksum: UploadChecksum?) throws(S3Refusal) {
+        guard let kind = self.kind, let checksum, checksum.kind != kind else { return }
+        throw S3Refusal(
+            .badDigest,
+            "The upload was created with the checksum type \(checksum.kind.text), not "
+                + kind.text)
+    }
+
+    func check(_ chosen: ChosenParts) throws(S3Refusal) {
+        if let size = self.sizeBytes, size != chosen.sizeBytes {
+            throw S3Refusal(
+                .invalidRequest,
+                "The parts have \(chosen.sizeBytes) bytes in total, not the declared \(size)")
+        }
+        for stated in self.checksums {
+            // Some clients append the number of parts to a composite checksum.
+            let text = stated.text.prefix { $0 != "-" }
+            let value = Base64.decode(String(text))
+            let known = chosen.checksums.first { $0.algorithm == stated.algorithm }
+            guard let known, known.value == value else { throw S3Refusal(.badDigest) }
+        }
+    }
+}

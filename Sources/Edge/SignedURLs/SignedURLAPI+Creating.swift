@@ -1,0 +1,198 @@
+import Catalog
+import ClusterClient
+import Formats
+import Gateway
+import HTTPSyntax
+import IORuntime
+import ObjectAccess
+import Primitives
+import Signing
+
+/// A request for a new link: `POST /f/BUCKET/KEY?expires-in=SECONDS&methods=GET,PUT&scope=exact`,
+/// optionally with `starts-in=SECONDS`, `network=10.0.0.0/8`, `body-limit=BYTES` and
+/// `version=current`.
+package struct NewLinkRequest: Equatable, Sendable {
+    /// A link is valid for a week at most, like a presigned URL.
+    private static let expiresSeconds: ClosedRange<Int64> = 1...604_800
+
+    package let expiresSeconds: Int64
+    /// The delay until the link becomes valid. It is less than `expiresSeconds`.
+    package let startsSeconds: Int64
+    package let network: IPNetwork?
+    package let bodyLimitBytes: UInt64?
+    /// Whether the link is pinned to the object's current version.
+    package let isForCurrentVersion: Bool
+    package let methods: LinkMethods
+    package let path: LinkPath
+    package let bucket: BucketName
+
+    /// Parses the request.
+    ///
+    /// - Parameter rawPath: The percent-encoded path after `/f/`.
+    /// - Throws: Status 400 if the path or a parameter is invalid.
+    package init(
+        rawPath: ArraySlice<UInt8>, rawQuery: ArraySlice<UInt8>?
+    ) throws(Refusal) {
+        let values = try Self.parameters(rawQuery ?? [])
+        guard let seconds = values["expires-in"].flatMap({ Int64($0) }),
+            Self.expiresSeconds.contains(seconds)
+        else { throw Refusal(.invalidArgument, "expires-in must be 1 to 604800 seconds") }
+        self.expiresSeconds = seconds
+        guard let start = Int64(values["starts-in"] ?? "0"), (0..<seconds).contains(start) else {
+            throw Refusal(.invalidArgument, "starts-in must be fewer seconds than expires-in")
+        }
+        self.startsSeconds = start
+        self.methods = try Self.readMethods(values["methods"] ?? "GET")
+        self.path = try Self.readPath(rawPath, scope: values["scope"] ?? "exact")
+        let name = self.path.bytes.prefix { $0 != UInt8(ascii: "/") }
+        guard let bucket = BucketName(String(decoding: name, as: UTF8.self)) else {
+            throw Refusal(.invalidBucketName)
+        }
+        self.bucket = bucket
+        self.network = values["network"].flatMap { IPNetwork($0) }
+        guard values["network"] == nil || self.network != nil else {
+            throw Refusal(.invalidArgument, "network must be an IP address or a CIDR range")
+        }
+        self.bodyLimitBytes = values["body-limit"].flatMap { UInt64($0) }
+        guard values["body-limit"] == nil || self.bodyLimitBytes != nil && self.methods == .write
+        else {
+            throw Refusal(
+                .invalidArgument, "body-limit must be a number of bytes, and requires methods=PUT")
+        }
+        switch (values["version"], self.path, self.methods) {
+        case (nil, _, _): self.isForCurrentVersion = false
+        case ("current", .exact, .read): self.isForCurrentVersion = true
+        default:
+            throw Refusal(
+                .invalidArgument,
+                "version must be current, and requires methods=GET and scope=exact")
+        }
+    }
+
+    private static func parameters(
+        _ rawQuery: ArraySlice<UInt8>
+    ) throws(Refusal) -> [String: String] {
+        var values: [String: String] = [:]
+        for parameter in QueryParameter.split(rawQuery) {
+            guard let name = Self.text(parameter.name), let value = Self.text(parameter.value ?? [])
+            else { throw Refusal(.malformedTarget) }
+            guard values.updateValue(value, forKey: name) == nil else {
+                throw Refusal(.invalidArgument, "\(name) appears more than once")
+            }
+        }
+        return values
+    }
+
+    private static func readPath(
+        _ rawPath: ArraySlice<UInt8>, scope: String
+    ) throws(Refusal) -> LinkPath {
+        guard let target = LinkTarget(rawPath: rawPath) else {
+            throw Refusal(.malformedTarget, "Cannot create a link for this path")
+        }
+        let path: LinkPath
+        switch scope {
+        case "exact": path = .exact(target.bytes)
+        case "prefix": path = .prefix(target.bytes)
+        default: throw Refusal(.invalidArgument, "scope must be exact or prefix")
+        }
+        guard path.isValid else {
+            throw Refusal(
+                .invalidArgument,
+                "A link needs a bucket and either a key or a prefix that ends in /")
+        }
+        return path
+    }
+
+    private static func text(_ raw: ArraySlice<UInt8>) -> String? {
+        PercentCoding.decode(raw).flatMap { String(validating: $0, as: UTF8.self) }
+    }
+
+    private static func readMethods(_ text: String) throws(Refusal) -> LinkMethods {
+        var methods: LinkMethods = []
+        for word in text.split(separator: ",") {
+            guard let method = LinkMethods(method: String(word)) else {
+                throw Refusal(.invalidArgument, "methods must be a list of GET, PUT and DELETE")
+            }
+            methods.formUnion(method)
+        }
+        guard !methods.isEmpty else { throw Refusal(.invalidArgument, "methods is empty") }
+        return methods
+    }
+}
+
+extension SignedURLAPI {
+    /// Creates a link. The bucket's owner must have signed the request.
+    func createLink(
+        _ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange
+    ) async throws(Refusal) {
+        let requester = try await self.authenticator.authenticate(exchange)
+        let wanted = try NewLinkRequest(rawPath: rawPath, rawQuery: exchange.head.query)
+        let bucket: Bucket
+        do throws(AccessError) {
+            // Bypass the cache, because a link with a stale epoch would never work.
+            bucket = try await self.access.buckets.bucket(
+                wanted.bucket, deadline: exchange.deadline)
+        } catch { throw Refusal(of: error) }
+        let mayCreate = Authority.allows(
+            requester.principal, to: "MakeLink", .bucket(bucket.name), ownedBy: bucket.owner)
+        guard mayCreate else { throw Refusal(.forbidden) }
+        // Drives have no revocation list for these links.
+        guard !bucket.isDrive else {
+            throw Refusal(.invalidArgument, "This is a drive. Create a share link instead")
+        }
+
+        var version: [UInt8]?
+        if wanted.isForCurrentVersion { version = try await self.currentVersion(rawPath, exchange) }
+        let now = self.environment.wallClock
+        let policy = LinkPolicy(
+            id: LinkID(self.environment.randomBytes(8).reduce(0) { $0 << 8 | UInt64($1) }),
+            // The meta node signs with its current key and fills in that key's ID.
+            keyID: LinkKeyID(0), methods: wanted.methods, path: wanted.path,
+            notBeforeSeconds: now.seconds + wanted.startsSeconds,
+            expirySeconds: now.seconds + wanted.expiresSeconds,
+            epochs: Self.epochs(
+                of: bucket.links, keyEpoch: requester.principal.accessKey?.epoch ?? 0),
+            network: wanted.network,
+            bodyLimitBytes: wanted.bodyLimitBytes, version: version)
+        let query = try await self.sign(policy, deadline: exchange.deadline)
+        await Self.respond(
+            Self.document(of: wanted.path, query: query, expirySeconds: policy.expirySeconds),
+            to: exchange)
+    }
+
+    private func currentVersion(
+        _ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange
+    ) async throws(Refusal) -> [UInt8] {
+        let (bucket, key) = try Self.target(rawPath)
+        do throws(AccessError) {
+            let head = try await self.access.head(
+                key, in: bucket, age: .current, deadline: exchange.deadline)
+            return Array(head.version.description.utf8)
+        } catch { throw Refusal(of: error) }
+    }
+
+    private func sign(
+        _ policy: LinkPolicy, deadline: Instant
+    ) async throws(Refusal) -> String {
+        let answer: SignLinkAnswer
+        do throws(ClusterError) {
+            answer = try await self.cluster.signLink(policy, deadline: deadline)
+        } catch { throw Refusal(of: error) }
+        switch answer {
+        case .signed(let query): return query
+        case .noKey: throw Refusal(.unavailable, cause: "no link signing key exists yet")
+        case .invalidPolicy:
+            throw Refusal(.invalidArgument, "Cannot create a link with these parameters")
+        }
+    }
+
+    /// Returns the response for a new link: its request target and expiry time.
+    package static func document(
+        of path: LinkPath, query: String, expirySeconds: Int64
+    ) -> JSONValue {
+        let name = PercentCoding.encode(path.bytes, keepingSlashes: true)
+        let text = String(decoding: Self.pathPrefix + name, as: UTF8.self)
+        let end = Timestamp(milliseconds: expirySeconds * 1_000)
+        return ["path": .text("\(text)?\(query)"), "expires": .text(ISOTime.textInSeconds(end))]
+    }
+}

@@ -1,0 +1,137 @@
+import Catalog
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import ObjectAccess
+import Primitives
+
+/// Workarounds for particular WebDAV clients, selected by `User-Agent`.
+package struct ClientQuirks {
+    /// Whether this is an ownCloud or Nextcloud desktop client. These send the ETag of every file
+    /// that they replace, so an upload or move without a condition expects the destination to be
+    /// new.
+    package let isDesktopSync: Bool
+    /// Whether the client treats names that differ only in case as the same file.
+    private let isCaseInsensitive: Bool
+
+    /// A property to omit. ownCloud for Android expects a number in `creationdate`, and shows no
+    /// folder that has a date there.
+    let unreadableProperty: XMLName?
+    /// The value that the client expects for an unlimited quota, or `nil` to omit the property as
+    /// in RFC 4331.
+    let unlimitedQuota: Int64?
+
+    package init(_ head: RequestHead) {
+        let agent = head.headers.text("user-agent") ?? ""
+        let isOwnCloudPhone = agent.contains("ownCloud-android/")
+        self.unreadableProperty = isOwnCloudPhone ? .dav("creationdate") : nil
+        self.unlimitedQuota = isOwnCloudPhone ? -3 : nil
+        self.isDesktopSync = agent.firstRange(of: "mirall/") != nil
+        self.isCaseInsensitive = ["Microsoft-WebDAV", "Microsoft Office", "WebDAVFS", "WebDAVLib"]
+            .contains { agent.hasPrefix($0) }
+    }
+
+    /// Returns whether a client that requests `path` means this item.
+    ///
+    /// Most clients treat `a` and `A` as different files. They would mistake one for a copy of the
+    /// other, and delete it.
+    package func matches(_ place: LocatedItem, by path: ItemPath) -> Bool {
+        self.isCaseInsensitive || place.isNamed(as: path)
+    }
+
+    /// Returns whether the client may delete the item through this spelling of its path.
+    func mayDelete(_ place: LocatedItem, by path: ItemPath) -> Bool {
+        self.isCaseInsensitive || place.isSpelled(as: path)
+    }
+
+    /// Clamps a modification time. Desktop clients reject files from before 1970 or after 2106.
+    func time(_ time: Timestamp) -> Timestamp {
+        guard self.isDesktopSync else { return time }
+        return Timestamp(
+            milliseconds: min(max(time.milliseconds, 1_000), Int64(UInt32.max - 1) * 1_000))
+    }
+
+    /// Throws if the name of the existing item differs only in case or Unicode normalization, and
+    /// the client treats the two as different files.
+    func checkCaseConflict(at target: DAVTarget) throws(DAVProblem) {
+        guard let asked = target.path.names.last, let present = target.item?.name else { return }
+        try self.checkCaseConflict(asked, of: present)
+    }
+
+    /// Throws if the path names a mount in a different case. The client then means one of the
+    /// user's own folders, whose files must not end up in another drive.
+    func checkMount(of path: DAVPath, for method: Method) throws(DAVProblem) {
+        guard let present = path.mount?.name, let asked = path.treeName,
+            self.distinguishes(asked, present)
+        else { return }
+        guard [.get, .head, Method("PROPFIND")].contains(method) else {
+            return try self.checkCaseConflict(asked, of: present)
+        }
+        throw self.isDesktopSync ? .moved : .notFound
+    }
+
+    private func distinguishes(_ one: ItemName, _ other: ItemName) -> Bool {
+        guard !self.isCaseInsensitive else { return false }
+        // Two Unicode normalizations are different names on Linux, but the same name on macOS.
+        return self.isDesktopSync ? one.utf8 != other.utf8 : one.description != other.description
+    }
+
+    private func checkCaseConflict(_ asked: ItemName, of present: ItemName) throws(DAVProblem) {
+        guard self.distinguishes(asked, present) else { return }
+        // After any status but 423, desktop clients postpone deleting folders until the user has
+        // renamed the file.
+        throw DAVProblem(
+            self.isDesktopSync ? .locked : .conflict,
+            "The folder already contains \(present), which differs only in case or Unicode "
+                + "normalization. Choose another name")
+    }
+}
+
+extension DAVRequest {
+    var hasConditions: Bool {
+        Conditions(self.head.headers)?.isEmpty == false || self.head.headers.contains("if")
+    }
+
+    /// Returns the precondition to enforce when the change is committed.
+    func precondition(of target: DAVTarget) -> ItemPrecondition {
+        self.hasConditions ? target.precondition : .none
+    }
+
+    /// Throws 412 if a desktop client lists an item whose parent is missing. The item may have
+    /// moved with its parent; after a 404, the client would skip it and miss its changes.
+    func checkFolder(ofMissing item: ItemPath, in drive: BucketName) async throws(DAVProblem) {
+        let quirks = ClientQuirks(self.head)
+        guard quirks.isDesktopSync, !item.names.isEmpty else { return }
+        let path = ItemPath(from: item.start, item.names.dropLast())
+        guard let folder = try await self.find(path, in: drive),
+            quirks.matches(folder.place, by: path)
+        else { throw .moved }
+    }
+
+    /// Returns the precondition for writing a file's content.
+    ///
+    /// - Parameter sums: The checksums of the new content.
+    /// - Throws: Status 412, 409 or 423 if the write would replace a file unknown to the client.
+    package func precondition(
+        forBytesAt target: DAVTarget, _ sums: ClientChecksums? = nil
+    ) throws(DAVProblem) -> ItemPrecondition {
+        guard !self.hasConditions else { return target.precondition }
+        let quirks = ClientQuirks(self.head)
+        try quirks.checkCaseConflict(at: target)
+        guard quirks.isDesktopSync else { return .none }
+        guard let file = target.item?.file else { return .absent }
+        // Allow a retry by a client that missed the response.
+        let isRepeated =
+            sums?.sha1.map { sum in
+                file.head.checksums.contains {
+                    $0.algorithm == .sha1 && $0.partCount == 0 && $0.value == sum
+                }
+            } ?? false
+        guard isRepeated else {
+            throw DAVProblem(
+                .preconditionFailed, "A file with this name was just created on the server")
+        }
+        return target.precondition
+    }
+}

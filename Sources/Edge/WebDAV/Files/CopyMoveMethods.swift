@@ -1,0 +1,176 @@
+import Catalog
+import DriveAccess
+import Gateway
+import HTTPSyntax
+import IORuntime
+import Primitives
+
+/// `COPY` and `MOVE` (RFC 4918 §9.8, §9.9).
+package enum CopyMoveMethods {
+    /// The timeout for each item of a copied folder.
+    private static let stepTimeout: Duration = .seconds(30)
+
+    static func copy(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
+        try await self.transfer(request, path, isMove: false)
+    }
+
+    static func move(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
+        try await self.transfer(request, path, isMove: true)
+    }
+
+    package static func destination(_ request: DAVRequest) async throws(DAVProblem) -> DAVPath {
+        try await request.locate(self.destinationPath(request))
+    }
+
+    private static func destinationPath(
+        _ request: DAVRequest
+    ) throws(DAVProblem) -> ArraySlice<UInt8> {
+        guard let text = request.head.headers.stated("destination"),
+            let (host, path) = DAVPath.path(ofURL: text)
+        else { throw .malformed("Destination must be a URL") }
+        let own = request.head.host.map { String(decoding: $0, as: UTF8.self).lowercased() }
+        guard host == nil || own == nil || host == own else {
+            throw DAVProblem(.badGateway, "Destination must be on this server")
+        }
+        return path
+    }
+
+    private static func transfer(
+        _ request: DAVRequest, _ path: DAVPath, isMove: Bool
+    ) async throws(DAVProblem) {
+        let source = try await request.target(path, withFolder: false)
+        let quirks = ClientQuirks(request.head)
+        guard let place = source.place, quirks.matches(place, by: source.path) else {
+            throw .notFound
+        }
+        if isMove, let mount = path.mount, path.isMount {
+            let destination = try await request.locate(
+                ignoringMountCase: DAVPath.segments(of: self.destinationPath(request)))
+            return try await MountOperations.rename(mount, to: destination, request)
+        }
+        let destination = try await self.destination(request)
+        if isMove {
+            try await request.device(in: source.drive)?.prepareToMove(place)
+        }
+        let target = try await request.target(destination)
+        let overwrites = request.overwrites ?? !(isMove && quirks.isDesktopSync)
+        let isSame = target.item?.number == place.item.number && target.drive == source.drive
+        // A rename that changes only the case resolves to the same item.
+        let isRenamed = isSame && isMove && target.path.names.last != place.item.name
+        guard !isSame || isRenamed else {
+            throw DAVProblem(.forbidden, "Source and destination are the same")
+        }
+        if !isRenamed { try quirks.checkCaseConflict(at: target) }
+        guard isRenamed || target.place == nil || overwrites else {
+            throw DAVProblem(.preconditionFailed, "The destination already exists")
+        }
+        guard target.place != nil || target.folder?.item.isFolder == true else { throw .noFolder }
+        let isInside = target.drive == source.drive && target.ancestors.contains(place.item.number)
+        guard isSame || !isInside else { throw DAVProblem(DriveRefusal.insideItself) }
+        try await self.check(source, target, request, isMove: isMove)
+        var removed: Item?
+        var precondition = target.precondition
+        if let replaced = target.item, !isRenamed, replaced.isFolder || place.item.isFolder {
+            // Deleting an ancestor of the source would delete the source.
+            guard target.drive != source.drive || !place.ancestors.contains(replaced.number) else {
+                throw DAVProblem(.conflict, "The destination contains the source")
+            }
+            try await FileMethods.delete(target, if: .change(replaced.change), request)
+            precondition = .absent
+            removed = replaced
+        }
+        let result: LocatedItem
+        do throws(DAVProblem) {
+            result =
+                isMove
+                ? try await self.move(source, to: target, if: precondition, request)
+                : try await self.copy(
+                    source, place.item, to: target, if: precondition,
+                    depth: try request.depth(default: .infinity), request)
+        } catch {
+            if let removed { await self.restore(removed, in: target.drive, request) }
+            throw error
+        }
+        await FileMethods.respond(
+            result, in: target.drive, isNew: target.place == nil || isRenamed, request)
+    }
+
+    private static func check(
+        _ source: DAVTarget, _ target: DAVTarget, _ request: DAVRequest, isMove: Bool
+    ) async throws(DAVProblem) {
+        if isMove {
+            try await request.check(source, .membership)
+        } else {
+            try await request.checkConditions(source)
+        }
+        try await request.checkLocks(target, .membership)
+    }
+
+    /// Restores the deleted destination after a failed copy or move.
+    private static func restore(_ item: Item, in drive: BucketName, _ request: DAVRequest) async {
+        do throws(DriveError) {
+            _ = try await request.drives.restore(
+                DriveItem(item.number, in: drive), by: request.subject,
+                deadline: request.exchange.loop.now + Self.stepTimeout)
+        } catch {
+            // The item stays in the trash, where the user can restore it.
+        }
+    }
+
+    private static func move(
+        _ source: DAVTarget, to target: DAVTarget, if precondition: ItemPrecondition,
+        _ request: DAVRequest
+    ) async throws(DAVProblem) -> LocatedItem {
+        let moved: LocatedItem
+        if source.drive == target.drive {
+            moved = try await request.drive(source.drive)
+                .move(source.path, to: target.path, replaces: precondition != .absent)
+        } else {
+            let copy = self.copy(of: source, to: target, if: precondition, request)
+            moved = try await mappingErrors { () throws(DriveError) in
+                try await request.drives.move(
+                    copy, on: request.exchange.loop, stepTimeout: Self.stepTimeout)
+            }
+        }
+        // Locks don't move with their item (RFC 4918 §7.6).
+        request.locks.remove(below: source.ancestors, in: source.drive)
+        // The destination keeps its locks, even if it is now a different item.
+        if let replaced = target.item, replaced.number != moved.item.number {
+            let locks = request.locks.with { (table, now) in
+                table.locks(on: [replaced.number], in: target.drive, at: now)
+            }
+            for lock in locks {
+                request.locks.place(lock, at: target.ancestors.dropLast() + [moved.item.number])
+            }
+        }
+        return moved
+    }
+
+    private static func copy(
+        _ source: DAVTarget, _ item: Item, to target: DAVTarget,
+        if precondition: ItemPrecondition, depth: DAVRequest.Depth, _ request: DAVRequest
+    ) async throws(DAVProblem) -> LocatedItem {
+        guard depth != .children else { throw .malformed("Depth must be 0 or infinity for COPY") }
+        let wanted = self.copy(of: source, to: target, if: precondition, request)
+        return try await mappingErrors { () throws(DriveError) in
+            let loop = request.exchange.loop
+            guard item.isFolder, depth == .item else {
+                return try await request.drives.copy(
+                    wanted, on: loop, stepTimeout: Self.stepTimeout)
+            }
+            return try await request.drives.createFolder(
+                wanted, of: item, on: loop, Self.stepTimeout)
+        }
+    }
+
+    private static func copy(
+        of source: DAVTarget, to target: DAVTarget, if precondition: ItemPrecondition,
+        _ request: DAVRequest
+    ) -> DriveAccess.Copy {
+        var copy = DriveAccess.Copy(
+            source.path, in: source.drive, to: target.path, in: target.drive,
+            by: request.subject)
+        copy.precondition = precondition
+        return copy
+    }
+}

@@ -1,0 +1,214 @@
+import Catalog
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import IORuntime
+import ObjectAccess
+import Primitives
+
+/// `GET`, `HEAD`, `PUT`, `MKCOL` and `DELETE`.
+package enum FileMethods {
+    static func get(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
+        guard case .item(let drive, let item) = path.place,
+            let found = try await request.find(item, in: drive, withBytes: true)
+        else { throw .notFound }
+        let quirks = ClientQuirks(request.head)
+        guard quirks.matches(found.place, by: item) else { throw .notFound }
+        guard let file = found.item.file else {
+            // The mobile apps use HEAD to test whether a folder exists, and treat any error as
+            // "no".
+            guard request.head.method == .head else {
+                throw DAVProblem(.methodNotAllowed, "This is a folder. Use PROPFIND to list it")
+            }
+            return await request.respond(
+                .ok, extend: { headers in ETag(found.item.davETag).map { headers.add(etag: $0) } })
+        }
+        if let sum = FileChecksums(file.head).preferred {
+            request.exchange.extendHeaders { $0.addChecked("OC-Checksum", sum) }
+        }
+        try await mappingErrors { () throws(Refusal) in
+            try await FileResponse.serve(
+                found, in: drive, for: request.subject, of: request.drives, to: request.exchange,
+                modified: quirks.time(found.item.modified), etag: found.item.davETag)
+        }
+        if request.head.method == .get, request.exchange.cause == nil {
+            request.device(in: drive)?.didTransfer(found.place)
+        }
+    }
+
+    // MARK: Writing
+
+    static func put(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
+        let target = try await request.prepareForFile(
+            at: request.target(path, withFolder: !request.locks.isEmpty))
+        guard target.item?.isFolder != true else {
+            throw DAVProblem(.methodNotAllowed, "A folder with this name already exists")
+        }
+        guard !request.head.headers.contains("content-range") else {
+            // A partial PUT must not replace the whole file (RFC 9110 §14.5).
+            throw .malformed("Partial PUT with Content-Range is not supported")
+        }
+        // The old chunking protocol, which upload collections replaced in 2017.
+        guard !request.head.headers.contains("oc-chunked") else {
+            throw DAVProblem(
+                .notImplemented, "The client is too old to upload large files. Update it")
+        }
+        try await request.check(target, .item)
+        var upload = self.upload(to: target, request)
+        try self.describe(&upload, by: request.head)
+        let sums = try ClientChecksums(request.head.headers)
+        upload.precondition = try request.precondition(forBytesAt: target, sums)
+        upload.createsParents = request.head.headers.text("x-nc-webdav-auto-mkcol") == "1"
+        upload.stated.md5 = sums.md5
+        let body = SHA1Body(ExchangeBody(request.exchange), expected: sums.sha1) {
+            () throws(DAVProblem) in try await request.checkLocksAgain(target)
+        }
+        let stored = try await self.store(body, upload, request)
+        if stored.role == .uploader {
+            let folder = DriveItem(target.path.start, in: target.drive)
+            request.recentUploads.add(stored, in: folder, of: request.user)
+        }
+        await self.respond(stored, in: target.drive, isNew: target.place == nil, request)
+    }
+
+    package static func upload(to target: DAVTarget, _ request: DAVRequest) -> DriveAccess.Upload {
+        var upload = DriveAccess.Upload(
+            to: target.path, in: target.drive, by: request.subject)
+        // Overwriting a file preserves its dead properties.
+        upload.attributes.metadata = DeadProperties(of: target.item).headers
+        return upload
+    }
+
+    /// Copies the content type, size and modification time from the request's headers.
+    private static func describe(
+        _ upload: inout DriveAccess.Upload, by head: RequestHead
+    ) throws(DAVProblem) {
+        if let type = head.headers.stated("content-type"), type != "application/octet-stream",
+            type.utf8.count <= CatalogLimits.contentTypeBytes
+        {
+            upload.attributes.contentType = type
+        }
+        upload.stated.sizeBytes = head.contentLength
+        // Finder uploads with chunked encoding and declares the length in this header.
+        if head.isChunked, let text = head.headers.stated("x-expected-entity-length") {
+            guard let size = UInt64(text) else {
+                throw .malformed("X-Expected-Entity-Length must be a number")
+            }
+            upload.stated.sizeBytes = size
+        }
+        upload.details.modifiedNanoseconds = try self.modified(head.headers)
+    }
+
+    /// Parses `X-OC-Mtime`, the modification time in Unix seconds, and returns it in nanoseconds.
+    package static func modified(_ headers: Headers) throws(DAVProblem) -> Int64? {
+        try self.modified(headers.stated("x-oc-mtime"))
+    }
+
+    package static func modified(_ seconds: String?) throws(DAVProblem) -> Int64? {
+        guard let text = seconds else { return nil }
+        guard let time = Double(text).flatMap(self.nanoseconds) else {
+            throw .malformed("X-OC-Mtime must be a time in seconds since 1970")
+        }
+        return time
+    }
+
+    /// Converts Unix seconds to nanoseconds, clamping the range. Returns `nil` unless they are
+    /// finite.
+    static func nanoseconds(ofSeconds seconds: Double) -> Int64? {
+        guard seconds.isFinite else { return nil }
+        return Timestamp(milliseconds: Int64(min(max(seconds, -1e12), 1e12) * 1_000)).nanoseconds
+    }
+
+    package static func store(
+        _ body: SHA1Body, _ upload: DriveAccess.Upload, _ request: DAVRequest
+    ) async throws(DAVProblem) -> LocatedItem {
+        do throws(DriveError) {
+            return try await request.drives.store(
+                body, upload, on: request.exchange.loop, deadline: request.deadline)
+        } catch {
+            if let problem = body.problem { throw problem }
+            if error == .refused(.noSuchItem) { throw .noFolder }
+            throw DAVProblem(error)
+        }
+    }
+
+    /// Sends the response to a successful write: 201 or 204, with the item's ETag and ID.
+    package static func respond(
+        _ place: LocatedItem, in drive: BucketName, isNew: Bool, _ request: DAVRequest
+    ) async {
+        request.device(in: drive)?.didTransfer(place)
+        let hasTime = request.head.headers.contains("x-oc-mtime")
+        await request.respond(
+            isNew ? .created : .noContent,
+            extend: { headers in
+                if let etag = ETag(place.item.davETag) {
+                    headers.add(etag: etag)
+                    headers.addChecked("OC-ETag", etag.description)
+                }
+                headers.addChecked("OC-FileId", request.syncID(of: place.item, in: drive).text)
+                if hasTime { headers.addChecked("X-OC-MTime", "accepted") }
+            })
+    }
+
+    // MARK: Folders
+
+    static func createFolder(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
+        guard request.head.contentLength == 0 else {
+            throw DAVProblem(.unsupportedMediaType, "MKCOL takes no body")
+        }
+        let place: LocatedItem
+        let target = try await request.target(path)
+        do throws(DAVProblem) { place = try await self.createFolder(at: target, request) } catch {
+            guard error == DAVProblem(DriveRefusal.nameTaken) else { throw error }
+            // After a 405, clients assume that the existing folder is the one they meant. Look
+            // again, since a concurrent request may have created it.
+            let present = target.place == nil ? try await request.target(path) : target
+            try ClientQuirks(request.head).checkCaseConflict(at: present)
+            throw error
+        }
+        await self.respond(place, in: target.drive, isNew: true, request)
+    }
+
+    private static func createFolder(
+        at target: DAVTarget, _ request: DAVRequest
+    ) async throws(DAVProblem) -> LocatedItem {
+        guard target.place == nil else { throw DAVProblem(DriveRefusal.nameTaken) }
+        guard target.folder?.item.isFolder == true else { throw .noFolder }
+        try await request.check(target, .membership)
+        return try await request.drive(target.drive).createFolder(target.path)
+    }
+
+    static func delete(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
+        do throws(DAVProblem) { try await self.findAndDelete(request, path) } catch {
+            throw error.status == .notFound && ClientQuirks(request.head).isDesktopSync
+                ? .moved : error
+        }
+    }
+
+    private static func findAndDelete(
+        _ request: DAVRequest, _ path: DAVPath
+    ) async throws(DAVProblem) {
+        let target = try await request.target(path, withFolder: false)
+        guard let place = target.place,
+            ClientQuirks(request.head).mayDelete(place, by: target.path)
+        else { throw .notFound }
+        try await request.check(target, .membership)
+        if let mount = path.mount, path.isMount {
+            return try await MountOperations.hide(mount, request)
+        }
+        if let device = request.device(in: target.drive), !request.hasConditions {
+            try await device.delete(place, at: target)
+        } else {
+            try await self.delete(target, if: request.precondition(of: target), request)
+        }
+        await request.respond(.noContent)
+    }
+
+    package static func delete(
+        _ target: DAVTarget, if precondition: ItemPrecondition, _ request: DAVRequest
+    ) async throws(DAVProblem) {
+        try await request.drive(target.drive).delete(target.path, precondition: precondition)
+        request.locks.remove(below: target.ancestors, in: target.drive)
+    }
+}

@@ -1,0 +1,65 @@
+import Catalog
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import Primitives
+
+/// The collection `/dav`: the user's own drive, team drives, and items shared with the user.
+enum DriveList {
+    static func respond(
+        _ request: DAVRequest, _ wanted: PropertySelection, _ depth: DAVRequest.Depth
+    ) async throws(DAVProblem) {
+        var response = MultiStatus()
+        wanted.describe(
+            [.resourceType(isFolder: true), DAVProperty(.dav("displayname"), "Drives")],
+            at: DAVPath.drivesPrefix + "/", in: &response)
+        if depth == .children {
+            for listed in try await self.items(request) {
+                let item = listed.item
+                let word = item.number == .root ? item.drive.text : "\(item.drive):\(item.number)"
+                let href = "\(DAVPath.drivesPrefix)/\(DAVPath.escaped(word))"
+                var listing = Listing(
+                    drive: item.drive, folder: ItemPath(from: item.number), href: href,
+                    wanted: wanted, hasChildren: false, request: request)
+                listing.displayName = listed.name
+                do throws(DAVProblem) { try await listing.add(to: &response) } catch {
+                    // The grant was just revoked, or is upload-only.
+                    guard error.status == .notFound else { throw error }
+                    if let share = listed.share, UploadOnlyFolders.includes(share) {
+                        UploadOnlyFolders.describe(share, at: href + "/", wanted, in: &response)
+                    }
+                }
+            }
+        }
+        try await request.respond(response)
+    }
+
+    private struct Listed {
+        let item: DriveItem
+        let name: String
+        /// The share, or `nil` for the user's own drive and team drives.
+        var share: Share?
+    }
+
+    private static func items(_ request: DAVRequest) async throws(DAVProblem) -> [Listed] {
+        let subject = request.subject
+        return try await mappingErrors { () throws(DriveError) in
+            var items = [
+                Listed(
+                    item: DriveItem(.root, in: subject.user.drive), name: subject.user.text)
+            ]
+            for drive in try await request.drives.teamDrives(
+                of: subject, deadline: request.deadline)
+            {
+                items.append(Listed(item: DriveItem(.root, in: drive), name: drive.text))
+            }
+            for share in try await request.drives.shares(with: subject, deadline: request.deadline)
+            where !share.isHidden && !items.contains(where: { $0.item == share.notice.item }) {
+                items.append(
+                    Listed(item: share.notice.item, name: share.notice.name, share: share))
+            }
+            return items
+        }
+    }
+}

@@ -1,0 +1,204 @@
+import Catalog
+import DriveAccess
+import Gateway
+import HTTPSyntax
+import Primitives
+
+/// Produces the `PROPFIND` entries of an item and optionally its children, one page at a time.
+struct Listing {
+    private static let pageItems = 1_000
+    /// The most items tracked to detect concurrent renames. The listing fails, and the client
+    /// retries, if a larger folder changes during it or if it misses more than `pageItems` items.
+    private static let maxRememberedItems = 1_000_000
+    /// The maximum number of locks reported per item.
+    private static let maxLocks = 16
+
+    let drive: BucketName
+    let folder: ItemPath
+    let href: String
+    let wanted: PropertySelection
+    let hasChildren: Bool
+    let request: DAVRequest
+    /// The mount that contains the folder.
+    var mount: MountedItem?
+    /// The mounts in the folder.
+    var mounts = FoundMounts.none
+    var availableBytes: Int64?
+    /// Overrides the item's name in `displayname`.
+    var displayName: String?
+
+    private let quirks: ClientQuirks
+    private let device: (any SyncDevice)?
+    /// Whether the item is an entry in another folder's listing, as a mount is.
+    private var isEntry = false
+    private var after: [UInt8]?
+    private(set) var isAtEnd = false
+    /// The folder's change number at the first of several pages, and the items listed since.
+    private var begun: VersionID?
+    private var listed: Set<ItemNumber> = []
+
+    init(
+        drive: BucketName, folder: ItemPath, href: String, wanted: PropertySelection,
+        hasChildren: Bool, request: DAVRequest
+    ) {
+        self.drive = drive
+        self.folder = folder
+        self.href = href
+        self.wanted = wanted
+        self.hasChildren = hasChildren
+        self.request = request
+        self.quirks = ClientQuirks(request.head)
+        self.device = request.device(in: drive)
+    }
+
+    /// Adds the next page to the response.
+    mutating func add(to response: inout MultiStatus) async throws(DAVProblem) {
+        let isFirst = self.after == nil
+        let page = try await self.page()
+        let (place, children, hasMore) = (page.place, page.children, page.hasMore)
+        if isFirst { try await self.describeTop(place, &response) }
+        for child in children {
+            // The item was just created. Given two entries with one name, a client would drop one.
+            guard !self.mounts.present.contains(where: { $0.mount.name.key == child.name.key })
+            else {
+                throw DAVProblem(
+                    Refusal(.unavailable, cause: "an item has the same name as a mounted share"))
+            }
+            self.describe(
+                child, in: place, at: self.path(of: child, named: child.name),
+                as: page.role(child), &response)
+        }
+        self.after = children.last?.name.key
+        self.isAtEnd = !hasMore
+        if hasMore, self.begun == nil { self.begun = place.item.change }
+        guard let begun else { return }
+        if self.listed.count < Self.maxRememberedItems {
+            self.listed.formUnion(children.map(\.number))
+        }
+        if self.isAtEnd, begun != place.item.change {
+            for item in try await self.missed(since: begun, in: place) {
+                self.describe(item, in: place, at: self.path(of: item, named: item.name), &response)
+            }
+        }
+    }
+
+    /// Returns the items that moved to an already listed position during the listing. A client
+    /// would delete its copy of a missing item.
+    private mutating func missed(
+        since change: VersionID, in place: LocatedItem
+    ) async throws(DAVProblem) -> [Item] {
+        var missed: [Item] = []
+        var start: [ChangePosition] = []
+        repeat {
+            let query = ItemChangesQuery(
+                below: self.folder, since: change, in: self.drive, for: self.request.subject,
+                start: start)
+            let request = self.request
+            let changes = try await mappingErrors { () throws(DriveError) in
+                try await request.drives.query(query, deadline: request.deadline)
+            }
+            guard changes.isComplete, missed.count <= Self.pageItems,
+                self.listed.count < Self.maxRememberedItems
+            else {
+                throw DAVProblem(
+                    Refusal(.unavailable, cause: "the folder changed too much during the listing"))
+            }
+            for case .item(let item) in changes.entries
+            where item.folder == place.item.number && item.isPresent
+                && self.listed.insert(item.number).inserted
+            { missed.append(item) }
+            start = changes.next
+        } while !start.isEmpty
+        return missed
+    }
+
+    /// Adds the folder itself and its mounts.
+    private func describeTop(
+        _ place: LocatedItem, _ response: inout MultiStatus
+    ) async throws(DAVProblem) {
+        let isOpen = place.item.isFolder && !self.href.hasByteSuffix("/")
+        self.describe(place.item, in: place, at: isOpen ? self.href + "/" : self.href, &response)
+        guard self.hasChildren else { return }
+        self.noteListing(of: place)
+        for found in self.mounts.present {
+            let (mount, item) = (found.mount, found.place.item)
+            var listing = Listing(
+                drive: mount.item.drive, folder: ItemPath(from: mount.item.number),
+                href: self.path(of: item, named: mount.name), wanted: self.wanted,
+                hasChildren: false, request: self.request)
+            listing.mount = mount
+            listing.isEntry = true
+            listing.displayName = mount.name.description
+            if self.wanted.needsQuota {
+                listing.availableBytes = try await PropertyMethods.availableBytes(
+                    in: mount.item.drive, self.request)
+            }
+            listing.describe(item, in: found.place, at: listing.href, &response)
+            listing.noteListing(of: found.place)
+        }
+    }
+
+    private func noteListing(of place: LocatedItem) {
+        // The client's folder pickers list folders too, but without ETags.
+        if self.wanted.includesETags { self.device?.didList(place.item) }
+    }
+
+    private func path(of item: Item, named name: ItemName) -> String {
+        let top = self.href.hasByteSuffix("/") ? self.href : self.href + "/"
+        return top + DAVPath.escaped(name.description) + (item.isFolder ? "/" : "")
+    }
+
+    private struct Page {
+        let place: LocatedItem
+        var children: [Item] = []
+        var hasMore = false
+        /// Returns the user's role on a child.
+        let role: (Item) -> DriveRole
+    }
+
+    private func page() async throws(DAVProblem) -> Page {
+        guard self.hasChildren else {
+            guard let found = try await self.request.find(self.folder, in: self.drive),
+                self.quirks.matches(found.place, by: self.folder)
+            else { throw .notFound }
+            return Page(place: found.place) { _ in found.role }
+        }
+        let page = try await self.request.drive(self.drive)
+            .page(of: self.folder, after: self.after, limit: Self.pageItems)
+        guard page.folder.isPresent, self.quirks.matches(page.folder, by: self.folder) else {
+            throw .notFound
+        }
+        return Page(place: page.folder, children: page.children, hasMore: page.hasMore) {
+            page.role(on: $0)
+        }
+    }
+
+    private func describe(
+        _ item: Item, in place: LocatedItem, at href: String, as role: DriveRole? = nil,
+        _ response: inout MultiStatus
+    ) {
+        let isSelf = item.number == place.item.number
+        let ancestors = isSelf ? place.ancestors : place.ancestors + [item.number]
+        let nameCount = self.folder.names.count + (isSelf ? 0 : 1)
+        let locks = self.request.locks.with { (table, now) -> [ActiveLock] in
+            guard !table.isEmpty else { return [] }
+            return table.locks(on: ancestors, in: self.drive, at: now).prefix(Self.maxLocks).map {
+                ActiveLock($0, seenAt: href, nameCount: nameCount, ancestors: ancestors, now: now)
+            }
+        }
+        var view = ItemView(
+            item, id: self.request.syncID(of: item, in: self.drive), owner: place.owner,
+            role: role ?? place.role, mount: self.mount)
+        view.locks = locks
+        view.availableBytes = self.availableBytes
+        view.displayName = isSelf ? self.displayName : nil
+        if isSelf, !self.isEntry {
+            // Clients poll the ETag of their root folder, so a refused change must not alter it.
+            view.etag = self.mounts.etag(of: item)
+        } else if item.isFolder, let device {
+            view.etag = device.etag(ofSubfolder: item)
+        }
+        view.modified = self.quirks.time(item.modified)
+        self.wanted.describe(view, at: href, in: &response)
+    }
+}

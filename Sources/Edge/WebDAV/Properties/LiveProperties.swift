@@ -1,0 +1,164 @@
+import Catalog
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import ObjectAccess
+import Primitives
+
+/// An item and the context from which its live properties are computed.
+package struct ItemView {
+    let item: Item
+    let id: SyncID
+    let owner: OwnerID
+    let role: DriveRole
+    /// The mount that contains the item, if any.
+    let mount: MountedItem?
+    var locks: [ActiveLock] = []
+    /// The drive's free quota in bytes, or `nil` if it is unlimited or wasn't requested. Some
+    /// clients get a negative number for "unlimited".
+    var availableBytes: Int64?
+    /// Overrides the item's name.
+    package var displayName: String?
+    /// Overrides the item's ETag.
+    var etag: String?
+    /// Overrides the item's modification time.
+    var modified: Timestamp?
+
+    package init(_ item: Item, id: SyncID, owner: OwnerID, role: DriveRole, mount: MountedItem?) {
+        self.item = item
+        self.id = id
+        self.owner = owner
+        self.role = role
+        self.mount = mount
+    }
+
+    var isTop: Bool { self.item.number == .root }
+    private var isMount: Bool {
+        self.mount.map { $0.item.number == self.item.number } ?? false
+    }
+
+    /// The value of `oc:permissions`.
+    ///
+    /// The flags are `G` read, `D` delete, `N` rename, `V` move, `W` write, `C` create files, `K`
+    /// create folders and `R` share. `S` marks a share, and `M` a team drive, which some clients
+    /// ask about before they download it.
+    package var permissions: String {
+        var flags =
+            switch self.mount?.origin {
+            case nil: ""
+            case .share, .teamShare: "S"
+            case .teamDrive: "M"
+            }
+        if self.role == .manager { flags += "R" }
+        // Uploaders can't read anything.
+        guard self.role >= .viewer else { return flags }
+        flags += "G"
+        if let mount, self.isMount {
+            // A user can rename a mount, and remove a share. Desktop clients rename a top-level
+            // folder only if they may move it; otherwise they move its contents out of its drive.
+            flags += mount.origin == .share ? "DNV" : "NV"
+        } else if self.role >= .editor, !self.isTop {
+            flags += "DNV"
+        }
+        guard self.role >= .editor else { return flags }
+        return flags + (self.item.isFolder ? "CK" : "W")
+    }
+}
+
+/// A property that the server computes: those of RFC 4918 §15 and RFC 4331, and vendor extensions.
+struct LiveProperty: Sendable {
+    let name: XMLName
+    /// Whether an `allprop` request returns it.
+    let isInAllprop: Bool
+    private let value: @Sendable (ItemView) -> DAVProperty.Value?
+
+    private init(
+        _ name: XMLName, isInAllprop: Bool = false,
+        value: @escaping @Sendable (ItemView) -> DAVProperty.Value?
+    ) {
+        self.name = name
+        self.isInAllprop = isInAllprop
+        self.value = value
+    }
+
+    private static func text(
+        _ name: XMLName, isInAllprop: Bool = false,
+        _ text: @escaping @Sendable (ItemView) -> String?
+    ) -> LiveProperty {
+        LiveProperty(name, isInAllprop: isInAllprop) { text($0).map { .text($0) } }
+    }
+
+    /// Returns this property of an item, or `nil` if the item doesn't have it.
+    func of(_ view: ItemView) -> DAVProperty? {
+        self.value(view).map { DAVProperty(self.name, value: $0) }
+    }
+
+    static let all: [LiveProperty] = [
+        LiveProperty(.dav("resourcetype"), isInAllprop: true) {
+            .resourceType(isFolder: $0.item.isFolder)
+        },
+        .text(.dav("displayname"), isInAllprop: true) {
+            $0.displayName ?? ($0.isTop ? $0.id.drive.text : $0.item.name.description)
+        },
+        .text(.dav("getcontentlength"), isInAllprop: true) {
+            $0.item.isFolder ? nil : "\($0.item.bytes)"
+        },
+        .text(.dav("getcontenttype"), isInAllprop: true) { $0.item.mediaType },
+        .text(.dav("getetag"), isInAllprop: true) { "\"\($0.etag ?? $0.item.davETag)\"" },
+        .text(.dav("getlastmodified"), isInAllprop: true) {
+            HTTPDate.text($0.modified ?? $0.item.modified)
+        },
+        .text(.dav("lastmodified")) { $0.item.isFolder ? nil : HTTPDate.text($0.item.modified) },
+        .text(Self.windowsModified) { $0.item.isFolder ? nil : HTTPDate.text($0.item.modified) },
+        .text(.dav("creationdate"), isInAllprop: true) { ISOTime.textInSeconds($0.item.created) },
+        LiveProperty(.dav("supportedlock"), isInAllprop: true) { _ in
+            .elements { xml in
+                for isShared in [false, true] {
+                    xml.element("d:lockentry") { xml in
+                        xml.element("d:lockscope") {
+                            $0.element(isShared ? "d:shared" : "d:exclusive")
+                        }
+                        xml.element("d:locktype") { $0.element("d:write") }
+                    }
+                }
+            }
+        },
+        LiveProperty(.dav("lockdiscovery"), isInAllprop: true) { view in
+            .elements { [locks = view.locks] xml in
+                for lock in locks { lock.write(to: &xml) }
+            }
+        },
+        .text(.dav("quota-used-bytes")) { $0.item.isFolder ? "\($0.item.bytes)" : nil },
+        .text(.dav("quota-available-bytes")) {
+            $0.item.isFolder ? $0.availableBytes.map { "\($0)" } : nil
+        },
+        .text(.ownCloud("id")) { $0.id.text },
+        .text(.ownCloud("fileid")) { "\($0.id.number)" },
+        .text(.ownCloud("permissions")) { $0.permissions },
+        .text(.ownCloud("size")) { "\($0.item.bytes)" },
+        .text(.ownCloud("owner-id")) { $0.owner.text },
+        .text(.ownCloud("owner-display-name")) { $0.owner.text },
+        .text(.nextcloud("has-preview")) { $0.item.mayHaveThumbnail ? "true" : "false" },
+        LiveProperty(.ownCloud("checksums")) {
+            guard let sums = $0.item.file.map({ FileChecksums($0.head).all }), !sums.isEmpty else {
+                return nil
+            }
+            return .elements { $0.element("oc:checksum", sums.joined(separator: " ")) }
+        },
+    ]
+
+    private static let windowsModified = XMLName(
+        "urn:schemas-microsoft-com:", "Win32LastModifiedTime")
+
+    private static let byName = Dictionary(
+        uniqueKeysWithValues: Self.all.map { ($0.name, $0) })
+
+    static func named(_ name: XMLName) -> LiveProperty? { self.byName[name] }
+
+    /// The properties through which Nextcloud clients and Windows set a file's modification time.
+    /// On a folder they are dead properties.
+    static let dateNames: Set<XMLName> = [.dav("lastmodified"), Self.windowsModified]
+
+    static let quotaNames: Set<XMLName> = [.dav("quota-available-bytes")]
+}

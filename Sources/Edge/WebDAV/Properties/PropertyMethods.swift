@@ -1,0 +1,199 @@
+import Catalog
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import ObjectAccess
+import Primitives
+
+/// `PROPFIND` and `PROPPATCH` (RFC 4918 §9.1, §9.2).
+enum PropertyMethods {
+    // MARK: PROPFIND
+
+    private static func isFolder(
+        _ path: DAVPath, _ request: DAVRequest
+    ) async throws(DAVProblem) -> Bool {
+        guard case .item(let drive, let item) = path.place else { return true }
+        return try await request.find(item, in: drive)?.item.isFolder == true
+    }
+
+    static func find(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
+        let depth = try request.depth(default: .infinity)
+        let quirks = ClientQuirks(request.head)
+        let wanted = try PropertySelection(try await request.document()).without(
+            quirks.unreadableProperty)
+        // The depth is ignored for a file (RFC 4918 §10.2).
+        if depth == .infinity, try await self.isFolder(path, request) {
+            throw DAVProblem(
+                .forbidden, "Recursive listings are not supported. Send Depth: 0 or Depth: 1",
+                condition: "propfind-finite-depth")
+        }
+        guard case .item(let drive, let item) = path.place else {
+            return try await DriveList.respond(request, wanted, depth)
+        }
+        var listing = Listing(
+            drive: drive, folder: item,
+            href: path.base + DAVPath.escaped(item.names.map(\.description)), wanted: wanted,
+            hasChildren: depth == .children, request: request)
+        listing.mount = path.mount
+        if path.isMount { listing.displayName = path.mount?.name.description }
+        if path.isTreeRoot { listing.mounts = try await FoundMounts(request) }
+        if wanted.needsQuota {
+            listing.availableBytes = try await self.availableBytes(in: drive, request)
+        }
+        var response = MultiStatus()
+        do throws(DAVProblem) { try await listing.add(to: &response) } catch {
+            guard error.status == .notFound else { throw error }
+            if try await UploadOnlyFolders.handle(request, path, wanted) { return }
+            if depth == .children { try await request.checkFolder(ofMissing: item, in: drive) }
+            throw error
+        }
+        try await request.respond(response) { (response) async throws(DAVProblem) in
+            guard !listing.isAtEnd else { return false }
+            try await listing.add(to: &response)
+            return true
+        }
+    }
+
+    /// Returns a drive's free quota in bytes, or the client's value for "unlimited". Returns `nil`
+    /// if the user can see only part of the drive.
+    static func availableBytes(
+        in drive: BucketName, _ request: DAVRequest
+    ) async throws(DAVProblem) -> Int64? {
+        do throws(DriveError) {
+            let use = try await request.drives
+                .drive(drive, for: request.subject, deadline: request.deadline).usage()
+            return use.row.freeBytes(beside: use.root).map { Int64(clamping: $0) }
+                ?? ClientQuirks(request.head).unlimitedQuota
+        } catch {
+            guard case .refused = error else { throw DAVProblem(error) }
+            return nil
+        }
+    }
+
+    // MARK: PROPPATCH
+
+    private enum Patch {
+        case set(XMLElement)
+        case remove(XMLName)
+
+        var name: XMLName {
+            switch self {
+            case .set(let property): property.fullName
+            case .remove(let name): name
+            }
+        }
+    }
+
+    /// Applies all changes atomically, or none (RFC 4918 §9.2).
+    static func patch(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
+        let patches = try self.patches(try await request.document())
+        let target = try await request.target(path, withFolder: false)
+        guard let place = target.place, ClientQuirks(request.head).matches(place, by: target.path)
+        else { throw .notFound }
+        let item = place.item
+        try await request.check(target, .item)
+        let before = EditableProperties(of: item)
+        var description = before
+        let refused = patches.filter { !description.take($0) }
+        var status = Status.ok
+        if !refused.isEmpty {
+            status = .forbidden
+        } else if !description.properties.fits(item) {
+            status = .insufficientStorage
+        } else if description != before {
+            try await self.store(description, on: item, at: target, request)
+        }
+        var response = MultiStatus()
+        let isRefused = { (patch: Patch) in
+            status != .ok && (refused.isEmpty || refused.contains { $0.name == patch.name })
+        }
+        let others = status == .ok ? Status.ok : .failedDependency
+        response.add(
+            path.base + DAVPath.escaped(target.path.names.map(\.description)),
+            [
+                (status, patches.filter(isRefused).map { DAVProperty($0.name) }),
+                (others, patches.filter { !isRefused($0) }.map { DAVProperty($0.name) }),
+            ])
+        try await request.respond(response)
+    }
+
+    /// The properties of an item that clients can change.
+    private struct EditableProperties: Equatable {
+        private let isFolder: Bool
+        private let checksums: [String]
+        private(set) var properties: DeadProperties
+        private(set) var modifiedNanoseconds: Int64?
+
+        init(of item: Item) {
+            self.isFolder = item.isFolder
+            self.checksums = item.file.map { FileChecksums($0.head).all } ?? []
+            self.properties = DeadProperties(of: item)
+            self.modifiedNanoseconds = item.file?.details.modifiedNanoseconds
+        }
+
+        /// Applies a patch. Returns `false` if the property is protected or the value is invalid.
+        mutating func take(_ patch: Patch) -> Bool {
+            // rclone repeats a file's checksum when it sets the modification time.
+            if case .set(let sums) = patch, patch.name == .ownCloud("checksums") {
+                return !sums.children.isEmpty
+                    && sums.children.allSatisfy { self.checksums.contains($0.text) }
+            }
+            let isDate = LiveProperty.dateNames.contains(patch.name)
+            guard isDate || LiveProperty.named(patch.name) == nil else { return false }
+            switch patch {
+            case .set(let property) where isDate && !self.isFolder:
+                let words = property.text.split(whereSeparator: \.isWhitespace)
+                guard let time = Self.nanoseconds(words.joined(separator: " ")) else {
+                    return false
+                }
+                self.modifiedNanoseconds = time
+            case .set(let property): self.properties.set(property)
+            case .remove(let name): self.properties.remove(name)
+            }
+            return true
+        }
+
+        /// Parses an HTTP date or Unix seconds.
+        private static func nanoseconds(_ text: String) -> Int64? {
+            let date = HTTPDate.parse(Array(text.utf8)[...])
+            return (date.map { Double($0.milliseconds / 1_000) } ?? Double(text))
+                .flatMap(FileMethods.nanoseconds)
+        }
+    }
+
+    private static func store(
+        _ description: EditableProperties, on item: Item, at target: DAVTarget,
+        _ request: DAVRequest
+    ) async throws(DAVProblem) {
+        let precondition = ItemPrecondition.revision(item.revision)
+        guard let file = item.file else {
+            try await request.drive(target.drive).setProperties(
+                description.properties.bytes, of: target.path, precondition: precondition)
+            return
+        }
+        var attributes = file.head.attributes
+        attributes.metadata = description.properties.headers(beside: attributes.metadata)
+        try await request.drive(target.drive).setMetadata(
+            attributes, modifiedNanoseconds: description.modifiedNanoseconds, of: target.path,
+            precondition: precondition)
+    }
+
+    private static func patches(_ document: XMLElement?) throws(DAVProblem) -> [Patch] {
+        guard let document, document.fullName == .dav("propertyupdate") else {
+            throw .malformed("The request body must be a propertyupdate element")
+        }
+        var patches: [Patch] = []
+        for change in document.children {
+            let properties = change.first(.dav("prop"))?.children ?? []
+            if change.fullName == .dav("set") { patches += properties.map { .set($0) } }
+            if change.fullName == .dav("remove") {
+                patches += properties.map { .remove($0.fullName) }
+            }
+        }
+        guard !patches.isEmpty else {
+            throw .malformed("propertyupdate must set or remove a property")
+        }
+        return patches
+    }
+}

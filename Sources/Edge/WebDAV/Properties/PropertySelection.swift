@@ -1,0 +1,126 @@
+import Catalog
+import Formats
+import HTTPSyntax
+
+/// The properties that a client requests (`propfind`, RFC 4918 §14.20).
+package enum PropertySelection: Equatable {
+    case named([XMLName])
+    /// The `allprop` live properties, all dead properties, and those named in `include`.
+    case all(and: [XMLName])
+    case names
+
+    /// The maximum size of the XML that the requested names add to each item. The mobile apps need
+    /// about 3 KB.
+    private static let maxNamesBytes = 16 << 10
+
+    /// Returns the distinct names of the properties in an element.
+    ///
+    /// - Throws: Status 413 if they exceed `maxNamesBytes`.
+    package static func propertyNames(in element: XMLElement?) throws(DAVProblem) -> [XMLName] {
+        var seen: Set<XMLName> = []
+        let names = (element?.children ?? []).map(\.fullName).filter {
+            seen.insert($0).inserted
+        }
+        var xml = MultiStatus.makeWriter(hasDeclaration: false)
+        for name in names { DAVProperty(name).write(to: &xml) }
+        guard xml.bytes.count <= self.maxNamesBytes else {
+            throw DAVProblem(.contentTooLarge, "The request names too many properties")
+        }
+        return names
+    }
+
+    package init(_ document: XMLElement?) throws(DAVProblem) {
+        guard let document else {
+            self = .all(and: [])
+            return
+        }
+        guard document.fullName == .dav("propfind") else {
+            throw .malformed("The request body must be a propfind element")
+        }
+        if let names = document.first(.dav("prop")) {
+            self = .named(try Self.propertyNames(in: names))
+        } else if document.first(.dav("allprop")) != nil {
+            self = .all(and: try Self.propertyNames(in: document.first(.dav("include"))))
+        } else if document.first(.dav("propname")) != nil {
+            self = .names
+        } else {
+            throw .malformed("propfind must contain prop, allprop or propname")
+        }
+    }
+
+    /// Adds a virtual resource to the response, with the selected ones among `values`.
+    package func describe(
+        _ values: [DAVProperty], at href: String,
+        in response: inout MultiStatus
+    ) {
+        response.add(href, self.groups(of: values))
+    }
+
+    private func groups(of values: [DAVProperty]) -> MultiStatus.Groups {
+        switch self {
+        case .named(let names):
+            let known = values.filter { names.contains($0.name) }
+            let missing = names.filter { name in !values.contains { $0.name == name } }
+            return [(.ok, known), (.notFound, missing.map { DAVProperty($0) })]
+        case .all: return [(.ok, values)]
+        case .names: return [(.ok, values.map { DAVProperty($0.name) })]
+        }
+    }
+
+    /// Returns the selection without a property that the client can't parse.
+    func without(_ name: XMLName?) -> PropertySelection {
+        guard case .named(let names) = self, let name else { return self }
+        return .named(names.filter { $0 != name })
+    }
+
+    var includesETags: Bool {
+        switch self {
+        case .named(let names): names.contains(.dav("getetag"))
+        case .all: true
+        case .names: false
+        }
+    }
+
+    var needsQuota: Bool {
+        switch self {
+        case .named(let names), .all(let names):
+            names.contains(where: LiveProperty.quotaNames.contains)
+        case .names: false
+        }
+    }
+
+    /// Adds an item to the response, with its properties in the requested order.
+    package func describe(
+        _ view: ItemView, at href: String, in response: inout MultiStatus
+    ) {
+        response.add(href, self.groups(of: view))
+    }
+
+    private func groups(of view: ItemView) -> MultiStatus.Groups {
+        let dead = DeadProperties(of: view.item)
+        var found: [DAVProperty] = []
+        var missing: [DAVProperty] = []
+        func add(_ names: [XMLName]) {
+            for name in names {
+                if let property = LiveProperty.named(name)?.of(view) {
+                    found.append(property)
+                } else if let property = dead[name] {
+                    found.append(DAVProperty(dead: property))
+                } else {
+                    missing.append(DAVProperty(name))
+                }
+            }
+        }
+        switch self {
+        case .named(let names): add(names)
+        case .all(let others):
+            found = LiveProperty.all.compactMap { $0.isInAllprop ? $0.of(view) : nil }
+            found += dead.all.map { DAVProperty(dead: $0) }
+            add(others.filter { LiveProperty.named($0)?.isInAllprop != true && dead[$0] == nil })
+        case .names:
+            found = LiveProperty.all.compactMap { $0.of(view) }.map { DAVProperty($0.name) }
+            found += dead.all.map { DAVProperty($0.fullName) }
+        }
+        return [(.ok, found), (.notFound, missing)]
+    }
+}

@@ -1,0 +1,75 @@
+import Formats
+
+/// A property in a multi-status response.
+package struct DAVProperty {
+    package enum Value {
+        case text(String)
+        /// Child elements, written by the closure.
+        case elements((inout XMLWriter) -> Void)
+        /// A dead property, as the client sent it.
+        case dead(XMLElement)
+
+        /// Returns the value of `resourcetype`.
+        static func resourceType(isFolder: Bool) -> Value {
+            isFolder ? .elements { $0.element("d:collection") } : .text("")
+        }
+    }
+
+    let name: XMLName
+    private let value: Value
+
+    /// Creates a property with text, or an empty one.
+    package init(_ name: XMLName, _ text: String = "") { self.init(name, value: .text(text)) }
+
+    init(dead element: XMLElement) { self.init(element.fullName, value: .dead(element)) }
+
+    init(_ name: XMLName, value: Value) {
+        self.name = name
+        self.value = value
+    }
+
+    package static func resourceType(isFolder: Bool) -> DAVProperty {
+        DAVProperty(.dav("resourcetype"), value: .resourceType(isFolder: isFolder))
+    }
+
+    func write(to xml: inout XMLWriter) {
+        switch self.value {
+        case .text(let text): xml.element(self.name) { $0.text(text) }
+        case .elements(let content): xml.element(self.name, content)
+        case .dead(let element):
+            // Some clients recognize these namespaces only by their customary prefixes.
+            let needsPrefix = [XMLName.ownCloudSpace, XMLName.nextcloudSpace]
+                .contains(self.name.space)
+            guard needsPrefix, element.attributes.isEmpty else { return xml.element(element) }
+            xml.element(self.name) { $0.contents(of: element) }
+        }
+    }
+}
+
+extension XMLName {
+    static let ownCloudSpace = "http://owncloud.org/ns"
+    static let nextcloudSpace = "http://nextcloud.org/ns"
+
+    package static func dav(_ local: String) -> XMLName { XMLName("DAV:", local) }
+    package static func ownCloud(_ local: String) -> XMLName { XMLName(self.ownCloudSpace, local) }
+    package static func nextcloud(_ local: String) -> XMLName {
+        XMLName(self.nextcloudSpace, local)
+    }
+}
+
+extension XMLWriter {
+    /// The media type of XML responses. Some clients accept no other.
+    package static let contentType = "application/xml; charset=utf-8"
+
+    /// Returns a complete document whose root element declares `prefixes`.
+    package static func document(
+        _ root: StaticString, prefixes: Prefixes = [:], _ content: (inout XMLWriter) -> Void
+    ) -> [UInt8] {
+        var xml = XMLWriter(invalidCharacters: .replace, prefixes: prefixes)
+        xml.open(root)
+        content(&xml)
+        xml.close(root)
+        xml.text("\n")
+        return xml.bytes
+    }
+}

@@ -1,0 +1,98 @@
+import Formats
+import Gateway
+import HTTPSyntax
+
+/// A 207 Multi-Status response (RFC 4918 §13).
+///
+/// Its size is the product of the items and the requested properties, so an item's XML is generated
+/// only when it is about to be sent.
+package struct MultiStatus {
+    /// Properties grouped by their status (`propstat`, RFC 4918 §14.22).
+    package typealias Groups = [(status: Status, properties: [DAVProperty])]
+
+    /// Longer responses are streamed in pieces of about this size.
+    fileprivate static let pieceBytes = 256 << 10
+
+    private var pending: ArraySlice<(inout XMLWriter) -> Void> = []
+
+    package init() {}
+
+    /// Returns a writer with the namespace prefixes that clients rely on.
+    static func makeWriter(hasDeclaration: Bool = true) -> XMLWriter {
+        XMLWriter(
+            hasDeclaration: hasDeclaration, invalidCharacters: .replace,
+            prefixes: ["d": "DAV:", "oc": XMLName.ownCloudSpace, "nc": XMLName.nextcloudSpace])
+    }
+
+    /// Adds an item. Both arguments are evaluated when it is sent.
+    package mutating func add(
+        _ href: @autoclosure @escaping () -> String, _ groups: @autoclosure @escaping () -> Groups
+    ) {
+        self.pending.append { Self.write(href(), groups(), to: &$0) }
+    }
+
+    /// Removes the first item and writes it. Returns `false` if there is none.
+    fileprivate mutating func writeNext(to xml: inout XMLWriter) -> Bool {
+        guard let write = self.pending.popFirst() else { return false }
+        // A slice keeps its removed elements alive.
+        if self.pending.isEmpty { self.pending = [] }
+        write(&xml)
+        return true
+    }
+
+    private static func write(_ href: String, _ groups: Groups, to xml: inout XMLWriter) {
+        let filled = groups.filter { !$0.properties.isEmpty }
+        xml.element("d:response") { xml in
+            xml.element("d:href", href)
+            // Without any properties, an empty group still says that the item exists.
+            for group in filled.isEmpty ? groups.prefix(1) : filled[...] {
+                xml.element("d:propstat") { xml in
+                    xml.element("d:prop") { xml in
+                        for property in group.properties { property.write(to: &xml) }
+                    }
+                    xml.element("d:status", "HTTP/1.1 \(group.status)")
+                }
+            }
+        }
+    }
+}
+
+extension DAVRequest {
+    /// Responds with status 207. An error after the first piece closes the connection.
+    ///
+    /// - Parameter addPage: Adds further items once the earlier ones are written. Returns false if
+    ///   there are none left.
+    package func respond(
+        _ response: MultiStatus,
+        addPage: (inout MultiStatus) async throws(DAVProblem) -> Bool = { _ in false }
+    ) async throws(DAVProblem) {
+        var response = response
+        var isAtEnd = false
+        var xml = MultiStatus.makeWriter()
+        xml.open("d:multistatus")
+        func piece() async throws(DAVProblem) -> [UInt8] {
+            while xml.bytes.count < MultiStatus.pieceBytes, !isAtEnd {
+                if !response.writeNext(to: &xml), try await !addPage(&response) {
+                    xml.close("d:multistatus")
+                    xml.text("\n")
+                    isAtEnd = true
+                }
+            }
+            return xml.takeBytes()
+        }
+        var first: [UInt8]? = try await piece()
+        var headers = self.exchange.makeHeaders()
+        headers.addChecked("Content-Type", XMLWriter.contentType)
+        if isAtEnd { return await self.exchange.respond(.multiStatus, headers, body: first ?? []) }
+        do throws(Refusal) {
+            try await self.exchange.stream(.multiStatus, headers, lengthBytes: nil) {
+                () async throws(Refusal) -> ArraySlice<UInt8>? in
+                if let bytes = first.take() { return bytes[...] }
+                if isAtEnd { return nil }
+                do throws(DAVProblem) { return try await piece()[...] } catch {
+                    throw error.refusal
+                }
+            }
+        } catch { throw DAVProblem(error) }
+    }
+}

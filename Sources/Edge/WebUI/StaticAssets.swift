@@ -1,0 +1,84 @@
+import Cryptography
+import Formats
+import Gateway
+import HTTPSyntax
+import Primitives
+import WebApp
+
+/// The files of the web app, ready to serve: typed, hashed and compressed once, on first use.
+enum StaticAssets {
+    struct File: Sendable {
+        let type: String
+        let plain: Content
+        /// The gzip encoding, or `nil` if it isn't smaller.
+        let compressed: Content?
+    }
+
+    /// A file in one content coding.
+    struct Content: Sendable {
+        let bytes: [UInt8]
+        let etag: ETag
+        var coding: String?
+
+        /// Derives the ETag from the file's hash. Each coding needs its own (RFC 9110 §8.8.3).
+        init?(_ bytes: [UInt8], hash: String, coding: String? = nil) {
+            guard let etag = ETag(coding.map { "\(hash)-\($0)" } ?? hash) else { return nil }
+            (self.bytes, self.etag, self.coding) = (bytes, etag, coding)
+        }
+    }
+
+    /// The SVG symbols that link pages use, extracted from `index.html`.
+    static let icons: String = {
+        let names = [
+            "holdfast", "folder", "file", "document", "text", "table", "image", "video", "audio",
+            "archive", "upload", "download", "check", "close", "chevron-right", "warning", "link",
+        ]
+        let symbols = (WebApp.files["index.html"] ?? "").split(separator: "\n").filter { line in
+            names.contains { line.hasPrefix("<symbol id=\"\($0)\"") }
+        }
+        return "<svg id=\"icons\" hidden>\(symbols.joined())</svg>"
+    }()
+
+    /// A path segment with the hash of all files. URLs that contain it can be cached indefinitely.
+    static let version: String = {
+        let all = WebApp.files.sorted { $0.key < $1.key }.flatMap { [$0.key, $0.value] }
+        return "v-\(Hex.encode(SHA256.hash(Array(all.joined(separator: "\0").utf8)).prefix(8)))"
+    }()
+
+    /// All files by their names under `/ui/`.
+    static let all: [String: File] = {
+        var files: [String: File] = [:]
+        for (name, text) in WebApp.files {
+            let bytes = Array((name == "index.html" ? Self.versioningURLs(in: text) : text).utf8)
+            let hash = Hex.encode(SHA256.hash(bytes).prefix(8))
+            guard let plain = Content(bytes, hash: hash) else {
+                brokenInvariant("a hexadecimal hash must be a valid ETag")
+            }
+            files[name] = File(
+                type: Self.type(of: name), plain: plain,
+                compressed: Gzip.compress(bytes, level: .best).flatMap {
+                    Content($0, hash: hash, coding: "gzip")
+                }
+            )
+        }
+        return files
+    }()
+
+    private static func versioningURLs(in html: String) -> String {
+        ["href", "src"].reduce(html) { html, name in
+            html.split(separator: " \(name)=\"", omittingEmptySubsequences: false)
+                .joined(separator: " \(name)=\"\(Self.version)/")
+        }
+    }
+
+    /// Returns the media type without consulting `/etc/mime.types`, which may be missing.
+    private static func type(of name: String) -> String {
+        switch name.fileExtension {
+        case "html": "text/html; charset=utf-8"
+        case "css": "text/css; charset=utf-8"
+        case "js": "text/javascript; charset=utf-8"
+        case "svg": "image/svg+xml"
+        default: "text/plain; charset=utf-8"
+        }
+    }
+}

@@ -1,0 +1,91 @@
+import Catalog
+import ChunkProtocol
+import ChunkStore
+import ClusterClient
+import Consensus
+import HTTPSyntax
+import HTTPTransport
+import IORuntime
+import MetaNode
+import Primitives
+import Telemetry
+
+/// The operator's read-only endpoints: `/metrics` (Prometheus), `/healthz` and `/status` (JSON).
+/// They listen on loopback unless `node.conf` says otherwise.
+final class AdminAPI: HTTPResponder {
+    private let identity: NodeIdentity
+    private let registry: MetricsRegistry
+    private let cluster: ClusterClient
+    private let meta: MetaNode?
+    private let store: ChunkStore?
+
+    init(
+        identity: NodeIdentity, registry: MetricsRegistry, cluster: ClusterClient,
+        meta: MetaNode?, store: ChunkStore?
+    ) {
+        self.identity = identity
+        self.registry = registry
+        self.cluster = cluster
+        self.meta = meta
+        self.store = store
+    }
+
+    func respond(to request: HTTPRequest, _ exchange: HTTPExchange) async {
+        do throws(HTTPExchangeError) {
+            guard request.head.method == .get || request.head.method == .head else {
+                return try await exchange.respond(OutgoingResponse(.methodNotAllowed))
+            }
+            switch String(decoding: request.head.path, as: UTF8.self) {
+            case "/metrics":
+                try await Self.send(
+                    exchange, "text/plain; version=0.0.4", self.registry.exposition)
+            case "/healthz":
+                let health = self.health
+                try await Self.send(
+                    exchange, "text/plain", health + "\n",
+                    status: health == "ok" ? .ok : .unavailable)
+            case "/status":
+                try await Self.send(exchange, "application/json", await self.status())
+            default:
+                try await exchange.respond(OutgoingResponse(.notFound))
+            }
+        } catch {
+            exchange.abort()
+        }
+    }
+
+    private static func send(
+        _ exchange: HTTPExchange, _ type: String, _ text: String, status: Status = .ok
+    ) async throws(HTTPExchangeError) {
+        var response = OutgoingResponse(status)
+        do throws(HeaderError) {
+            try response.headers.add("Content-Type", type)
+            try response.headers.add("Cache-Control", "no-store")
+        } catch { brokenInvariant("constant headers are valid: \(error)") }
+        try await exchange.respond(response, body: Array(text.utf8))
+    }
+
+    /// `ok`, or the reason why the node isn't fully operational.
+    private var health: String {
+        if self.cluster.incarnation == nil { return "joining" }
+        let verdict = self.cluster.clock.verdict
+        guard verdict.exceedsEdgeLimit, let offset = verdict.offset else { return "ok" }
+        return "clock offset is \(offset); rejecting signed requests and links"
+    }
+
+    private func status() async -> String {
+        StatusDocument(
+            configuration: self.identity.configuration,
+            isReady: self.cluster.incarnation != nil, toleratedLosses: self.cluster.toleratedLosses,
+            members: self.cluster.nodes.filter { !$0.isRemoved }.map(\.id).sorted(),
+            groups: await self.meta?.groupStatuses() ?? [],
+            audits: self.meta?.dutyReports.auditResults ?? [],
+            repairs: self.meta?.dutyReports.repairProgress ?? [],
+            store: await self.store?.status(),
+            masterKeys: await self.meta?.masterKeys.report(),
+            disk: await self.meta?.diskStatus,
+            clock: (self.cluster.clock.verdict, known: self.cluster.clock.knownClocks),
+            replicas: await self.meta?.divergenceStatuses() ?? []
+        ).json
+    }
+}

@@ -1,0 +1,48 @@
+import IORuntime
+
+/// The reasons why a node can't start. Each message says what to do.
+package enum NodeError: Error, Equatable, Sendable, CustomStringConvertible {
+    case file(String)
+    /// A file in the identity directory is missing or malformed.
+    case identity(path: String, reason: String)
+    /// The data directory belongs to another cluster or node.
+    case foreignData(directory: String, found: String, expected: String)
+    /// The node has run before, but its data is missing, and its vote still counts.
+    case dataGone(directory: String)
+    /// The node may have lost a Raft vote.
+    case damaged(directory: String, reason: String)
+    /// The disk failed again soon after a recovery. `note` is the path of the failure record.
+    case diskFailing(directory: String, reason: String, note: String)
+    case cannotListen(SocketAddress, String)
+    case store(String)
+    /// The process terminated during startup.
+    case stopped(String)
+
+    package var description: String {
+        switch self {
+        case .file(let reason): reason
+        case .identity(let path, let reason):
+            "\(path): \(reason); restore the identity directory that `holdfast init` created"
+        case .foreignData(let directory, let found, let expected):
+            "\(directory) belongs to \(found), not \(expected); point --data at this node's own "
+                + "directory"
+        case .dataGone(let directory):
+            "\(directory) is empty, but this node has run before. Starting without its Raft "
+                + "state could lose acknowledged writes. Restore the directory, or replace the "
+                + "node: run `holdfast node remove ID --lost`, then `holdfast node add`"
+        case .damaged(let directory, let reason):
+            "\(directory) is damaged (\(reason)). This node may have lost a Raft vote, so it "
+                + "must not rejoin under its ID. Keep the other nodes running, and replace it: "
+                + "run `holdfast node remove ID --lost`, then `holdfast node add`"
+        case .diskFailing(let directory, let reason, let note):
+            "the disk of \(directory) failed twice within an hour (\(reason)). Check the disk. "
+                + "To try again, delete \(note). To replace the node, run `holdfast node remove "
+                + "ID --lost`, then `holdfast node add`"
+        case .cannotListen(let address, let reason):
+            "cannot listen on \(address): \(reason); free the port or choose another"
+        case .store(let reason): "cannot open the node's storage: \(reason)"
+        case .stopped(let reason): reason
+
+        }
+    }
+}

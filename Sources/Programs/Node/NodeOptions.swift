@@ -1,0 +1,57 @@
+import ChunkProtocol
+import EdgeNode
+import MetaNode
+import ObjectAccess
+import Settings
+import StoreNode
+import Telemetry
+
+/// The tunable behaviour of a node, grouped by the component that uses it.
+///
+/// The initial values here and in the components' types are the defaults. `NodeSetting.all` lists
+/// those that an operator can change.
+package struct NodeOptions: Sendable {
+    package var identityDirectory: String
+    package var dataDirectory: String
+    /// The number of event loops. With five nodes on two processors, two loops per node instead of
+    /// one store and read large objects 10 % faster, and serve them from memory 40 % faster.
+    package var threadCount = 2
+    package var logLevel = LogLevel.info
+    package var edge = EdgeSettings()
+    package var access = ObjectAccessSettings()
+    package var log = MetaLogSettings()
+    package var sweep = SweepSettings()
+    package var slotMoves = SlotMoveSettings()
+    package var placement = PlacementSettings()
+    package var disk = DiskSpaceSettings()
+    package var janitor = JanitorSettings()
+    /// The size at which the chunk store starts a new segment.
+    package var segmentBytes = SegmentFormat.segmentBytes
+    /// The disk space that chunks leave free for the Raft log and for deletes. It must be at least
+    /// `disk.minReserveBytes`, or chunks alone could fill the disk enough to stop metadata writes.
+    package var reserveBytes: UInt64 = 1 << 30
+
+    package init(identityDirectory: String, dataDirectory: String) {
+        self.identityDirectory = identityDirectory
+        self.dataDirectory = dataDirectory
+    }
+
+    /// Applies every setting of `NodeSetting.all` that `sources` has a value for.
+    ///
+    /// - Throws: `SettingsError` if a value is malformed, out of range or conflicts with another.
+    package mutating func read(_ sources: SettingSources) throws(SettingsError) {
+        for setting in NodeSetting.all { try setting.read(sources, &self) }
+
+        let minReserve = self.disk.minReserveBytes
+        guard self.reserveBytes >= minReserve else {
+            throw .conflict(
+                "--reserve-mib is \(self.reserveBytes >> 20), but must be at least "
+                    + "\((minReserve + (1 << 20) - 1) >> 20): --ballast-mib plus 1.25 times "
+                    + "--low-space-mib")
+        }
+        // Otherwise the chunks of an upload in progress could be deleted as orphans.
+        guard self.janitor.orphanGrace > self.access.uploadLifetime else {
+            throw .conflict("--orphan-grace must be longer than --upload-lifetime")
+        }
+    }
+}

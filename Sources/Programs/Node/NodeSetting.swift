@@ -1,0 +1,122 @@
+import Primitives
+import Settings
+import Telemetry
+
+/// A setting of `holdfast node`. Its option, its environment variable, its help and its entry in
+/// `ops/reference/settings.md` are all derived from its row in `NodeSettingGroup.all`.
+package struct NodeSetting: Sendable {
+    typealias Path<Value> = any WritableKeyPath<NodeOptions, Value> & Sendable
+
+    /// The name of the option, without its dashes.
+    package let name: String
+    /// The placeholder for the value in help, such as `MIB`.
+    let placeholder: String
+    /// The valid values, in words.
+    let range: String
+    let help: String
+    /// Formats the setting's current value as it would be written on the command line.
+    package let format: @Sendable (NodeOptions) -> String
+    /// Stores the setting's value in the options, if one of the sources has it.
+    let read: @Sendable (SettingSources, inout NodeOptions) throws(SettingsError) -> Void
+
+    package static let all = NodeSettingGroup.all.flatMap(\.settings)
+
+    package var defaultValue: String {
+        self.format(NodeOptions(identityDirectory: "", dataDirectory: ""))
+    }
+
+    private init<Value>(
+        _ name: String, _ placeholder: String, _ range: String, _ path: Path<Value>, _ help: String,
+        format: @escaping @Sendable (Value) -> String,
+        parse: @escaping @Sendable (SettingSources) throws(SettingsError) -> Value?
+    ) {
+        self.name = name
+        self.placeholder = placeholder
+        self.range = range
+        self.help = help
+        self.format = { format($0[keyPath: path]) }
+        self.read = { sources, options throws(SettingsError) in
+            if let value = try parse(sources) { options[keyPath: path] = value }
+        }
+    }
+
+    // MARK: - Kinds of values
+
+    static func count<Value: BinaryInteger & Sendable>(
+        _ name: String, _ range: ClosedRange<Int>, _ path: Path<Value>, _ help: String
+    ) -> Self {
+        Self(
+            name, "N", "\(range.lowerBound) to \(range.upperBound)", path, help, format: { "\($0)" }
+        ) { sources throws(SettingsError) in try sources.number(name, in: range).map { Value($0) } }
+    }
+
+    /// A size that is given in MiB and stored in bytes.
+    static func mebibytes<Value: BinaryInteger & Sendable>(
+        _ name: String, _ range: ClosedRange<Int>, _ path: Path<Value>, _ help: String
+    ) -> Self {
+        Self(
+            name, "MIB", "\(range.lowerBound) to \(range.upperBound)", path, help,
+            format: { "\($0 >> 20)" }
+        ) { sources throws(SettingsError) in
+            try sources.number(name, in: range).map { Value($0) << 20 }
+        }
+    }
+
+    /// - Parameter range: The valid durations, in seconds.
+    static func duration(
+        _ name: String, _ range: ClosedRange<Int64>, _ path: Path<Duration>, _ help: String
+    ) -> Self {
+        Self(
+            name, "DURATION", DurationText.format(range), path, help,
+            format: { DurationText.format($0.components.seconds) }
+        ) { sources throws(SettingsError) in
+            try sources.seconds(name, in: range).map { Duration.seconds($0) }
+        }
+    }
+
+    static func toggle(_ name: String, _ path: Path<Bool>, _ help: String) -> Self {
+        Self(name, "MODE", "on or off", path, help, format: { $0 ? "on" : "off" }) {
+            sources throws(SettingsError) in try sources.isOn(name)
+        }
+    }
+
+    static func logLevel(_ name: String, _ path: Path<LogLevel>, _ help: String) -> Self {
+        let levels = LogLevel.allCases.map(\.name).joined(separator: ", ")
+        return Self(name, "LEVEL", levels, path, help, format: { $0.name }) {
+            sources throws(SettingsError) in
+            guard let found = sources.find(name) else { return nil }
+            guard let level = LogLevel.allCases.first(where: { $0.name == found.value }) else {
+                throw .malformed(found.origin, value: found.value, expected: "one of \(levels)")
+            }
+            return level
+        }
+    }
+
+    /// A comma-separated list of host names, stored in lower case.
+    static func hostNames(_ name: String, _ path: Path<[String]>, _ help: String) -> Self {
+        Self(name, "NAME,…", "host names", path, help, format: { $0.joined(separator: ",") }) {
+            sources throws(SettingsError) in
+            guard let found = sources.find(name) else { return nil }
+            let hosts = SettingSources.list(found.value).map { $0.lowercased() }
+            for host in hosts where !Self.isHostName(host) {
+                throw .malformed(
+                    found.origin, value: host, expected: "a host name such as s3.example.com")
+            }
+            return hosts
+        }
+    }
+
+    /// Whether `text` is a lower-case host name (RFC 1123 §2.1) and not an IP address.
+    private static func isHostName(_ text: String) -> Bool {
+        let labels = text.splitBytes(separator: ".", omittingEmptySubsequences: false)
+        return text.utf8.count <= 253
+            && labels.allSatisfy { label in
+                (1...63) ~= label.utf8.count && !label.hasPrefix("-") && !label.hasSuffix("-")
+                    && label.utf8.allSatisfy { byte in
+                        byte == UInt8(ascii: "-") || (UInt8(ascii: "0")...UInt8(ascii: "9")) ~= byte
+                            || (UInt8(ascii: "a")...UInt8(ascii: "z")) ~= byte
+                    }
+            }
+            && !labels.allSatisfy { $0.utf8.allSatisfy { $0 < UInt8(ascii: "a") } }
+    }
+}

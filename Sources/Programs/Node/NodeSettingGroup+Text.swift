@@ -1,0 +1,48 @@
+import Settings
+
+extension NodeSettingGroup {
+    /// The group's options as lines of help, without a final newline.
+    package var optionsHelp: String {
+        self.settings.flatMap { setting in
+            let values = "\(setting.range); default \(setting.defaultValue)"
+            return ["  --\(setting.name) \(setting.placeholder)  (\(values))"]
+                + HelpText.wrap(setting.help, indent: 6)
+        }.joined(separator: "\n")
+    }
+
+    /// The page that `holdfast help` prints for `topic`.
+    package var helpPage: String {
+        "\(self.title) (options of holdfast node)\n\n\(self.optionsHelp)\n"
+    }
+
+    /// The content of `ops/reference/settings.md`.
+    package static var referencePage: String {
+        """
+        # Node settings
+
+        <!-- Generated from NodeSettingGroup.swift by `REWRITE=1 ops/test NodeTests`. -->
+
+        Each setting is an option of `holdfast node` and an environment variable; the option takes
+        precedence. The systemd unit reads variables from `/etc/default/holdfast`. Restart the node
+        to apply a change.
+
+        Sizes are in MiB. A duration is a whole number with a unit: `90s`, `15m`, `6h` or `7d`.
+
+        """ + Self.all.map(\.referenceSection).joined()
+    }
+
+    private var referenceSection: String {
+        let rows = self.settings.map { setting in
+            "| `--\(setting.name)`<br>`\(SettingSources.variable(for: setting.name))` "
+                + "| `\(setting.defaultValue)` | \(setting.range) | \(setting.help) |\n"
+        }
+        return """
+
+            ## \(self.title)
+
+            | Option and variable | Default | Values | Description |
+            |---|---|---|---|
+
+            """ + rows.joined()
+    }
+}

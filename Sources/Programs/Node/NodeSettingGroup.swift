@@ -1,0 +1,136 @@
+import EdgeNode
+import HTTPTransport
+import MetaNode
+import ObjectAccess
+import StoreNode
+
+/// The table of node settings, in groups that each fit on one help page.
+///
+/// To add a setting, add a row with its name, its range, the property that it sets, and its help.
+/// The default is the initial value of that property. Then regenerate the reference page with
+/// `REWRITE=1 ops/test NodeTests`.
+package struct NodeSettingGroup: Sendable {
+    /// The page of `holdfast help` that lists the group.
+    package let topic: String
+    package let title: String
+    let settings: [NodeSetting]
+
+    package static let all: [Self] = [.general, .edge, .storage, .garbageCollection]
+
+    /// Ranges of durations, in seconds. The lower bounds are only sensible for test clusters.
+    private static let upToAYear: ClosedRange<Int64> = 1...365 * 86_400
+    private static let upToAWeek: ClosedRange<Int64> = 1...7 * 86_400
+
+    package static let general = Self(
+        topic: "node", title: "General",
+        settings: [
+            .count(
+                "threads", 1...64, \.threadCount,
+                "Event loop threads. The default is capped at the number of processors."),
+            .logLevel("log-level", \.logLevel, "The minimum severity of log lines."),
+        ])
+
+    private static let edge = Self(
+        topic: "node-edge", title: "Caches and client limits",
+        settings: [
+            .mebibytes(
+                "cache-mib", 0...1_048_576, \.access.cacheBytes,
+                "Memory for cached blocks of objects."),
+            .mebibytes(
+                "metadata-cache-mib", 1...65_536, \.access.headCacheBytes,
+                "Memory for cached object metadata, small objects and missing keys."),
+            // Below two seconds, edges would query their groups constantly. A minute is the longest
+            // that the response to a link may be cached.
+            .duration(
+                "link-staleness", 2...60, \.access.boundedAge,
+                "How long links may serve cached objects while metadata is unreachable."),
+            .mebibytes(
+                "max-body-mib", 1...4_194_304, \.access.maxBodyBytes,
+                "The maximum size of an object or part that is sent in one request."),
+            .hostNames(
+                "domains", \.edge.domains,
+                "Domains under which buckets are subdomains: s3.example.com also serves "
+                    + "BUCKET.s3.example.com. Not needed for IP addresses, or for names in the "
+                    + "server certificate."),
+            .count(
+                "client-request-rate", 0...1_000_000, \.edge.clientRequests,
+                "Requests per second for each address and session; 0 means unlimited."),
+            .mebibytes(
+                "client-rate-mib", 0...65_536, \.edge.clientBytes,
+                "Traffic per second for each address and session; 0 means unlimited."),
+            .count(
+                "max-client-connections", 0...1_000_000, \.edge.http.maxConnectionsPerClient,
+                "Open connections for each address other than loopback; 0 means unlimited. Use 0 "
+                    + "behind a proxy on another machine."),
+            .toggle(
+                "compression", \.access.isCompressing,
+                "Compress new data if a sample compresses well. Old data stays readable."),
+        ])
+
+    private static let storage = Self(
+        topic: "node-storage", title: "Disk space, Raft logs and repair",
+        settings: [
+            .mebibytes(
+                "reserve-mib", 1...1_048_576, \.reserveBytes,
+                "Disk space that chunks leave free for metadata and deletes. Must be at least "
+                    + "--ballast-mib plus 1.25 times --low-space-mib."),
+            .mebibytes(
+                "low-space-mib", 1...65_536, \.disk.lowSpaceBytes,
+                "Free disk space below which metadata writes fail with status 507."),
+            .mebibytes(
+                "ballast-mib", 0...65_536, \.disk.ballastBytes,
+                "Size of a file that is deleted when space is low, so deletes still work."),
+            .count(
+                "raft-retention-entries", 1_000...100_000_000, \.log.entriesKeptForSlow,
+                "Log entries that each Raft group retains for slow or offline followers."),
+            .mebibytes(
+                "raft-retention-mib", 1...65_536, \.log.bytesKeptForSlow,
+                "The same limit by size. Followers that lag further receive a snapshot."),
+            .mebibytes(
+                "snapshot-rate-mib", 1...65_536, \.log.snapshots.bytesPerSecond,
+                "The maximum rate, per second, at which this node downloads snapshots."),
+            .count(
+                "invalidation-log-entries", 1_024...16_777_216, \.log.invalidationsKept,
+                "Cache invalidations that each group retains for edges. An edge that lags further "
+                    + "resets its cache."),
+            .duration(
+                "store-timeout", Self.upToAYear, \.placement.storeTimeout,
+                "How long a store may be unreachable before its chunks are re-replicated."),
+            .mebibytes(
+                "repair-rate-mib", 1...65_536, \.janitor.copyBytesPerSecond,
+                "The maximum rate, per second, at which this node restores missing copies."),
+        ])
+
+    private static let garbageCollection = Self(
+        topic: "node-gc", title: "Garbage collection",
+        settings: [
+            .duration(
+                "deletion-grace", Self.upToAYear, \.sweep.grace,
+                "How long a chunk is kept after its last reference is removed."),
+            .duration(
+                "full-disk-grace", Self.upToAYear, \.sweep.graceWhenFull,
+                "Replaces --deletion-grace while a disk is full, if it is shorter."),
+            .duration(
+                "upload-lifetime", Self.upToAYear, \.access.uploadLifetime,
+                "How long a stored chunk may wait for its upload to be committed."),
+            .duration(
+                "orphan-grace", Self.upToAYear, \.janitor.orphanGrace,
+                "The age at which a chunk that was never committed is deleted. Must be longer than "
+                    + "--upload-lifetime."),
+            .duration(
+                "abandoned-upload-grace", Self.upToAYear, \.sweep.uploadTimeout,
+                "How long a multipart upload may wait for its next part."),
+            .duration(
+                "sweep-interval", Self.upToAWeek, \.sweep.period,
+                "How often each group looks for unreferenced chunks."),
+            .duration(
+                "deletion-interval", Self.upToAWeek, \.janitor.pullPeriod,
+                "How often a store polls for chunks to delete."),
+            .duration(
+                "orphan-interval", Self.upToAWeek, \.janitor.scanPeriod,
+                "How often a store scans for chunks that were never committed."),
+            .duration(
+                "audit-interval", Self.upToAWeek, \.sweep.auditPeriod,
+                "How often the reference counts of chunks are audited."),
+        ])
+}

@@ -1,0 +1,120 @@
+import Catalog
+import ChunkStore
+import ClusterClient
+import EdgeNode
+import IORuntime
+import MetaNode
+import ObjectAccess
+import PeerTransport
+import Primitives
+import StoreNode
+import Telemetry
+
+/// Opens the roles. Each function returns `nil` if the node doesn't have that role.
+extension NodeStartup {
+    func openMeta(
+        peers: any Peers, _ cluster: ClusterClient
+    ) async throws(NodeError) -> MetaNode? {
+        guard self.configuration.roles.contains(.meta), let keys = self.identity.masterKeys
+        else {
+            return nil
+        }
+        let directory = self.options.dataDirectory + "/meta"
+        try await self.makeDirectory(directory)
+        try await self.makeDirectory(directory + "/state")
+        let preferred = (self.identity.bootstrap?.groupTable.groups ?? []).compactMap { group in
+            group.preferredLeader.map { (group.id, $0) }
+        }
+        var settings = MetaSettings(
+            node: self.configuration.node, directory: directory,
+            groups: self.configuration.groups, voters: self.configuration.voters,
+            preferredLeaders: Dictionary(preferred, uniquingKeysWith: { first, _ in first }),
+            bootstrap: self.identity.bootstrap)
+        settings.administrator = self.identity.administrator
+        settings.log = self.options.log
+        settings.sweep = self.options.sweep
+        settings.slotMoves = self.options.slotMoves
+        settings.placement = self.options.placement
+        settings.disk = self.options.disk
+        do throws(MetaError) {
+            return try await MetaNode.open(
+                settings, in: self.environment, loop: self.loop, stores: self.stores,
+                peers: peers, secrets: MetaSecrets(keys), end: self.end,
+                cluster: cluster,
+                layout: { cluster.layout }, groupTable: { cluster.groupTable },
+                clock: cluster.clock, registry: self.registry,
+                logger: self.logger.component("meta"))
+        } catch {
+            switch error {
+            case .damaged(let reason): throw .damaged(directory: directory, reason: reason)
+            case .store(let reason): throw .store(reason)
+            }
+        }
+    }
+
+    func openStore(
+        clock: ClockView, isAfterDiskFailure: Bool
+    ) async throws(NodeError) -> ChunkStore? {
+        guard self.configuration.roles.contains(.store) else { return nil }
+        let directory = self.options.dataDirectory + "/chunks"
+        try await self.makeDirectory(directory)
+        let settings = ChunkStoreSettings(
+            directory: directory, reserveBytes: self.options.reserveBytes,
+            segmentBytes: self.options.segmentBytes, bypassesPageCache: isAfterDiskFailure)
+        do throws(ChunkStoreError) {
+            let store = try await ChunkStore.open(
+                settings, in: self.environment, loop: self.loop, stores: self.stores,
+                end: self.end, registry: self.registry, clock: { clock.time })
+            let damaged = store.counters.recordsTorn.value
+            if damaged > 0 {
+                self.logger.component("store").warning(
+                    "found corrupt chunks; they will be read from other replicas",
+                    ["chunks": damaged])
+            }
+            return store
+        } catch {
+            switch error {
+            case .inUse(let directory):
+                throw .store("\(directory) is in use by another process")
+            case .file(let reason), .index(let reason): throw .store(reason)
+            case .full: throw .store("no space left in \(directory)")
+            case .closing: throw .store("\(directory) is being closed")
+            }
+        }
+    }
+
+    func makeJanitor(_ store: ChunkStore, _ cluster: ClusterClient) -> Janitor {
+        var settings = self.options.janitor
+        // The disk counts as full when another segment wouldn't fit beside the reserve.
+        settings.lowSpaceBytes = self.options.reserveBytes + self.options.segmentBytes
+        return Janitor(
+            store, cluster, settings, in: self.environment, loop: self.loop,
+            registry: self.registry, logger: self.logger.component("janitor"))
+    }
+
+    func startEdge(
+        _ access: ObjectAccess, _ cluster: ClusterClient
+    ) async throws(NodeError) -> EdgeNode? {
+        guard self.configuration.roles.contains(.edge) else { return nil }
+        let certificate = self.security.serverCertificate
+        let edge = EdgeNode(
+            self.options.edge, environment: self.environment, access: access, cluster: cluster,
+            https: self.security.https, isOwnName: { certificate?.names($0) ?? false },
+            registry: self.registry, logger: self.logger.component("edge"))
+        do throws(StreamError) {
+            try await edge.start(http: self.configuration.edge, https: self.configuration.https)
+        } catch {
+            throw .cannotListen(self.configuration.edge, "\(error)")
+        }
+        return edge
+    }
+
+    private func makeDirectory(_ path: String) async throws(NodeError) {
+        let files = self.environment.files
+        do throws(FileError) {
+            try await self.environment.blocking(.disk) { () throws(FileError) in
+                try files.makeDirectoryDurably(path)
+            }
+        } catch { throw .file("\(error)") }
+    }
+}

@@ -1,0 +1,176 @@
+import Catalog
+import ChunkStore
+import ClusterClient
+import HTTPTransport
+import IORuntime
+import MetaNode
+import OrderedStorage
+import PeerTransport
+import Primitives
+import Telemetry
+
+/// The steps of starting a node, and the context that they share. `Node` runs them in order.
+struct NodeStartup: Sendable {
+    let identity: NodeIdentity
+    let options: NodeOptions
+    let security: NodeSecurity
+    let environment: any Environment
+    let loop: any EventLoop
+    let stores: any StoreFactory
+    let registry = MetricsRegistry()
+    let logger: Logger
+    private let data: DataDirectory
+
+    /// How long a failing process waits for its failure record to reach the disk.
+    private static let recordTimeout: Duration = .seconds(1)
+
+    init(
+        _ identity: NodeIdentity, _ options: NodeOptions, security: NodeSecurity,
+        in environment: any Environment, stores: any StoreFactory
+    ) {
+        let configuration = identity.configuration
+        self.identity = identity
+        self.options = options
+        self.security = security
+        self.environment = environment
+        self.loop = environment.loops[0]
+        self.stores = stores
+        self.logger = Logger(
+            component: "node", minimum: options.logLevel, clock: { environment.wallClock },
+            sink: { environment.log($0) }
+        ).with(["node": configuration.node])
+        self.data = DataDirectory(
+            directory: options.dataDirectory, identityDirectory: options.identityDirectory,
+            cluster: configuration.cluster, node: configuration.node,
+            parts: (configuration.roles.contains(.meta) ? ["meta"] : [])
+                + (configuration.roles.contains(.store) ? ["chunks"] : []))
+    }
+
+    var configuration: NodeConfiguration { self.identity.configuration }
+
+    // MARK: - Disk
+
+    /// Checks that the data directory belongs to this node, and loads the known peers.
+    ///
+    /// - Returns: The disk failure that stopped the previous process, if there was one.
+    func openDataDirectory() async throws(NodeError) -> DiskFailureRecord? {
+        let files = self.environment.files
+        let failure = try await self.environment.blocking(.disk) {
+            () throws(NodeError) -> DiskFailureRecord? in
+            let failure = try self.data.pendingFailure(at: self.environment.wallClock, files)
+            try self.data.claim(files)
+            try self.security.known.read(from: self.options.identityDirectory, files)
+            return failure
+        }
+        if let failure {
+            self.logger.warning(
+                "recovering from a disk failure: verifying Raft logs and rescanning segments",
+                ["reason": failure.reason])
+        }
+        return failure
+    }
+
+    func markRecovered(from failure: DiskFailureRecord) async throws(NodeError) {
+        let files = self.environment.files
+        try await self.environment.blocking(.disk) { () throws(NodeError) in
+            try self.data.markRecovered(failure, at: self.environment.wallClock, files)
+        }
+    }
+
+    /// Records a role's fatal error for the next startup, and terminates the process.
+    var end: FatalExit {
+        let (environment, loop, data) = (self.environment, self.loop, self.data)
+        let files = environment.files
+        return { status, reason in
+            // A hung disk must not keep the process alive as a leader that persists nothing.
+            loop.spawn {
+                do { try await loop.sleep(for: Self.recordTimeout) } catch {}
+                await environment.terminate(status: status, reason: reason)
+            }
+            await environment.blocking(.disk) { data.recordExit(status, reason, files) }
+            await environment.terminate(status: status, reason: reason)
+        }
+    }
+
+    // MARK: - Peers
+
+    func makePeerConnections(_ router: PeerRouter) -> PeerConnections {
+        let metrics = PeerMetrics(self.registry)
+        self.security.known.count(by: metrics.refusedCertificates)
+        let peers = PeerConnections(
+            environment: self.environment, loop: self.loop,
+            identity: PeerCredentials(
+                node: self.configuration.node, cluster: self.configuration.cluster,
+                security: self.security.peers),
+            responder: router, metrics: metrics, log: self.logger,
+            events: { router.peerChanged($0) })
+        peers.revoke(self.security.known.removed)
+        return peers
+    }
+
+    func makeClusterClient(_ peers: PeerConnections) -> ClusterClient {
+        let contacts = self.security.known.contacts(besides: self.configuration)
+        return ClusterClient(
+            ClusterClientSettings(metaNodes: contacts), node: self.configuration.node,
+            environment: self.environment, loop: self.loop, peers: peers, registry: self.registry)
+    }
+
+    /// Listens for peers, and keeps their addresses up to date as the membership changes.
+    func connect(_ peers: PeerConnections, _ cluster: ClusterClient) throws(NodeError) {
+        do throws(StreamError) { try peers.listen(on: self.configuration.peer) } catch {
+            throw .cannotListen(self.configuration.peer, "\(error)")
+        }
+        peers.setAddresses(self.security.known.addresses(besides: self.configuration))
+        let book = AddressBook(
+            node: self.configuration.node, peers: peers, known: self.security.known,
+            identityDirectory: self.options.identityDirectory, environment: self.environment,
+            loop: self.loop, logger: self.logger)
+        cluster.onNodesChange { book.update(by: $0) }
+    }
+
+    // MARK: - Background tasks
+
+    /// Compares this node's clock with the voters' clocks, unless heartbeats already do.
+    func followClock(of cluster: ClusterClient, peers: PeerConnections, meta: MetaNode?) {
+        let initialVoters = self.configuration.voters
+        let follower = ClockFollower(
+            cluster.clock, environment: self.environment, loop: self.loop, peers: peers
+        ) {
+            // A drained or spare meta node has no replica, so it receives no heartbeats.
+            if let meta, meta.hasReplica(of: .system) { return [] }
+            let voters = cluster.groupTable?.descriptor(of: .system)?.voters ?? []
+            return voters.isEmpty ? initialVoters : voters
+        }
+        self.loop.spawn { await follower.run() }
+    }
+
+    func watchMasterKeys(of meta: MetaNode) async {
+        let watcher = MasterKeyWatcher(
+            path: self.options.identityDirectory + "/" + NodeIdentity.File.masterKeys, meta: meta,
+            environment: self.environment, logger: self.logger)
+        await watcher.reload()
+        self.loop.spawn { await watcher.run(on: self.loop) }
+    }
+
+    func watchServerCertificate() async {
+        guard let certificate = self.security.serverCertificate else { return }
+        let watcher = ServerCertificateWatcher(
+            location: ServerCertificateFiles(directory: self.options.identityDirectory),
+            certificate: certificate, environment: self.environment, logger: self.logger)
+        await watcher.migrate()
+        self.loop.spawn { await watcher.run(on: self.loop) }
+    }
+
+    func startAdmin(
+        _ cluster: ClusterClient, meta: MetaNode?, store: ChunkStore?
+    ) async throws(NodeError) -> HTTPServer {
+        let responder = AdminAPI(
+            identity: self.identity, registry: self.registry, cluster: cluster, meta: meta,
+            store: store)
+        let admin = HTTPServer(self.environment, responder: responder)
+        do throws(StreamError) { _ = try await admin.start(on: self.configuration.admin) } catch {
+            throw .cannotListen(self.configuration.admin, "\(error)")
+        }
+        return admin
+    }
+}

@@ -1,0 +1,86 @@
+import FileClient
+import IORuntime
+import Settings
+
+enum DiskUsageCommand {
+    static let subcommand = Subcommand(
+        name: "du", summary: "show the space used by folders and buckets",
+        help: """
+            Usage: holdfast du [BUCKET[/PREFIX]]
+
+            Show the total size and number of objects in a bucket or the folder PREFIX/, and
+            in each subfolder, with the total last. Without BUCKET, show every bucket. Sizes
+            are logical sizes, before compression and replication.
+
+              --depth N          folder levels to show, 0 to 64 (default 1)
+              --bytes            print exact sizes in bytes
+              --json             print one JSON object per line; see holdfast help json
+            \(ClientCommand.optionsHelp)
+
+            """,
+        parser: ClientCommand.parser(
+            flags: ["bytes", "json"], values: ["depth"], operands: 0...1,
+            operandName: "BUCKET[/PREFIX]"),
+        run: { options, environment async throws(CommandError) in
+            let client = try await ClientCommand.client(options, environment)
+            let path = try await ClientCommand.paths(options.operands, client).first
+            let depth: Int
+            do throws(SettingsError) {
+                depth =
+                    try SettingSources(options: options).number("depth", in: 0...64)
+                    ?? (path == nil ? 0 : 1)
+            } catch {
+                throw .settings(error)
+            }
+            let text = UsageText(isJSON: options.flag("json"), inBytes: options.flag("bytes"))
+            do throws(FileClientError) {
+                var isWritten = true
+                let paths: [RemotePath] =
+                    if let path {
+                        [path]
+                    } else {
+                        try await client.objects.buckets().map { RemotePath(bucket: $0.name) }
+                    }
+                for path in paths {
+                    try await client.objects.usage(of: path, depth: depth) { usage in
+                        isWritten = Terminal.write(text.line(usage), to: .output)
+                        return isWritten
+                    }
+                    guard isWritten else { return ExitStatus.failure }
+                }
+                return ExitStatus.success
+            } catch {
+                throw CommandError.transfer(error)
+            }
+        })
+}
+
+private struct UsageText {
+    let isJSON: Bool
+    let inBytes: Bool
+
+    private struct Line: Encodable {
+        let name: String
+        let objects: Int
+        let sizeBytes: UInt64
+    }
+
+    private static let sizeColumns = 10
+    private static let exactColumns = 16
+    private static let countColumns = 9
+
+    func line(_ usage: Usage) -> String {
+        guard !self.isJSON else {
+            return JSONLine.text(
+                Line(name: usage.name, objects: usage.objects, sizeBytes: usage.sizeBytes))
+        }
+        let size = self.inBytes ? "\(usage.sizeBytes)" : TransferText.size(usage.sizeBytes)
+        return Self.right(size, self.inBytes ? Self.exactColumns : Self.sizeColumns)
+            + Self.right("\(usage.objects)", Self.countColumns)
+            + "  \(TransferText.printable(usage.name))\n"
+    }
+
+    private static func right(_ text: String, _ columns: Int) -> String {
+        String(repeating: " ", count: max(1, columns - text.count)) + text
+    }
+}

@@ -1,0 +1,44 @@
+import CRocksDB
+import OrderedStorage
+
+/// Calls a function of RocksDB's C API, and throws the error that it stores in its last argument.
+func rocksCall<Value>(
+    _ call: (UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>) -> Value
+) throws(StoreError) -> Value {
+    var error: UnsafeMutablePointer<CChar>?
+    let value = call(&error)
+    guard let error else { return value }
+    defer { rocksdb_free(error) }
+    throw StoreError(rocksStatus: String(cString: error))
+}
+
+extension StoreError {
+    /// Classifies a RocksDB error. The C API provides only the text of `Status::ToString`
+    /// (util/status.cc), in the form "code: subcode: message".
+    package init(rocksStatus text: String) {
+        if text.hasPrefix("Corruption") {
+            self = .corrupt(text)
+        } else if text.contains("No space left on device") || text.contains("Space limit reached") {
+            self = .full(text)
+        } else if text.hasPrefix("Invalid argument") || text.hasPrefix("Not implemented") {
+            self = .misuse(text)
+        } else {
+            self = .device(text)
+        }
+    }
+}
+
+/// Calls `body` with a non-null pointer to `bytes` and their count.
+func withCBytes<Value>(
+    _ bytes: [UInt8], _ body: (UnsafePointer<CChar>, Int) -> Value
+) -> Value {
+    bytes.withUnsafeBytes { buffer in
+        guard let start = buffer.baseAddress else { return "".withCString { body($0, 0) } }
+        return body(start.assumingMemoryBound(to: CChar.self), buffer.count)
+    }
+}
+
+/// Copies bytes that RocksDB owns.
+func copyOfBytes(_ start: UnsafePointer<CChar>?, _ count: Int) -> [UInt8] {
+    Array(UnsafeRawBufferPointer(start: start, count: count))
+}

@@ -1,0 +1,307 @@
+import Catalog
+import IORuntime
+import ObjectAccess
+import Primitives
+import SimulatedRuntime
+import Synchronization
+
+/// Runs a `CrashScenario` on a cluster, and compares the final state with what was acknowledged.
+final class CrashDriver: Sendable {
+    private struct State {
+        var objects = AcknowledgedObjects()
+        var violations: [String] = []
+        var watch: StepWatch?
+    }
+
+    private let cluster: SimulatedCluster
+    private let client: SimulatedClient
+    private let scenario: CrashScenario
+    private let point: CrashPoint?
+    private let bodies = ObjectBodies()
+    private let state: Mutex<State>
+
+    /// How long a crashed machine stays down.
+    private static let downtime: Duration = .milliseconds(700)
+    /// How long steps are still counted after the last action, to cover its background work.
+    private static let coolDown: Duration = .milliseconds(150)
+    /// How long an action is retried. It must allow crashed machines to rejoin.
+    private static let timeout: Duration = .seconds(60)
+    private static let pause: Duration = .milliseconds(50)
+
+    init(_ cluster: SimulatedCluster, _ scenario: CrashScenario, _ point: CrashPoint?) {
+        guard let bucket = BucketName("simulated") else {
+            brokenInvariant("the bucket name is valid")
+        }
+        self.cluster = cluster
+        self.client = SimulatedClient(cluster, bucket: bucket)
+        self.scenario = scenario
+        self.point = point
+        self.state = Mutex(State())
+    }
+
+    var violations: [String] { self.state.withLock { $0.violations } }
+
+    /// The step counter, or `nil` if the scenario failed during its setup.
+    var watch: StepWatch? { self.state.withLock { $0.watch } }
+
+    private var loop: any EventLoop { self.cluster.simulator.loop }
+
+    func run() async {
+        do {
+            guard await self.cluster.awaitJoin(self.cluster.machines, within: Self.timeout),
+                await self.client.ensureBucket(within: Self.timeout)
+            else { return self.recordViolation("the cluster did not start") }
+            for action in self.scenario.setup { try await self.perform(action) }
+            try await self.runUntilCrash()
+            guard await self.cluster.awaitJoin(self.cluster.machines, within: Self.timeout) else {
+                let missing = self.cluster.missing.map(\.name).joined(separator: " ")
+                return self.recordViolation("nodes did not rejoin: \(missing)")
+            }
+            try await self.readBack()
+            try await self.auditStores()
+            for leftover in await self.cluster.leftoverStateDirectories(within: Self.timeout) {
+                self.recordViolation("\(leftover) was not removed")
+            }
+        } catch {
+            self.recordViolation("the scenario was aborted: \(error)")
+        }
+    }
+
+    private func runUntilCrash() async throws {
+        let watch = self.cluster.simulator.watchSteps(
+            of: self.point?.victims(in: self.cluster) ?? self.cluster.machines,
+            until: self.point?.crash)
+        self.state.withLock { $0.watch = watch }
+        let supervisor = self.loop.spawn { await self.superviseRestarts() }
+        for action in self.scenario.actions { try await self.perform(action) }
+        try await self.loop.sleep(for: Self.coolDown)
+        watch.end()
+        supervisor.cancel()
+        await supervisor.finished()
+        for machine in self.cluster.machines where !machine.isRunning {
+            self.cluster.restart(machine)
+        }
+    }
+
+    /// Restarts crashed machines after `downtime`, until cancelled.
+    private func superviseRestarts() async {
+        while true {
+            do { try await self.loop.sleep(for: Self.pause) } catch { return }
+            let dead = self.cluster.machines.filter { !$0.isRunning }
+            guard !dead.isEmpty else { continue }
+            do { try await self.loop.sleep(for: Self.downtime) } catch { return }
+            for machine in dead where !machine.isRunning { self.cluster.restart(machine) }
+        }
+    }
+
+    // MARK: Actions
+
+    private func perform(_ action: ScenarioAction) async throws {
+        switch action {
+        case .put(let text, let sizeBytes):
+            let (key, body) = (Self.key(text), self.bodies.make(sizeBytes: sizeBytes))
+            let wasApplied = try await self.sendOnce(action) { machine in
+                await self.client.put(key, body.body, through: machine)
+            }
+            self.note(key, body.value, wasApplied)
+        case .delete(let text):
+            let key = Self.key(text)
+            let wasApplied = try await self.sendOnce(action) { machine in
+                await self.client.delete(key, through: machine)
+            }
+            self.note(key, nil, wasApplied)
+        case .copy(let source, let target):
+            let (source, target) = (Self.key(source), Self.key(target))
+            let content = self.state.withLock { $0.objects.possible(source)[0] }
+            let wasApplied = try await self.sendOnce(action) { machine in
+                await self.client.copy(source, to: target, through: machine)
+            }
+            self.note(target, content, wasApplied)
+        case .upload(let text, let partBytes):
+            try await self.upload(action, Self.key(text), partBytes)
+        case .awaitReclaim: try await self.auditStores()
+        case .leave: self.cluster.machines.last?.crash()
+        case .rejoin: try await self.rejoin()
+        }
+    }
+
+    private func rejoin() async throws {
+        guard let machine = self.cluster.machines.last else { return }
+        self.cluster.restart(machine)
+        guard await self.cluster.replicasConverge(within: Self.timeout) else {
+            return self.recordViolation("\(machine.name) did not catch up")
+        }
+        let count = self.cluster.installedSnapshotCount(on: machine)
+        if self.point == nil, count != 1 {
+            self.recordViolation("\(machine.name) installed \(count) snapshots, expected 1")
+        }
+    }
+
+    private static func key(_ text: String) -> ObjectKey {
+        guard let key = ObjectKey(text) else { brokenInvariant("a scenario's keys are valid") }
+        return key
+    }
+
+    private func note(_ key: ObjectKey, _ content: UInt64?, _ wasApplied: Bool?) {
+        self.state.withLock { state in
+            switch wasApplied {
+            case true?: state.objects.acknowledged(key, content)
+            case false?: break
+            case nil: state.objects.unknownOutcome(key, content)
+            }
+        }
+    }
+
+    /// Retries each request whose outcome is unknown, as S3 clients do. All of them are idempotent.
+    private func upload(_ action: ScenarioAction, _ key: ObjectKey, _ partBytes: [Int]) async throws
+    {
+        let (value, body) = self.bodies.make(sizeBytes: partBytes.reduce(0, +))
+        let opened = try await self.sendUntilSuccess(action) { machine in
+            await self.client.openUpload(of: key, through: machine)
+        }
+        guard let opened else { return }
+        var parts: [(PartNumber, [UInt8])] = []
+        var rest = body[...]
+        for (position, sizeBytes) in partBytes.enumerated() {
+            guard let number = PartNumber(position + 1) else { return }
+            parts.append((number, Array(rest.prefix(sizeBytes))))
+            rest = rest.dropFirst(sizeBytes)
+        }
+        for (number, bytes) in parts + parts.suffix(1) {
+            let stored = try await self.sendUntilSuccess(action) { machine in
+                await self.client.putPart(number, of: opened, of: key, bytes, through: machine)
+            }
+            guard stored != nil else { return }
+        }
+        self.note(key, value, nil)
+        let etag = ObjectBodies.uploadETag(of: value)
+        let completed = try await self.sendUntilSuccess(action) { machine in
+            await self.client.completeUpload(opened, of: key, etag: etag, through: machine)
+        }
+        if completed != nil { self.note(key, value, true) }
+    }
+
+    /// Sends a request, and retries it only while it has certainly not been applied.
+    ///
+    /// - Returns: `true` on success, `nil` if the outcome is unknown, and `false` after a
+    ///   violation.
+    private func sendOnce<Value: Sendable>(
+        _ action: ScenarioAction, _ request: (SimulatedNode) async -> SimulatedClient.Answer<Value>
+    ) async throws -> Bool? {
+        let end = self.loop.now + Self.timeout
+        while true {
+            if let machine = self.cluster.running.first {
+                switch await request(machine) {
+                case .success: return true
+                case nil: return nil
+                case .failure(let error):
+                    switch error.classification {
+                    case .notApplied, .unreadable: break
+                    case .unknown: return nil
+                    case .unexpected:
+                        self.recordViolation("\(action) failed: \(error)")
+                        return false
+                    }
+                }
+            }
+            guard self.loop.now < end else {
+                self.recordViolation("\(action) timed out")
+                return false
+            }
+            try await self.loop.sleep(for: Self.pause)
+        }
+    }
+
+    /// Retries a request on each node in turn until it succeeds. Returns `nil` after a violation.
+    private func sendUntilSuccess<Value: Sendable>(
+        _ action: ScenarioAction, _ request: (SimulatedNode) async -> SimulatedClient.Answer<Value>
+    ) async throws -> Value? {
+        let end = self.loop.now + Self.timeout
+        for attempt in 0... {
+            let running = self.cluster.running
+            if !running.isEmpty {
+                switch await request(running[attempt % running.count]) {
+                case .success(let value): return value
+                case .failure(let error) where error.classification == .unexpected:
+                    self.recordViolation("\(action) failed: \(error)")
+                    return nil
+                case .failure, nil: break
+                }
+            }
+            guard self.loop.now < end else { break }
+            try await self.loop.sleep(for: Self.pause)
+        }
+        self.recordViolation("\(action) timed out")
+        return nil
+    }
+
+    // MARK: Final checks
+
+    /// Reads every object through every node, both through `ObjectAccess` and over HTTP.
+    private func readBack() async throws {
+        for key in self.state.withLock({ $0.objects.keys }) {
+            for machine in self.cluster.machines {
+                try await self.check(key, through: machine) {
+                    switch await self.client.get(key, through: machine) {
+                    case .success(let object): .success(object.body)
+                    case .failure(.noSuchKey): .success(nil)
+                    case .failure(let error): .failure(error)
+                    case nil: nil
+                    }
+                }
+                try await self.check(key, through: machine) {
+                    await self.client.s3Get(
+                        key, through: machine, limitBytes: CrashScenario.maxBytes)
+                }
+            }
+        }
+    }
+
+    private func check(
+        _ key: ObjectKey, through machine: SimulatedNode,
+        _ read: () async -> SimulatedClient.Answer<[UInt8]?>
+    ) async throws {
+        let end = self.loop.now + Self.timeout
+        while true {
+            let result = await read()
+            if case .success(let body) = result {
+                return self.compare(key, body, readThrough: machine)
+            }
+            guard self.loop.now < end else {
+                var reason = "no response"
+                if case .failure(let error) = result { reason = "\(error)" }
+                return self.recordViolation("\(key) through \(machine.name): \(reason)")
+            }
+            try await self.loop.sleep(for: Self.pause)
+        }
+    }
+
+    private func compare(_ key: ObjectKey, _ body: [UInt8]?, readThrough machine: SimulatedNode) {
+        let content = body.map { self.bodies.value(of: $0) }
+        if case .some(nil) = content {
+            return self.recordViolation(
+                "\(key) through \(machine.name): read bytes that were never stored")
+        }
+        let found = content ?? nil
+        let (possible, isPossible) = self.state.withLock { state in
+            (state.objects.possible(key), state.objects.settled(key, found))
+        }
+        guard !isPossible else { return }
+        let name = { (content: UInt64?) in content.map { "body \($0)" } ?? "nothing" }
+        let acknowledged = possible.map(name).joined(separator: " or ")
+        self.recordViolation(
+            "\(key) through \(machine.name): read \(name(found)), expected \(acknowledged)")
+    }
+
+    /// Waits until the stores hold exactly the referenced chunks, and reports any difference.
+    private func auditStores() async throws {
+        let audit = StoreAudit(cluster: self.cluster, bucket: self.client.bucket)
+        let findings = try await audit.settle(self.cluster.machines, within: Self.timeout)
+        for finding in findings.violations + findings.leftover { self.recordViolation(finding) }
+    }
+
+    private func recordViolation(_ violation: String) {
+        self.cluster.simulator.note("violation", violation)
+        self.state.withLock { $0.violations.append(violation) }
+    }
+}

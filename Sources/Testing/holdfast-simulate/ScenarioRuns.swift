@@ -1,0 +1,170 @@
+import IORuntime
+import Settings
+import Simulation
+
+/// Runs the requested crash scenarios: given crash points in this process, or sweeps over many
+/// steps in worker processes.
+struct ScenarioRuns {
+    private enum Extent {
+        /// Runs without a crash, and reports the step counts.
+        case baseline
+        case at(CrashPoint.Mode, ClosedRange<Int>)
+        /// Crashes at `sampleCount` steps in each mode, or at all steps if it is `nil`.
+        case sweeps(sampleCount: Int?)
+    }
+
+    /// The number of crash points per worker, which balances its memory against its startup cost.
+    private static let stepsPerWorker = 10
+
+    private let scenarios: [CrashScenario]
+    private let seeds: [UInt64]
+    private let extent: Extent
+    private let isTraced: Bool
+    private let workers: WorkerProcesses
+
+    init(_ options: ParsedOptions, _ workers: WorkerProcesses) throws(UsageError) {
+        for name in ["nodes", "minutes"] where options.isGiven(name) {
+            throw UsageError(reason: "option '--\(name)' cannot be used with --scenario")
+        }
+        let name = options.value("scenario") ?? "all"
+        let scenario = CrashScenario(rawValue: name)
+        guard scenario != nil || name == "all" else {
+            throw UsageError(reason: "unknown scenario '\(name)'")
+        }
+        self.scenarios = scenario.map { [$0] } ?? CrashScenario.allCases
+        let first = try HoldfastSimulate.number(options, "seed", in: 0...UInt64.max) ?? 1
+        let count = try HoldfastSimulate.number(options, "seeds", in: 1...1_000_000) ?? 1
+        self.seeds = (0..<count).map { first &+ $0 }
+        self.extent = try Self.extent(options)
+        self.isTraced = options.flag("trace")
+        self.workers = workers
+    }
+
+    private static func extent(_ options: ParsedOptions) throws(UsageError) -> Extent {
+        let sample = try HoldfastSimulate.number(options, "sample", in: 1...1_000_000)
+        let given = [sample != nil, options.flag("every-step"), options.isGiven("at")]
+        guard given.count(where: { $0 }) <= 1 else {
+            throw UsageError(reason: "--every-step, --sample and --at are mutually exclusive")
+        }
+        if let crashPoint = options.value("at") { return try Self.crashPoint(crashPoint) }
+        if let sample { return .sweeps(sampleCount: Int(sample)) }
+        return options.flag("every-step") ? .sweeps(sampleCount: nil) : .baseline
+    }
+
+    private static func crashPoint(_ text: String) throws(UsageError) -> Extent {
+        let parts = text.split(separator: ":", maxSplits: 1).map(String.init)
+        let ends = parts.last?.split(separator: "-", maxSplits: 1).map { Int($0) } ?? []
+        guard parts.count == 2,
+            let mode = CrashPoint.Mode(name: parts[0], nodeCount: CrashRun.nodeCount),
+            let first = ends.first ?? nil, let last = ends.last ?? nil, first > 0, first <= last
+        else {
+            throw UsageError(reason: "--at: invalid value '\(text)': expected e.g. n3-killed:117")
+        }
+        return .at(mode, first...last)
+    }
+
+    /// Returns whether every run passed.
+    func run() async -> Bool {
+        var passed = true
+        for scenario in self.scenarios {
+            for seed in self.seeds {
+                switch self.extent {
+                case .baseline:
+                    passed = self.runOnce(scenario, seed, nil)?.passed == true && passed
+                case .at(let mode, let steps):
+                    for step in steps {
+                        let report = self.runOnce(scenario, seed, CrashPoint(mode, step: step))
+                        passed = report?.passed == true && passed
+                    }
+                case .sweeps(let sampleCount):
+                    passed = await self.sweep(scenario, seed, sampleCount) && passed
+                }
+            }
+        }
+        return passed
+    }
+
+    private func runOnce(_ scenario: CrashScenario, _ seed: UInt64, _ point: CrashPoint?)
+        -> CrashReport?
+    {
+        do {
+            let run = try CrashRun(scenario, seed: seed, point)
+            if self.isTraced { run.follow { Terminal.write($0 + "\n", to: .errors) } }
+            let report = try run.run()
+            Terminal.write(report.line + "\n", to: .output)
+            for violation in report.violations {
+                Terminal.write("  violation: \(violation)\n", to: .output)
+            }
+            return report
+        } catch {
+            Terminal.write("\(scenario) seed=\(seed): could not run: \(error)\n", to: .output)
+            return nil
+        }
+    }
+
+    // MARK: Sweeps
+
+    private func sweep(_ scenario: CrashScenario, _ seed: UInt64, _ sampleCount: Int?) async -> Bool
+    {
+        guard let baseline = self.runOnce(scenario, seed, nil), baseline.passed else {
+            return false
+        }
+        var passed = true
+        for mode in CrashPoint.Mode.all(nodeCount: CrashRun.nodeCount) {
+            let parts = Self.parts(of: baseline.stepCount(of: mode), sampleCount)
+            passed = await self.sweep(scenario, seed, mode, parts) && passed
+        }
+        return passed
+    }
+
+    /// Returns each worker's steps: batches of consecutive steps, or evenly spaced single ones.
+    private static func parts(of stepCount: Int, _ sampleCount: Int?) -> [ClosedRange<Int>] {
+        guard let sampleCount, sampleCount < stepCount else {
+            return stride(from: 1, through: stepCount, by: Self.stepsPerWorker).map {
+                $0...min($0 + Self.stepsPerWorker - 1, stepCount)
+            }
+        }
+        return (0..<sampleCount).map { number in
+            let step = 1 + number * stepCount / sampleCount
+            return step...step
+        }
+    }
+
+    private func sweep(
+        _ scenario: CrashScenario, _ seed: UInt64, _ mode: CrashPoint.Mode,
+        _ parts: [ClosedRange<Int>]
+    ) async -> Bool {
+        let jobs = parts.map { steps in
+            [
+                "--scenario", scenario.rawValue, "--seed", String(seed),
+                "--at", "\(mode.name):\(steps.lowerBound)-\(steps.upperBound)",
+            ]
+        }
+        var runCount = 0
+        var failed = 0
+        await self.workers.run(jobs) { index, result in
+            // Each run prints one line, followed by its violations, indented.
+            let runs = result.output.count { !$0.hasPrefix(" ") }
+            runCount += runs
+            guard !result.passed else { return }
+            var isInFailedRun = false
+            for line in result.output {
+                if !line.hasPrefix(" ") { isInFailedRun = !line.contains(" ok ") }
+                guard isInFailedRun else { continue }
+                if !line.hasPrefix(" ") { failed += 1 }
+                Terminal.write(line + "\n", to: .output)
+            }
+            if let abnormalExit = result.abnormalExit {
+                failed += 1
+                let step = parts[index].lowerBound + runs
+                Terminal.write(
+                    "\(scenario.rawValue) seed=\(seed) \(mode.name) step=\(step) FAILED: "
+                        + "the process \(abnormalExit)\n", to: .output)
+            }
+        }
+        Terminal.write(
+            "\(scenario.rawValue) seed=\(seed) \(mode.name): \(runCount) runs, \(failed) failed\n",
+            to: .output)
+        return failed == 0
+    }
+}

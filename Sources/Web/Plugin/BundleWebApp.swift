@@ -1,0 +1,29 @@
+import Foundation
+import PackagePlugin
+
+/// Runs the `bundle` script whenever it, a file of the web app, or a library has changed.
+@main
+struct BundleWebApp: BuildToolPlugin {
+    /// The script reports those that are missing.
+    private static let packageFiles = [
+        "/usr/bin/esbuild", "/usr/share/nodejs/markdown-it/index.js",
+        "/usr/share/nodejs/qrcode-generator/qrcode.js",
+    ]
+
+    func createBuildCommands(context: PluginContext, target: any Target) throws -> [Command] {
+        let web = context.package.directoryURL.appending(path: "Sources/Web")
+        let app = web.appending(path: "app")
+        let script = web.appending(path: "Plugin/bundle")
+        let sources = try FileManager.default.subpathsOfDirectory(atPath: app.path).sorted()
+            .map { app.appending(path: $0) }
+            .filter { ["js", "css", "html", "svg", "json"].contains($0.pathExtension) }
+        let installed = Self.packageFiles.filter(FileManager.default.fileExists(atPath:))
+        let output = context.pluginWorkDirectoryURL
+        return [
+            .buildCommand(
+                displayName: "Bundling the web app", executable: script, arguments: [output.path],
+                inputFiles: [script] + sources + installed.map { URL(filePath: $0) },
+                outputFiles: [output.appending(path: "BundledFiles.swift")])
+        ]
+    }
+}

@@ -1,0 +1,80 @@
+// The account card for two-factor authentication.
+
+import {startTwoFactorSetup, isTwoFactorEnabled, disableTwoFactor, enableTwoFactor} from "../api/session.js";
+import {copyField} from "../components/copy-field.js";
+import {showConfirmDialog, showFormDialog, openDialog} from "../components/dialog.js";
+import {field} from "../components/form.js";
+import {qrCode} from "../components/qr-code.js";
+import {toast, showError} from "../components/toasts.js";
+import {button, element} from "../core/dom.js";
+
+export function codeField(hint = null) {
+    return field("Authentication code", "code",
+        {required: true, maxlength: 64, autocomplete: "one-time-code", spellcheck: "false", hint});
+}
+
+export class TwoFactorCard {
+    element = element("section", {class: "card"});
+    isOn = false;
+
+    async load() {
+        this.isOn = await isTwoFactorEnabled();
+        const text = this.isOn ? "On. Signing in requires your password and an authentication code."
+            : "Off. Turn it on to require a code from an authenticator app when you sign in.";
+        this.element.replaceChildren(
+            element("div", {class: "card-head"}, element("h2", {}, "Two-factor authentication"),
+                this.isOn ? button("Turn off", () => this.#turnOff()) : button("Turn on", () => this.#turnOn())),
+            element("p", {class: "hint"}, text));
+    }
+
+    async #turnOn() {
+        try {
+            const {secret, url} = await startTwoFactorSetup();
+            const codes = await showFormDialog({
+                title: "Turn on two-factor authentication", action: "Turn on",
+                content: [
+                    element("p", {}, "Scan this QR code with an authenticator app, such as Google Authenticator."),
+                    await qrCode(url, "QR code with the setup key below"),
+                    copyField("Setup key", secret),
+                    codeField("Enter the 6-digit code from the app"),
+                ],
+                save: values => enableTwoFactor({secret, code: values.code.trim()}),
+            });
+            if (codes) await showRecoveryCodes(codes);
+            await this.load();
+        } catch (error) {
+            showError(error, "Couldn’t turn on two-factor authentication");
+        }
+    }
+
+    async #turnOff() {
+        const choice = await showConfirmDialog("Turn off two-factor authentication?",
+            element("p", {}, "You will only need your password to sign in."), [
+                {text: "Cancel", outcome: null},
+                {text: "Turn off", outcome: "off", kind: "primary danger"},
+            ]);
+        if (choice !== "off") return;
+        try {
+            await disableTwoFactor();
+            toast("Two-factor authentication is off");
+            await this.load();
+        } catch (error) {
+            showError(error, "Couldn’t turn off two-factor authentication");
+        }
+    }
+}
+
+function showRecoveryCodes(codes) {
+    const opened = openDialog({
+        title: "Your recovery codes",
+        content: element("div", {class: "result"},
+            element("p", {}, "If you lose your phone, you can use each code once to sign in."),
+            element("ul", {class: "codes"}, codes.map(code => element("li", {}, code))),
+            copyField("All codes", codes.join(" ")),
+            element("p", {class: "hint"}, "Save them somewhere safe. They won’t be shown again.")),
+        buttons: [button("I’ve saved them", () => opened.close(null), {kind: "primary"})],
+        isPersistent: true,
+    });
+    opened.dialog.querySelector(".copy-field button").focus();
+    return opened.finished;
+}

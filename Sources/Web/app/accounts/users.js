@@ -1,0 +1,152 @@
+// Dialogs for administering users. Each resolves when it is finished or cancelled.
+
+import {addUser, updateUser, invite, removeUser} from "../api/accounts.js";
+import {drivesOf, setQuota as limitDrive} from "../api/cluster.js";
+import {edgeURL} from "../api/edges.js";
+import {copyField} from "../components/copy-field.js";
+import {showConfirmDialog, showFormDialog, openDialog} from "../components/dialog.js";
+import {checkbox, field, labelled, select} from "../components/form.js";
+import {toast, showError} from "../components/toasts.js";
+import {button, element} from "../core/dom.js";
+import * as format from "../core/format.js";
+import {profileFields} from "./profile.js";
+
+const bytesPerGB = 1_000_000_000;
+export const quotaField = (value = "") => field("Storage quota (GB)", "quota",
+    {type: "number", min: 0, max: 9_000_000, step: "any", value, hint: "Leave empty for unlimited storage"});
+
+/** Shows the CLI equivalent of a form. */
+export function commandHint(...commands) {
+    return element("p", {class: "hint commands"}, "From the command line:",
+        ...commands.map(command => element("code", {}, command)));
+}
+
+/** @returns the new user's username, or null */
+export async function add() {
+    const created = await showFormDialog({
+        title: "Invite a user", action: "Invite",
+        content: [
+            field("Username", "username", {required: true, minlength: 3, maxlength: 40,
+                pattern: "[a-z0-9\\-]+", autocapitalize: "none", spellcheck: "false",
+                hint: "3–40 characters: a–z, 0–9 and hyphens. Can’t be changed later"}),
+            ...profileFields(),
+            quotaField(),
+            checkbox("Administrator", "administrator"),
+            commandHint("holdfast user add NAME", "holdfast user invite NAME"),
+        ],
+        save: async ({username, display_name: name, email, quota, administrator}) => ({
+            username,
+            invitation: await addUser({
+                username, display_name: name.trim() || null, email: email.trim() || null,
+                quota_bytes: bytesOf(quota), administrator: administrator === "on",
+            }),
+        }),
+    });
+    if (created) await showInvitation(created, created.invitation);
+    return created?.username ?? null;
+}
+
+export async function resetPassword(user) {
+    const choice = await showConfirmDialog(`Reset the password of ${user.username}?`,
+        element("p", {}, "Their password and access keys will stop working, and they will be signed out everywhere. "
+            + "You will get an invitation link that lets them set a new password. "
+            + "The reset appears in their activity log."), [
+            {text: "Cancel", outcome: null},
+            {text: "Reset", outcome: "reset", kind: "primary danger"},
+        ]);
+    if (choice !== "reset") return;
+    try {
+        await showInvitation(user, await invite(user));
+    } catch (error) {
+        showError(error, `Couldn’t reset the password of ${user.username}`);
+    }
+}
+
+/** Shows the invitation link, which can't be retrieved later. */
+function showInvitation({username}, {path, lifetime_seconds: seconds}) {
+    const days = format.count(Math.round(seconds / 86_400), "day");
+    const opened = openDialog({
+        title: `Send this link to ${username}`,
+        content: element("div", {class: "result"},
+            copyField("Invitation link", edgeURL(path)),
+            element("p", {class: "hint"},
+                `The link lets them set a password. It works once, expires in ${days}, and won’t be shown again.`)),
+        buttons: [button("Done", () => opened.close(null), {kind: "primary"})],
+    });
+    opened.dialog.querySelector(".copy-field button").focus();
+    return opened.finished;
+}
+
+/** Prompts for a drive's quota. */
+export async function setQuota({name, quota_bytes: quota}) {
+    await showFormDialog({
+        title: `Storage quota for ${name}`, action: "Save",
+        content: quotaField(quota === null ? "" : Number(quota) / bytesPerGB),
+        save: async ({quota: wanted}) => {
+            await limitDrive(name, bytesOf(wanted));
+            toast(wanted === "" ? `Removed the quota for ${name}`
+                : `Set the quota for ${name} to ${format.size(bytesOf(wanted))}`);
+            return true;
+        },
+    });
+}
+
+/** Prompts for the quota of a user's own drive. */
+export async function setQuotaOf({username}) {
+    try {
+        const drive = (await drivesOf(username)).find(({name}) => name === username);
+        await setQuota(drive);
+    } catch (error) {
+        showError(error, "Couldn’t load the quota");
+    }
+}
+
+export function describeUsage({file_bytes: used, quota_bytes: quota}) {
+    return quota === null ? `${format.size(used)} used, no quota` : `${format.size(used)} of ${format.size(quota)}`;
+}
+
+/**
+ * @param changes the API's fields, such as `{disabled: true}`
+ * @param question a confirmation `{title, text, choice}`, or null for harmless changes
+ */
+export async function change(user, changes, outcome, question = null) {
+    const choice = question && await showConfirmDialog(question.title, element("p", {}, question.text), [
+        {text: "Cancel", outcome: null},
+        {text: question.choice, outcome: "change", kind: "primary danger"},
+    ]);
+    if (question && choice !== "change") return;
+    try {
+        await updateUser(user, changes);
+        toast(`${user.username} ${outcome}`);
+    } catch (error) {
+        showError(error, `Couldn’t update ${user.username}`);
+    }
+}
+
+/** The field that selects who receives the files of a deleted user or team. */
+export function heirField(label, names) {
+    const heirs = names.map(name => ({key: name, title: name}));
+    const others = [{key: "", title: "Select…"}, ...heirs, {key: "nobody", title: "Don’t transfer: delete all files"}];
+    return labelled(label, select(others, "", {name: "heir", required: true}));
+}
+
+/** @param others the users who can receive the drive */
+export async function remove(user, others) {
+    await showFormDialog({
+        title: `Permanently delete ${user.username}?`, action: "Delete", kind: "primary danger",
+        content: [
+            element("p", {}, "The username can’t be reused. This can’t be undone."),
+            heirField("Transfer files to", others.map(({username}) => username)),
+        ],
+        save: async ({heir}) => {
+            await removeUser(user, heir);
+            toast(heir === "nobody" ? `Deleted ${user.username} and their files`
+                : `Deleted ${user.username}. ${heir} can find the files in “Shared with me”`);
+            return true;
+        },
+    });
+}
+
+export function bytesOf(quota) {
+    return quota === "" ? null : Math.round(Number(quota) * bytesPerGB);
+}

@@ -1,0 +1,38 @@
+// API calls for user accounts and access keys.
+
+import {send} from "./client.js";
+
+export function allUsers() {
+    return send("GET", "users").then(response => response.users);
+}
+
+/** @returns the new user's invitation */
+export function addUser(user) {
+    return send("POST", "users", {body: user}).then(response => response.invitation);
+}
+
+export function updateUser({username}, changes) {
+    return send("PATCH", `users/${username}`, {body: changes});
+}
+
+/** Creates an invitation, which clears the user's password and revokes their sessions. */
+export function invite({username}) {
+    return send("POST", `users/${username}/invitation`);
+}
+
+/** @param heir the user who receives the drive, or `nobody` to delete it */
+export function removeUser({username}, heir) {
+    return send("DELETE", `users/${username}`, {query: {heir}});
+}
+
+export function accessKeys() {
+    return send("GET", "access-keys").then(response => response.access_keys);
+}
+
+export function createAccessKey() {
+    return send("POST", "access-keys");
+}
+
+export function deleteAccessKey({id}) {
+    return send("DELETE", `access-keys/${id}`);
+}

@@ -1,0 +1,140 @@
+// The HTTP client of the files API.
+
+import {withFailover, checkEdge} from "./edges.js";
+import {takePrefetched} from "./prefetch.js";
+import {queryString} from "./queries.js";
+
+/** A failed request (RFC 9457). Its message is meant for users. */
+export class Problem extends Error {
+    constructor(status, {detail, type = "", field} = {}, retryAfterSeconds = null) {
+        super(detail);
+        /** The HTTP status, or 0 if there was no response. */
+        this.status = status;
+        /** A machine-readable code, such as `name-taken`. */
+        this.kind = type.split("/").at(-1);
+        this.field = field;
+        this.retryAfterSeconds = retryAfterSeconds;
+    }
+
+    /** Whether a retry may succeed. */
+    get isTransient() {
+        return this.status === 0 || [408, 429, 500, 502, 503, 504].includes(this.status);
+    }
+}
+
+export const networkErrorMessage = "Couldn’t reach the server. Try again in a moment";
+
+/** Dispatches `signed-out` when the session is no longer valid. */
+export const sessionEvents = new EventTarget();
+
+let reauthenticate = async () => false;
+
+/** Sets the callback that prompts for the password when a request needs it. It returns false if the user cancels. */
+export function onReauthenticationRequired(callback) {
+    reauthenticate = callback;
+}
+
+const responseTimeoutMilliseconds = 30_000;
+/**
+ * A host that disappears doesn't refuse connections, so a request that takes this long triggers a health check of the
+ * edge. The request itself continues, because the network may just be slow.
+ */
+const healthCheckAfterMilliseconds = 5_000;
+/** The delays between retries of a read, to ride out an edge's restart. */
+const readRetryDelaysMilliseconds = [300, 1500];
+
+/** CSRF protection: other sites can't send `X-Requested-With`, which the server requires along with the cookie. */
+export const defaultHeaders = {"X-Requested-With": "holdfast", "Accept": "application/json"};
+
+/**
+ * Sends a request and returns the response's JSON, or null if it has no body.
+ *
+ * @param options `waitSeconds`: how long the server may hold the request; `timeoutMilliseconds`: a custom timeout,
+ * which also disables retries
+ * @throws {Problem}
+ */
+export async function send(method, operation, options = {}) {
+    const {query = {}, body, headers = {}, signal, waitSeconds = 0, timeoutMilliseconds = null} = options;
+    const isRead = method === "GET";
+    const delays = isRead && waitSeconds === 0 && timeoutMilliseconds === null ? [...readRetryDelaysMilliseconds] : [];
+    const path = `/v1/${operation}${queryString(query)}`;
+    const timeout = timeoutMilliseconds ?? responseTimeoutMilliseconds + waitSeconds * 1000;
+    const attempt = async edge => {
+        const healthCheck = setTimeout(() => checkEdge(edge), healthCheckAfterMilliseconds + waitSeconds * 1000);
+        const signals = [AbortSignal.timeout(timeout), edge.abandoned, signal].filter(Boolean);
+        try {
+            return await sendOnce(edge.origin + path, {
+                method,
+                headers: {...defaultHeaders, ...headers,
+                    ...(body && {"Content-Type": "application/json"})},
+                body: body && JSON.stringify(body),
+                credentials: "include",
+                signal: AbortSignal.any(signals),
+            }, isRead ? takePrefetched(path) : undefined);
+        } finally {
+            clearTimeout(healthCheck);
+        }
+    };
+    let mayReauthenticate = true;
+    for (;;) {
+        try {
+            return await withFailover(attempt, {isIdempotent: isRead});
+        } catch (error) {
+            if (signal?.aborted || !(error instanceof Problem)) throw error;
+            if (error.kind === "reauthentication-required" && mayReauthenticate) {
+                mayReauthenticate = false;
+                if (await reauthenticate()) continue;
+            }
+            if (!error.isTransient || delays.length === 0) throw error;
+            await sleep(delays.shift());
+        }
+    }
+}
+
+async function sendOnce(url, options, prefetched) {
+    let response;
+    let json = null;
+    try {
+        if (prefetched) ({response, json} = await prefetched);
+        else response = await fetch(url, options);
+        if (!json && response.status !== 204) json = await response.json();
+    } catch (error) {
+        if (error.name === "AbortError") throw error;
+        const type = error.name === "TimeoutError" ? "no-response" : "";
+        if (!response || response.ok) throw new Problem(0, {detail: networkErrorMessage, type});
+    }
+    if (!response.ok) throw problem(response.status, json, response.headers.get("Retry-After"));
+    return json;
+}
+
+/** Creates a `Problem` from an error response, which may come from a proxy. */
+export function problem(status, json, retryAfter = null) {
+    const fallback = {detail: `Something went wrong (error ${status}). Try again later`};
+    const found = new Problem(status, json?.detail ? json : fallback, Number(retryAfter) || null);
+    // An incorrect password is also a 401, but leaves the session valid.
+    if (found.kind === "not-signed-in") sessionEvents.dispatchEvent(new Event("signed-out"));
+    return found;
+}
+
+/** Fetches a path from `contentURL`, and returns the result of `read(response)`. */
+export function readContent(path, read, headers = {}) {
+    return withFailover(async ({origin, abandoned}) => {
+        const response = await fetch(origin + path, {headers, credentials: "include", signal: abandoned});
+        if (!response.ok) throw problem(response.status, null);
+        return read(response);
+    }, {isIdempotent: true});
+}
+
+/** The URL of a file's content, without an origin. */
+export function contentURL(path) {
+    return "/v1/content/" + path.split("/").map(encodeURIComponent).join("/");
+}
+
+/** The URL that downloads a file, or a folder as a zip archive. */
+export function downloadURL(file) {
+    return file.kind === "folder" ? `/v1/archive/${file.id}?format=zip` : `${contentURL(file.path)}?download=true`;
+}
+
+export function sleep(milliseconds) {
+    return new Promise(resolve => setTimeout(resolve, milliseconds));
+}

@@ -1,0 +1,161 @@
+// API calls for files and folders.
+
+import {change} from "./batch.js";
+import {send} from "./client.js";
+import {hasPrefetched} from "./prefetch.js";
+import {fields, firstPageSize, queryString, queryToOpen} from "./queries.js";
+
+/** The size of pages after the first. Each is processed while the next one loads. */
+const pageSize = 4_000;
+const trashPageSize = 1_000;
+/** Lets the server respond with a job for long operations (RFC 7240). */
+const respondAsync = {"Prefer": "respond-async"};
+
+/** Returns all drives that the user can access. */
+export function drives(options) {
+    return send("GET", "drives", options).then(response => response.drives);
+}
+
+export function find(path, options) {
+    return send("GET", "files", {query: {path}, ...options});
+}
+
+/** Returns a file or folder and the first page of its children: `{file, page}`. */
+export async function open(path, options) {
+    const {children: page, ...file} = await send("GET", "files", {query: queryToOpen(path), ...options});
+    return {file, page: page && withParentFields(page, file)};
+}
+
+/** Whether `open` will return a prefetched response, which may predate the start of the change feed. */
+export function isPrefetched(path) {
+    return hasPrefetched(`/v1/files${queryString(queryToOpen(path))}`);
+}
+
+export function get(id) {
+    return send("GET", `files/${id}`);
+}
+
+/**
+ * Yields the pages of a folder's children, each with `files`.
+ *
+ * @param options `page`: the first page, if `open` has fetched it; `more`: an additional field to request
+ */
+export async function* pagesOf(folder, {signal, page: first = null, more = null} = {}) {
+    const query = {fields: more ? `${fields},${more}` : fields};
+    const fetchPage = (limit, cursor) =>
+        send("GET", `files/${folder.id}/children`, {query: {limit, cursor, ...query}, signal})
+            .then(page => withParentFields(page, folder));
+    let response = first ?? fetchPage(firstPageSize);
+    while (response) {
+        const page = await response;
+        response = page.next_cursor && fetchPage(pageSize, page.next_cursor);
+        // Avoids an unhandled rejection if the caller stops early.
+        response?.catch(() => {});
+        yield page;
+    }
+}
+
+function withParentFields(page, folder) {
+    const start = `${folder.path}/`;
+    for (const file of page.files) {
+        file.path = start + file.name;
+        file.parent_id = folder.id;
+        file.owner = folder.owner;
+    }
+    return page;
+}
+
+export async function childrenOf(folder, options) {
+    const all = [];
+    for await (const page of pagesOf(folder, options)) all.push(...page.files);
+    return all;
+}
+
+export function createFolder(parent, name) {
+    return send("POST", "folders", {body: {parent_id: parent.id, name}});
+}
+
+/** Creates a folder and its ancestors, unless it exists. */
+export async function ensureFolder(path) {
+    try {
+        return await send("POST", "folders", {body: {path, parents: true}});
+    } catch (error) {
+        if (error.kind !== "name-taken") throw error;
+        return find(path);
+    }
+}
+
+export function rename(file, name) {
+    return send("PATCH", `files/${file.id}`, {body: {name}});
+}
+
+/** @returns the moved file, or a job if it moves to another drive */
+export function move(file, folder, {name = file.name, replace = false} = {}) {
+    if (areInDriveOf(folder, [file])) return fileOf(change("move", file, {parent_id: folder.id, name, replace}));
+    return send("PATCH", `files/${file.id}`, {body: {parent_id: folder.id, name, replace}, headers: respondAsync});
+}
+
+/** @returns the copy, or a job */
+export function copy(file, folder, {name = file.name, replace = false} = {}) {
+    const isBatchable = file.kind !== "folder" && areInDriveOf(folder, [file]);
+    if (isBatchable) return fileOf(change("copy", file, {parent_id: folder.id, name, replace}));
+    return send("POST", `files/${file.id}/copy`, {body: {parent_id: folder.id, name, replace}, headers: respondAsync});
+}
+
+function fileOf(pending) {
+    return pending.then(({file}) => file);
+}
+
+/** Whether all files are in the folder's drive, so that moving or copying them transfers no content. */
+export function areInDriveOf(folder, files) {
+    return files.every(file => driveOf(file) === driveOf(folder));
+}
+
+export function driveOf({id}) {
+    return id.split(":")[0];
+}
+
+/** Moves a file to the trash, and returns the time of the deletion. */
+export function remove(file) {
+    return change("delete", file).then(result => result.deleted_at);
+}
+
+export function versionsOf(file) {
+    return send("GET", `files/${file.id}/versions`).then(response => response.versions);
+}
+
+export function restoreVersion(file, version) {
+    return send("POST", `files/${file.id}/versions/${version.version_id}/restore`);
+}
+
+/** Permanently deletes one old version, or all of them if none is given. */
+export function deleteVersions(file, version = null) {
+    return send("DELETE", `files/${file.id}/versions${version ? `/${version.version_id}` : ""}`);
+}
+
+/** @returns `{count, links}` of the links to a file or folder and to everything in it; only managers get `links` */
+export function nestedLinksOf(file) {
+    return send("GET", `files/${file.id}/nested-links`);
+}
+
+export async function* pagesOfTrash({signal} = {}) {
+    let cursor;
+    do {
+        const page = await send("GET", "trash", {query: {limit: trashPageSize, cursor}, signal});
+        yield page.files;
+        cursor = page.next_cursor;
+    } while (cursor);
+}
+
+/** @returns the restored file, which is renamed if its name is taken */
+export function restore(file) {
+    return fileOf(change("restore", file));
+}
+
+export function emptyTrash() {
+    return send("DELETE", "trash");
+}
+
+export function deletePermanently(file) {
+    return change("delete-permanently", file);
+}

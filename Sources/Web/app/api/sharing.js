@@ -1,0 +1,46 @@
+// API calls for sharing and links.
+
+import {send} from "./client.js";
+
+export function grantsOn(file) {
+    return send("GET", `files/${file.id}/grants`).then(response => response.grants);
+}
+
+export function grant(file, username, role) {
+    return send("POST", `files/${file.id}/grants`, {body: {username, role}});
+}
+
+export function revoke(file, username) {
+    return send("DELETE", `files/${file.id}/grants/${encodeURIComponent(username)}`);
+}
+
+export function linksTo(file) {
+    return send("GET", `files/${file.id}/links`).then(response => response.links);
+}
+
+/** @param options any of `label`, `role`, `lifetime_seconds`, `password` and `max_downloads` */
+export function createLink(file, options) {
+    return send("POST", `files/${file.id}/links`, {body: options});
+}
+
+/** Changes a link's settings. Its URL stays the same. */
+export function updateLink(file, link, options) {
+    return send("PATCH", `files/${file.id}/links/${link.id}`, {body: options});
+}
+
+export function deleteLink(file, link) {
+    return send("DELETE", `files/${file.id}/links/${link.id}`);
+}
+
+export function sharedWithMe(options) {
+    return send("GET", "shares/with-me", options).then(response => response.shares);
+}
+
+export function hideShare(file, hidden) {
+    return send("PATCH", `shares/with-me/${file.id}`, {body: {hidden}});
+}
+
+/** @returns `{grants, links}` for all of the user's files */
+export function sharedByMe(options) {
+    return send("GET", "shares/by-me", options);
+}

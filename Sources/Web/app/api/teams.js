@@ -1,0 +1,31 @@
+// API calls for teams.
+
+import {send} from "./client.js";
+
+/** Returns the user's teams, or all teams for administrators. */
+export function teams() {
+    return send("GET", "teams").then(response => response.teams);
+}
+
+/** @param team `{name, quota_bytes}` */
+export function createTeam(team) {
+    return send("POST", "teams", {body: team});
+}
+
+export function createDrive({name: team}, name) {
+    return send("POST", `teams/${team}/drives`, {body: {name}});
+}
+
+/** @param heir who receives the team's files, or `nobody` to delete them */
+export function removeTeam({name}, heir) {
+    return send("DELETE", `teams/${name}`, {query: {heir}});
+}
+
+/** Adds a member or changes their role. */
+export function setMember({name}, username, role) {
+    return send("PUT", `teams/${name}/members/${encodeURIComponent(username)}`, {body: {role}});
+}
+
+export function removeMember({name}, username) {
+    return send("DELETE", `teams/${name}/members/${encodeURIComponent(username)}`);
+}

@@ -1,0 +1,59 @@
+// Combines the change feeds of the user's drive and of the shared folder that is open.
+
+import {ChangeFeed} from "../api/changes.js";
+import * as drive from "../api/drive.js";
+import {isOwn, cacheSharedName, rootOf} from "../core/locations.js";
+
+/** Dispatches `changes` and `role` like `ChangeFeed`, and `name` when the shared folder may have been renamed. */
+export class FolderFeed extends EventTarget {
+    #user;
+    #notifications;
+    #root = null;
+    #shared = null;
+
+    constructor({feed, notifications, user}, signal) {
+        super();
+        this.#user = user;
+        this.#notifications = notifications;
+        this.#relay(feed, signal);
+        signal.addEventListener("abort", () => this.#shared?.stop());
+    }
+
+    /** Subscribes to a path's changes. Await it before listing the folder, so that no change is missed. */
+    async follow(path) {
+        const root = rootOf(path);
+        if (root === this.#root) return;
+        this.#shared?.stop();
+        this.#shared = null;
+        this.#root = null;
+        if (!isOwn(path)) {
+            const file = await drive.find(root);
+            cacheSharedName(file);
+            if (file.kind === "folder") await this.#listenTo(file);
+        }
+        this.#root = root;
+    }
+
+    async #listenTo(folder) {
+        const feed = new ChangeFeed(this.#user, this.#notifications, folder);
+        this.#shared?.stop();
+        this.#shared = feed;
+        this.#relay(feed);
+        feed.addEventListener("changes", ({detail}) => { if (detail.reset) this.#readName(folder); });
+        await feed.start();
+    }
+
+    async #readName({id}) {
+        // The view reports why the folder can't be read.
+        const folder = await drive.get(id).catch(() => null);
+        if (folder === null) return;
+        cacheSharedName(folder);
+        this.dispatchEvent(new Event("name"));
+    }
+
+    #relay(feed, signal) {
+        feed.addEventListener("changes", ({detail}) =>
+            this.dispatchEvent(new CustomEvent("changes", {detail})), {signal});
+        feed.addEventListener("role", () => this.dispatchEvent(new Event("role")), {signal});
+    }
+}

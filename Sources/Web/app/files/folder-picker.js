@@ -1,0 +1,186 @@
+// A dialog for picking a destination in the user's drive, team drives and shared folders.
+
+import * as drive from "../api/drive.js";
+import {sharedWithMe} from "../api/sharing.js";
+import {openDialog} from "../components/dialog.js";
+import {toast, showError} from "../components/toasts.js";
+import {button, element, icon} from "../core/dom.js";
+import {folderName, isOwn, ownDrivePath, cacheSharedName} from "../core/locations.js";
+import {canEdit} from "../core/roles.js";
+
+/**
+ * @param start a file whose folder is expanded initially
+ * @param excluded the items that are being moved, which can't be destinations
+ * @returns the folder, or null if cancelled
+ */
+export async function pickFolder({title, action, start, excluded}) {
+    let roots;
+    try {
+        roots = await findRoots();
+    } catch (error) {
+        showError(error, "Couldn’t load folders");
+        return null;
+    }
+    const tree = new FolderTree(roots, new Set(excluded.map(file => file.id)));
+    const choose = button(action, () => opened.close(tree.chosen), {kind: "primary"});
+    const create = button("New folder", () => tree.promptForFolder(), {icon: "folder-plus"});
+    const opened = openDialog({
+        title, content: tree.element, kind: "picker",
+        buttons: [create, element("span", {class: "spacer"}),
+            button("Cancel", () => opened.close(null)), choose],
+    });
+    tree.element.addEventListener("dblclick", () => opened.close(tree.chosen));
+    await tree.openPath(start.path.split("/").slice(0, -1));
+    return opened.finished;
+}
+
+/** The user's drive, and the team drives and shared folders that they can edit. */
+async function findRoots() {
+    const [own, drives, shares] = await Promise.all([drive.find(ownDrivePath()), drive.drives(), sharedWithMe()]);
+    // A shared drive appears in both lists.
+    const sharedIDs = new Set(shares.map(({file}) => file.id));
+    const teams = drives.filter(other => canEdit(other) && !isOwn(other.name) && !sharedIDs.has(other.id))
+        .map(({id, name, role}) => ({id, name, role, kind: "folder", path: name, parent_id: null}));
+    const shared = shares.filter(({file, hidden}) => file.kind === "folder" && canEdit(file) && !hidden)
+        .map(({file}) => file);
+    shared.forEach(cacheSharedName);
+    return [own, ...teams, ...shared];
+}
+
+class FolderTree {
+    chosen;
+    element;
+    #roots;
+    #excluded;
+    /** Whether the user has interacted with the tree. */
+    #isTouched = false;
+
+    constructor(roots, excluded) {
+        this.#excluded = excluded;
+        this.#roots = roots.map(root => this.#createBranch(root, 1));
+        this.element = element("ul", {
+            role: "tree", class: "tree", "aria-label": "Folders",
+            onkeydown: event => this.#handleKey(event),
+        }, this.#roots.map(({item}) => item));
+        this.#choose(this.#roots[0]);
+    }
+
+    /** Expands the folders along a path, or the user's drive if the path isn't in the tree. */
+    async openPath([root, ...names]) {
+        let branch = this.#roots.find(({folder}) => folder.path === root) ?? this.#roots[0];
+        await this.#open(branch);
+        if (branch.folder.path !== root) names = [];
+        for (const name of names) {
+            const next = branch.branches.find(({folder}) => folder.name === name);
+            if (!next) break;
+            branch = next;
+            await this.#open(branch);
+        }
+        if (this.#isTouched) return;
+        this.#choose(branch);
+        branch.item.focus();
+    }
+
+    async promptForFolder() {
+        this.#isTouched = true;
+        // An inline field, to avoid nested dialogs.
+        const branch = this.#current;
+        await this.#open(branch);
+        const input = element("input", {type: "text", "aria-label": "Folder name",
+            value: "New folder", maxlength: 255});
+        const form = element("form", {class: "new-folder", onsubmit: async event => {
+            event.preventDefault();
+            try {
+                const folder = await drive.createFolder(branch.folder, input.value.trim());
+                form.remove();
+                this.#choose(this.#addBranch(branch, folder));
+            } catch (error) {
+                toast(error.message, {kind: "problem"});
+            }
+        }}, icon("folder"), input, button("Create", () => form.requestSubmit(), {kind: "primary"}));
+        input.addEventListener("keydown", event => event.stopPropagation());
+        branch.group.prepend(form);
+        input.focus();
+        input.select();
+    }
+
+    #current;
+
+    #createBranch(folder, level) {
+        const branch = {folder, level, branches: null, group: element("ul", {role: "group"})};
+        const row = element("div", {class: "branch"},
+            element("span", {class: "expander", onclick: event => {
+                event.stopPropagation();
+                this.#toggle(branch);
+            }}, icon("chevron-right")),
+            icon("folder"), element("span", {}, folderName(folder)));
+        row.style.paddingInlineStart = `${(level - 1) * 20}px`;
+        row.addEventListener("click", () => {
+            this.#isTouched = true;
+            this.#choose(branch);
+            this.#open(branch);
+        });
+        branch.item = element("li", {
+            role: "treeitem", tabindex: -1, "aria-level": level,
+            "aria-expanded": "false", "aria-selected": "false", "aria-label": folderName(folder),
+        }, row, branch.group);
+        branch.item.branch = branch;
+        return branch;
+    }
+
+    #addBranch(parent, folder) {
+        const branch = this.#createBranch(folder, parent.level + 1);
+        branch.parent = parent;
+        parent.branches.push(branch);
+        parent.group.append(branch.item);
+        return branch;
+    }
+
+    async #open(branch) {
+        branch.item.setAttribute("aria-expanded", "true");
+        if (branch.branches) return;
+        branch.branches = [];
+        try {
+            const inside = await drive.childrenOf(branch.folder);
+            inside.filter(file => file.kind === "folder" && !this.#excluded.has(file.id))
+                .forEach(folder => this.#addBranch(branch, folder));
+            branch.item.classList.toggle("leaf", branch.branches.length === 0);
+        } catch (error) {
+            branch.branches = null;
+            showError(error);
+        }
+    }
+
+    #toggle(branch) {
+        if (branch.item.getAttribute("aria-expanded") === "false") this.#open(branch);
+        else branch.item.setAttribute("aria-expanded", "false");
+    }
+
+    #choose(branch) {
+        this.#current?.item.setAttribute("aria-selected", "false");
+        this.#current?.item.setAttribute("tabindex", "-1");
+        this.#current = branch;
+        this.chosen = branch.folder;
+        branch.item.setAttribute("aria-selected", "true");
+        branch.item.setAttribute("tabindex", "0");
+    }
+
+    #handleKey(event) {
+        this.#isTouched = true;
+        const branch = this.#current;
+        const isOpen = branch.item.getAttribute("aria-expanded") === "true";
+        const shown = [...this.element.querySelectorAll("[role=treeitem]")]
+            .filter(item => item.offsetParent !== null);
+        const at = shown.indexOf(branch.item);
+        let next = null;
+        if (event.key === "ArrowDown") next = shown[at + 1]?.branch;
+        else if (event.key === "ArrowUp") next = shown[at - 1]?.branch;
+        else if (event.key === "ArrowRight") isOpen ? next = branch.branches?.[0] : this.#open(branch);
+        else if (event.key === "ArrowLeft") isOpen ? this.#toggle(branch) : next = branch.parent;
+        else return;
+        event.preventDefault();
+        if (!next) return;
+        this.#choose(next);
+        next.item.focus();
+    }
+}

@@ -1,0 +1,17 @@
+// Detects the encoding of a text file.
+
+const byteOrderMarks = [["utf-8", [0xef, 0xbb, 0xbf]], ["utf-16le", [0xff, 0xfe]], ["utf-16be", [0xfe, 0xff]]];
+
+/** Returns the text without a truncated last character, or null for binary content. */
+export function decodeText(buffer) {
+    const bytes = new Uint8Array(buffer);
+    const marked = byteOrderMarks.find(([, mark]) => mark.every((byte, index) => bytes[index] === byte));
+    if (marked) return new TextDecoder(marked[0]).decode(bytes);
+    if (bytes.includes(0)) return null;
+    try {
+        return new TextDecoder("utf-8", {fatal: true}).decode(bytes, {stream: true});
+    } catch {
+        // The most common legacy encoding. It accepts every byte.
+        return new TextDecoder("windows-1252").decode(bytes);
+    }
+}

@@ -1,0 +1,127 @@
+import Cryptography
+import Formats
+import Primitives
+import SimulatedAPI
+import Testing
+
+/// Steps that many tests take to prepare what they check.
+extension APIClient {
+    /// Returns the ID of the file or folder at `DRIVE/PATH`.
+    func id(_ path: String) async throws -> String {
+        try await self.get("files?path=\(path)").string("id")
+    }
+
+    /// Creates a file and its folders, and returns its ID.
+    @discardableResult
+    func create(_ path: String, _ text: String = "x") async throws -> String {
+        try await self.expect(201, "PUT content/\(path)?parents=true", text: text).string("id")
+    }
+
+    func content(_ path: String) async throws -> String {
+        try await self.get("content/\(path)").text
+    }
+
+    func names(in folder: String) async throws -> [String] {
+        try await self.get("files/\(folder)/children").rows("files", "name")
+    }
+
+    /// Returns all pages of a listing whose target has a query already.
+    func pages(_ target: String) async throws -> [APIResponse] {
+        var pages = [try await self.get(target)]
+        while let cursor = pages.last?.value("next_cursor").text {
+            pages.append(try await self.get("\(target)&cursor=\(cursor)"))
+        }
+        return pages
+    }
+
+    /// Returns the user's drives, as "name role".
+    func drives() async throws -> Set<String> {
+        Set(try await self.get("drives").rows("drives", "name", "role"))
+    }
+
+    /// Returns a drive's audit log, newest first, as "action user name".
+    func auditLog(_ drive: String) async throws -> [String] {
+        try await self.get("audit?drive=\(drive)").rows("entries", "action", "username", "name")
+    }
+
+    func grant(_ role: String, on file: String, to user: String) async throws {
+        try await self.expect(
+            201, "POST files/\(file)/grants", ["username": "\(user)", "role": "\(role)"])
+    }
+
+    func link(_ file: String, _ terms: JSONValue = [:]) async throws -> APIResponse {
+        try await self.expect(201, "POST files/\(file)/links", terms)
+    }
+
+    /// Creates the team `crew`, and waits until each member has its drive.
+    func createTeam(_ members: (user: APIClient, role: String)...) async throws {
+        try await self.expect(201, "POST teams", ["name": "crew"])
+        for (user, role) in members {
+            try await self.expect(204, "PUT teams/crew/members/\(user.name)", ["role": "\(role)"])
+            // Uploaders can't read the drive, so it isn't listed for them.
+            guard role != "uploader" else { continue }
+            try await self.eventually { try await user.drives().contains("crew \(role)") }
+        }
+    }
+
+    /// Creates another user in this cluster, and signs them in.
+    func addUser(_ name: String) async throws -> APIClient { try await APIClient(self.stage, name) }
+
+    /// Waits for the second within which every edge learns of a revocation.
+    func waitForRevocation() async throws { try await self.wait(.seconds(1)) }
+}
+
+/// A `multipart/form-data` body.
+enum Form {
+    static let headers = ["Content-Type": "multipart/form-data; boundary=x"]
+    static let contentType = "Content-Type: multipart/form-data; boundary=x"
+
+    static func body(fields: [(String, String)] = [], files: [(String, [UInt8])]) -> [UInt8] {
+        let start = "--x\r\nContent-Disposition: form-data; name="
+        var body: [UInt8] = []
+        for (name, value) in fields { body += "\(start)\"\(name)\"\r\n\r\n\(value)\r\n".utf8 }
+        for (name, content) in files {
+            body += "\(start)\"file\"; filename=\"\(name)\"\r\n\r\n".utf8
+            body += content + [13, 10]
+        }
+        return body + Array("--x--\r\n".utf8)
+    }
+
+    static func file(_ name: String, _ text: String) -> [UInt8] {
+        self.body(files: [(name, Array(text.utf8))])
+    }
+}
+
+/// Returns a tar archive of files that each contain their own path.
+func tar(_ paths: [String]) -> [UInt8] {
+    var archive: [UInt8] = []
+    for path in paths {
+        let size = UInt64(path.utf8.count)
+        archive += TarWriter.header(of: ArchiveEntry(path, .file, sizeBytes: size))
+        archive += Array(path.utf8) + TarWriter.padding(after: size)
+    }
+    return archive + TarWriter.end
+}
+
+extension [UInt8] {
+    /// The size of the blocks of a content hash, and of an upload's chunks by default.
+    static let blockBytes = 4 << 20
+
+    var sha256: String { Hex.encode(SHA256.hash(self)) }
+    var md5: String { Hex.encode(MD5.hash(self)) }
+    /// The SHA-256 of the SHA-256s of all blocks.
+    var contentHash: String { self.chunks().flatMap { SHA256.hash($0) }.sha256 }
+
+    func chunks(of size: Int = Self.blockBytes) -> [[UInt8]] {
+        stride(from: 0, to: Swift.max(self.count, 1), by: size).map {
+            Array(self[$0..<Swift.min($0 + size, self.count)])
+        }
+    }
+
+    /// Returns content that is quick to generate, and whose chunks all differ.
+    static func large(_ count: Int) -> [UInt8] {
+        var content = bytes(4_099)
+        while content.count < count { content += content }
+        return Array(content[..<count])
+    }
+}

@@ -1,0 +1,57 @@
+import Formats
+import SimulatedAPI
+import Testing
+
+/// `Tests/EndToEnd/files/test_archives.py` checks the formats against real archivers.
+@Suite struct ArchiveTests {
+    @Test func `a body that isn't a tar archive is rejected`() throws {
+        try APIClient.run { _, ben in
+            let text = String(repeating: "no archive", count: 100)
+            try await ben.expect(400, "PUT archive/ben/a", text: text).has(["field": "body"])
+        }
+    }
+
+    @Test func `a truncated archive stores its complete files, and reports the rest`() throws {
+        try APIClient.run { _, ben in
+            let cut = Array(tar(["a", "b"]).dropLast(TarWriter.end.count + 700))
+            try await ben.expect(200, "PUT archive/ben/cut", body: cut)
+                .has(["files": 1, "failures": [["path": .null]]])
+        }
+    }
+
+    @Test func `the files of an archive are listed once each among the recent files`() throws {
+        try APIClient.run { _, ben in
+            try await ben.create("ben/first")
+            try await ben.expect(200, "PUT archive/ben/notes", body: tar(["a", "in/b", "in/c"]))
+            try await ben.create("ben/notes/last")
+            try await ben.put("ben/notes/in/c", "new")
+            let recent = try await ben.at(2).get("recent?limit=5").rows("files", "path")
+            expectEqual(recent.prefix(2), ["ben/notes/in/c", "ben/notes/last"])
+            expectEqual(Set(recent.dropFirst(2).prefix(2)), ["ben/notes/a", "ben/notes/in/b"])
+            expectEqual(recent.dropFirst(4), ["ben/first"])
+        }
+    }
+
+    @Test func `a zip download resumes at another edge, unless the folder has changed`() throws {
+        try APIClient.run { _, ben in
+            try await ben.expect(200, "PUT archive/ben/d", body: tar((0..<40).map { "in/\($0)" }))
+            try await ben.expect(201, "PUT content/ben/d/big", body: .large(600_000))
+            let folder = try await ben.id("ben/d")
+            let whole = try await ben.get("archive/\(folder)?format=zip")
+            try await ben.at(1).expect(200, "HEAD archive/ben/d")
+            func range(_ range: String) -> [String: String] {
+                ["Range": "bytes=\(range)", "If-Range": whole.requiredHeader("etag")]
+            }
+            for cut in [1, 100_000, whole.body.count / 2, whole.body.count - 10] {
+                let start = try await ben.at(1).expect(
+                    206, "GET archive/\(folder)", headers: range("0-\(cut - 1)"))
+                let rest = try await ben.at(2).expect(
+                    206, "GET archive/ben/d", headers: range("\(cut)-"))
+                expectTrue(start.body + rest.body == whole.body, "\(cut)")
+            }
+            try await ben.put("ben/d/in/0", "new")
+            let changed = try await ben.at(1).expect(200, "GET archive/ben/d", headers: range("9-"))
+            expectTrue(changed.body != whole.body)
+        }
+    }
+}

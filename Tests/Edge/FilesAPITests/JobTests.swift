@@ -1,0 +1,135 @@
+import Formats
+import SimulatedAPI
+import SimulatedRuntime
+import Testing
+
+/// Copies and moves that continue in the background (`Prefer: respond-async`).
+@Suite struct JobTests {
+    private static let respondAsync = ["Prefer": "respond-async"]
+    private static let longPath =
+        String(repeating: String(repeating: "ä", count: 90) + "/", count: 2) + "a"
+
+    /// Creates a folder that is large enough for a test to act while it is copied.
+    private static func folder(_ path: String, _ user: APIClient) async throws -> APIResponse {
+        let special = [
+            ArchiveEntry("empty", .folder), ArchiveEntry("link", .symbolicLink(target: "big")),
+        ]
+        let files = (0..<100).map { "\($0 % 20)/\($0)" } + [self.longPath]
+        try await user.expect(
+            200, "PUT archive/\(path)", body: special.flatMap(TarWriter.header) + tar(files))
+        try await user.expect(201, "PUT content/\(path)/big", body: bytes(300_000))
+        return try await user.get("files?path=\(path)")
+    }
+
+    private static func totals(_ folder: APIResponse) -> JSONValue {
+        [
+            "status": "uploaded", "files": folder.value("files"),
+            "folders": folder.value("folders"),
+            "size": folder.value("size"),
+        ]
+    }
+
+    private static func start(_ line: String, to path: String, _ user: APIClient) async throws
+        -> APIResponse
+    {
+        try await user.expect(202, line, ["path": "\(path)"], headers: self.respondAsync)
+    }
+
+    /// Waits until a job has finished or failed, and returns its state.
+    private static func end(of job: APIResponse, _ user: APIClient) async throws -> APIResponse {
+        let target = "jobs/\(job.string("id"))"
+        try await user.eventually { try await user.get(target).string("status") != "running" }
+        return try await user.get(target)
+    }
+
+    /// Waits until a job has finished, and returns the folder that it created.
+    private static func result(of job: APIResponse, _ user: APIClient) async throws -> APIResponse {
+        let end = try await self.end(of: job, user)
+        end.has([
+            "status": "finished", "items": end.value("total_items"),
+            "bytes": end.value("total_bytes"),
+        ])
+        return try await user.get("files/\(end.string("file_id"))")
+    }
+
+    @Test func `a copy continues after its response, and every edge reports it`() throws {
+        try APIClient.run { _, ben in
+            let source = try await Self.folder("ben/a", ben)
+            let line = "POST files/\(source.string("id"))/copy"
+            let job = try await Self.start(line, to: "ben/b", ben).has(["kind": "copy"])
+            expectEqual(job.requiredHeader("location"), "/v1/jobs/\(job.string("id"))")
+            try await ben.at(1).get("jobs").has(["jobs": [["id": job.value("id")]]])
+            let copy = try await Self.result(of: job, ben.at(2))
+            copy.has(Self.totals(source)).has(["path": "ben/b"])
+            expectTrue(copy.string("id") != source.string("id"))
+            for path in ["ben/b", "ben/a/0/inside"] {
+                try await ben.expect(409, line, ["path": "\(path)"], headers: Self.respondAsync)
+            }
+        }
+    }
+
+    @Test func `a move to another drive deletes its source when it finishes`() throws {
+        try APIClient.run { ada, ben in
+            try await ada.createTeam((ben, "editor"))
+            let source = try await Self.folder("ben/a", ben)
+            let job = try await Self.start("PATCH files/\(source.string("id"))", to: "crew/a", ben)
+            try await Self.result(of: job, ben.at(1)).has(Self.totals(source)).has([
+                "path": "crew/a"
+            ])
+            try await ben.expect(404, "GET files?path=ben/a")
+            expectEqual(try await ben.at(2).content("crew/a/7/7"), "7/7")
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func `a move that loses access to its source loses no files`(regainsAccess: Bool) throws {
+        try APIClient.run { ada, ben in
+            let source = try await Self.folder("ada/lent/a", ada)
+            let (id, lent) = (source.string("id"), source.string("parent_id"))
+            try await ada.grant("manager", on: lent, to: "ben")
+            let job = try await Self.start("PATCH files/\(id)", to: "ben/a", ben)
+            try await ada.expect(204, "DELETE files/\(lent)/grants/ben")
+            if regainsAccess { try await ada.grant("manager", on: lent, to: "ben") }
+            if try await Self.end(of: job, ben).string("status") == "finished", regainsAccess {
+                try await Self.result(of: job, ben).has(Self.totals(source))
+            } else {
+                try await ada.get("files/\(id)").has(Self.totals(source))
+            }
+        }
+    }
+
+    @Test func `a move that loses access to its destination leaves nothing there`() throws {
+        try APIClient.run { ada, ben in
+            let lent = try await ada.expect(201, "POST folders", ["path": "ada/lent"]).string("id")
+            try await ada.grant("editor", on: lent, to: "ben")
+            let source = try await Self.folder("ben/a", ben)
+            let job = try await Self.start(
+                "PATCH files/\(source.string("id"))", to: "\(lent)/a", ben)
+            // Without a pause, which the move would outrun.
+            while try await ada.get("files/\(lent)").value("files") == 0 {}
+            try await ada.expect(204, "DELETE files/\(lent)/grants/ben")
+            expectTrue(
+                try await Self.end(of: job, ben).has(["status": "failed"]).string("detail") != "")
+            try await ben.get("files/\(source.string("id"))").has(Self.totals(source))
+            try await ada.expect(404, "GET files?path=ada/lent/a")
+            try await ada.get("trash").has(["files": []])
+        }
+    }
+
+    @Test func `another edge finishes the copy of a crashed one without being asked`() throws {
+        try APIClient.run(nodeCount: 5) { _, ben in
+            let source = try await Self.folder("ben/a", ben)
+            let job = try await Self.start(
+                "POST files/\(source.string("id"))/copy", to: "ben/b", ben.at(4))
+            ben.stage[4].crash()
+            try await ben.get("jobs/\(job.string("id"))").has(["status": "running"])
+            // Reading the job would resume it, so this watches the folder.
+            try await ben.eventually {
+                try await ben.request("GET files?path=ben/b").json["files"] == source.value("files")
+            }
+            try await Self.result(of: job, ben).has(Self.totals(source)).has(["path": "ben/b"])
+            expectTrue(try await ben.at(2).get("content/ben/b/big").body == bytes(300_000))
+            expectEqual(try await ben.content("ben/b/\(Self.longPath)"), Self.longPath)
+        }
+    }
+}

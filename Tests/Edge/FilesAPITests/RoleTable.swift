@@ -1,0 +1,156 @@
+/// The status that each operation of the files API returns to each kind of client.
+enum RoleTable {
+    /// The columns of the table.
+    enum Actor: Int, CaseIterable {
+        case anonymous, owner, stranger, administrator
+        /// Users with a grant on the owner's drive.
+        case viewer, editor, uploader
+        /// A viewer and a manager of a team. Their requests are for the team's drive.
+        case member, leader
+        /// Sessions of the owner that may only read, or only use one folder.
+        case reader, confined
+    }
+
+    /// A request and its statuses. `RoleFixture` replaces the `<placeholders>` that it knows, and
+    /// takes the others literally.
+    struct Row {
+        let line: String
+        let body: String
+        let statuses: [Int]
+
+        /// - Parameter allowed: The status for those who may send the request, if it isn't 200.
+        init(_ line: String, _ body: String = "", _ statuses: [Int], _ allowed: Int = 200) {
+            self.line = line
+            self.body = body
+            self.statuses = statuses.map { $0 == 200 ? allowed : $0 }
+        }
+
+        init(_ line: String, _ statuses: [Int], _ allowed: Int = 200) {
+            self.init(line, "", statuses, allowed)
+        }
+
+        /// The operation, as `get /v1/files/{}`.
+        var operation: String {
+            let path = self.line.prefix { $0 != "?" }.replacing(/<[^>]+>/, with: "{}")
+            return path.lowercased().replacing(" ", with: " /v1/")
+        }
+    }
+
+    static let everyone = [200, 200, 200, 200, 200, 200, 200, 200, 200, 200, 200]
+    static let signedIn = [401, 200, 200, 200, 200, 200, 200, 200, 200, 200, 200]
+    static let unscoped = [401, 200, 200, 200, 200, 200, 200, 200, 200, 403, 403]
+    static let admins = [401, 403, 403, 200, 403, 403, 403, 403, 403, 403, 403]
+    static let members = [401, 404, 404, 200, 404, 404, 404, 200, 200, 403, 403]
+    static let leaders = [401, 403, 403, 200, 403, 403, 403, 403, 200, 403, 403]
+    static let viewers = [401, 200, 404, 404, 200, 200, 404, 200, 200, 200, 404]
+    static let uploaders = [401, 200, 404, 404, 403, 200, 200, 403, 200, 403, 404]
+    static let editors = [401, 200, 404, 404, 403, 200, 404, 403, 200, 403, 404]
+    static let managers = [401, 200, 404, 404, 403, 403, 404, 403, 200, 403, 404]
+    static let unscopedManagers = [401, 200, 404, 404, 403, 403, 404, 403, 200, 403, 403]
+    static let grantees = [401, 404, 404, 404, 200, 200, 200, 404, 404, 403, 403]
+    /// Only the user who created an upload, a job or an access key sees it.
+    static let creators = [401, 200, 404, 404, 404, 404, 404, 404, 200, 403, 404]
+    static let unscopedCreators = [401, 200, 404, 404, 404, 404, 404, 404, 200, 403, 403]
+
+    static let groups = [
+        "accounts": accounts, "files": files, "transfers": transfers, "sharing": sharing,
+    ]
+
+    /// Requests that would check a password leave it out, because hashing is slow.
+    private static let accounts = [
+        Row("POST sessions", #"{"username": "guest"}"#, everyone, 400),
+        Row("GET sessions", unscoped),
+        Row("DELETE sessions/<0123>", signedIn, 404),
+        Row("GET me", signedIn),
+        Row("PATCH me", #"{"display_name": "Name"}"#, unscoped),
+        Row("PUT me/password", #"{"password": "long enough"}"#, unscoped, 400),
+        Row("GET me/two-factor", unscoped),
+        Row("POST me/two-factor", unscoped, 201),
+        Row("PUT me/two-factor", #"{"code": "000000", "secret": "<secret>"}"#, unscoped, 400),
+        Row("DELETE me/two-factor", unscoped, 204),
+        Row("POST me/reauthenticate", #"{"code": "0"}"#, unscoped, 400),
+        Row("GET users", admins),
+        Row("POST users", #"{"username": "<new>"}"#, admins, 201),
+        Row("PATCH users/<guest>", #"{"display_name": "Guest"}"#, admins, 204),
+        Row("DELETE users/<missing>?heir=nobody", admins, 404),
+        Row("POST users/<missing>/invitation", admins, 404),
+        Row("POST invitations", #"{"username": "guest"}"#, everyone, 400),
+        Row("GET access-keys", unscoped),
+        Row("POST access-keys", unscoped, 201),
+        Row("DELETE access-keys/<HF00>", unscoped, 404),
+        Row("DELETE access-keys/<key>", unscopedCreators, 204),
+        Row("GET teams", unscoped),
+        Row("POST teams", #"{"name": "<new>"}"#, admins, 201),
+        Row("GET teams/<crew>", members),
+        Row("DELETE teams/<missing>?heir=nobody", admins, 404),
+        Row("PUT teams/<crew>/members/<guest>", #"{"role": "viewer"}"#, leaders, 204),
+        Row("DELETE teams/<crew>/members/<guest>", leaders, 204),
+        Row("POST teams/<crew>/drives", #"{"name": "<new>"}"#, admins, 201),
+        Row("GET cluster", admins),
+        Row("GET drives", signedIn),
+        Row("PATCH drives/<drive>", #"{"quota_bytes": null}"#, admins, 204),
+    ]
+
+    private static let files = [
+        Row("GET files?path=<drive>/file", viewers),
+        Row("GET files/<file>", viewers),
+        Row("PATCH files/<fresh>", #"{"name": "other", "replace": true}"#, editors),
+        Row("DELETE files/<fresh>", editors),
+        Row("GET files/<root>/children", viewers),
+        Row("POST files/<file>/copy", #"{"path": "<new path>"}"#, editors, 201),
+        Row("GET files/<image>/thumbnail", viewers),
+        Row("HEAD files/<image>/thumbnail", viewers),
+        Row("GET files/<file>/versions", viewers),
+        Row("POST files/<file>/versions/<version>/restore", editors),
+        Row("DELETE files/<file>/versions", unscopedManagers, 204),
+        Row("DELETE files/<file>/versions/<version>", unscopedManagers, 204),
+        Row("GET files/<file>/nested-links", editors),
+        Row("POST folders", #"{"path": "<new path>"}"#, editors, 201),
+        Row("POST batch", #"{"changes": []}"#, signedIn),
+        // Strangers find nothing in the trash, and nothing to restore.
+        Row("GET trash?drive=<drive>", signedIn),
+        Row(
+            "POST trash/restore", #"{"drive": "<drive>", "since": "<time>", "until": "<time>"}"#,
+            signedIn),
+        Row("DELETE trash?drive=<drive>", managers, 204),
+        Row("GET trash/mass-deletions", signedIn),
+        Row("POST trash/<trashed>/restore", editors),
+        Row("DELETE trash/<trashed>", managers, 204),
+        Row("GET changes?folder=<root>", viewers),
+        Row("GET notifications?wait=0", signedIn),
+        Row("GET recent?drive=<drive>", managers),
+        Row("GET search?q=f&folder=<root>", viewers),
+        Row("GET audit?drive=<drive>", managers),
+    ]
+
+    private static let transfers = [
+        Row("GET archive/<drive>", viewers),
+        Row("HEAD archive/<drive>?format=tar", viewers),
+        Row("PUT archive/<drive>", "<tar>", uploaders),
+        Row("GET content/<file>", viewers),
+        Row("HEAD content/<file>", viewers),
+        Row("PUT content/<new path>", "x", uploaders, 201),
+        Row("GET uploads", signedIn),
+        Row("POST uploads", #"{"path": "<new path>", "size": 1}"#, uploaders, 201),
+        Row("GET uploads/<upload>", creators),
+        Row("DELETE uploads/<upload>", creators, 204),
+        Row("PUT uploads/<upload>/chunks/<1>", "x", creators),
+        // The upload's only chunk is missing.
+        Row("POST uploads/<upload>/complete", creators, 409),
+        Row("GET jobs", unscoped),
+        Row("GET jobs/<job>", unscopedCreators),
+    ]
+
+    private static let sharing = [
+        Row("GET files/<file>/grants", managers),
+        Row("POST files/<file>/grants", #"{"username": "guest", "role": "viewer"}"#, managers, 201),
+        Row("DELETE files/<file>/grants/<guest>", managers, 204),
+        Row("GET files/<file>/links", managers),
+        Row("POST files/<file>/links", "{}", managers, 201),
+        Row("PATCH files/<file>/links/<0123>", #"{"label": "x"}"#, managers, 404),
+        Row("DELETE files/<file>/links/<0123>", managers, 404),
+        Row("GET shares/with-me", signedIn),
+        Row("PATCH shares/with-me/<root>", #"{"hidden": true}"#, grantees, 204),
+        Row("GET shares/by-me", unscoped),
+    ]
+}

@@ -1,0 +1,222 @@
+import Formats
+import SimulatedAPI
+import Testing
+
+/// The OCS sharing API, which the share dialogs of Nextcloud's clients use.
+@Suite struct ShareRequestTests {
+    private static let shares = "\(sharing)/shares"
+    private static let sharees = "GET \(sharing)/sharees?itemType=file&search="
+
+    /// Sends a request as the Android app does, and returns the shares in the XML response.
+    @discardableResult
+    private static func xmlShares(
+        _ phone: DAVClient, _ method: String, _ suffix: String, form: String? = nil,
+        json: JSONValue? = nil, sourceLocation: SourceLocation = #_sourceLocation
+    ) async throws -> [JSONValue] {
+        let type =
+            json != nil ? ["Content-Type": "application/json"] : form != nil ? DAVClient.form : [:]
+        let response = try await phone.expect(
+            200, "\(method) /ocs/v2.php/\(self.shares)\(suffix)", form, body: json?.bytes ?? [],
+            headers: type, sourceLocation: sourceLocation)
+        expectTrue(response.text.hasPrefix("<?xml"))
+        let document = try XMLElement.read(response.body)
+        expectEqual(document.first("meta")?.first("statuscode")?.text, "200")
+        let data = try document.all("data").only()
+        let elements = data.first("element") == nil ? [data] : data.all("element")
+        return elements.filter { !$0.children.isEmpty }.map { share in
+            .object(share.children.map { JSONValue.Member($0.name, .text($0.text)) })
+        }
+    }
+
+    @Test func `a recipient is found only by their whole name`() throws {
+        try DAVClient.run(.nextcloud, withSlotsFor: ["car"]) { dora, _ in
+            let carl: JSONValue = [
+                "label": "carl", "value": ["shareType": 0, "shareWith": "carl"],
+            ]
+            try await dora.ocs(Self.sharees + "car").has(["exact": ["users": []]])
+            for client in try await [dora, dora.signIn(.android), dora.signIn(.iOS)] {
+                let found = try await client.ocs(
+                    Self.sharees + "carl&page=1&perPage=50&lookup=false"
+                )
+                .has(["exact": ["emails": []]])
+                expectEqual(found.list("exact.users"), [carl])
+                for name in ["users", "groups", "remotes", "remote_groups"] {
+                    _ = found.list(name) + found.list("exact.\(name)")
+                }
+            }
+        }
+    }
+
+    @Test func `a share with a user is created, listed, changed and deleted`() throws {
+        try DAVClient.run(.nextcloud, withSlotsFor: ["unknown"]) { dora, carl in
+            try await dora.create("given/", "given/a.txt")
+            try await dora.ocs("GET \(Self.shares)?path=/given").has([])
+            let form = "path=%2Fgiven&shareType=0&permissions=1&shareWith="
+            try await dora.ocs("POST \(Self.shares)", form + "unknown", status: 404)
+            let id = try await dora.ocs("POST \(Self.shares)", form + "carl")
+                .has(["permissions": 1, "item_type": "folder", "path": "/given"]).string("id")
+            expectTrue(Int32(id) ?? 0 > 0, id)
+            try await dora.ocs("GET \(Self.shares)").has([["id": .text(id), "share_with": "carl"]])
+            try await carl.waitFor("given (dora)/", permissions: "SGDNV")
+            try await carl.expectFile("given (dora)/a.txt", "old")
+            try await carl.ocs("GET \(Self.shares)?shared_with_me=true")
+                .has([["path": "/given (dora)", "uid_owner": "dora", "permissions": 1]])
+            try await carl.expect(403, "PUT given (dora)/a.txt", "x")
+
+            // All permissions make an editor, because a manager could delete permanently.
+            try await dora.ocs("PUT \(Self.shares)/\(id)", "permissions=31")
+                .has(["id": .text(id), "permissions": 15])
+            try await carl.expect(204, "PUT given (dora)/a.txt", "x")
+            try await dora.ocs("DELETE \(Self.shares)/\(id)")
+            try await dora.ocs("GET \(Self.shares)/\(id)", status: 404)
+            try await carl.api.eventually { try await carl.status("GET given (dora)/a.txt") == 404 }
+        }
+    }
+
+    @Test func `a share link is created, changed, listed and deleted`() throws {
+        try DAVClient.run(.nextcloud) { dora, carl in
+            try await dora.create("given/", "given/a.txt")
+            try await dora.share("given", with: carl)
+            let link = try await dora.ocs(
+                "POST \(Self.shares)",
+                "path=%2Fgiven%2Fa.txt&shareType=3&password=open+sesame&expireDate=2099-12-31"
+            ).has(["expiration": "2099-12-31 00:00:00"])
+            expectTrue(link.string("url").hasPrefix("\(dora.origin)/s/hl_"))
+            let page = try await dora.anonymous.expect(200, "GET \(link.string("url"))")
+            expectTrue(page.text.contains("type=\"password\""))
+
+            let (id, target) = (link.value("id"), "\(Self.shares)/\(link.string("id"))")
+            try await dora.ocs("PUT \(target)", "password=&expireDate=2098-01-02&label=for+all")
+                .has([
+                    "id": id, "password": .null, "label": "for all", "permissions": 1,
+                    "expiration": "2098-01-02 00:00:00",
+                ])
+            try await dora.anonymous.expectFile(link.string("url"), "old")
+            try await dora.ocs("PUT \(target)", "permissions=3&expireDate=")
+                .has(["permissions": 15, "expiration": .null, "label": "for all"])
+
+            let all = try await dora.ocs("GET \(Self.shares)").list("")
+            try all.only { $0["id"] == id }.has(["share_type": 3])
+            try all.only { $0["id"] != id }.has(["share_with": "carl"])
+            try await dora.ocs("GET \(Self.shares)?path=/given&subfiles=true").has([["id": id]])
+            try await dora.ocs("DELETE \(target)")
+            try await dora.ocs("GET \(target)", status: 404)
+            try await dora.anonymous.expect(404, "GET \(link.string("url"))")
+        }
+    }
+
+    @Test func `a folder has several links, without password or expiry, and one allows uploads`()
+        throws
+    {
+        try DAVClient.run(.nextcloud) { dora, _ in
+            try await dora.capabilities().value("files_sharing").has([
+                "public": [
+                    "enabled": true, "upload": true, "multiple_links": true,
+                    "password": ["enforced": false], "expire_date": ["enabled": false],
+                ],
+                "user": ["expire_date": ["enabled": false]],
+            ])
+            try await dora.create("given/")
+            var links: [JSONValue] = []
+            for permissions in [1, 15] {
+                let form = "path=%2Fgiven&shareType=3&permissions=\(permissions)"
+                let link = try await dora.ocs("POST \(Self.shares)", form)
+                links.append(link.has(["password": .null, "expiration": .null]))
+            }
+            for (link, allowsUploads) in zip(links, [false, true]) {
+                let page = try await dora.anonymous.expect(200, "GET \(link.string("url"))")
+                expectEqual(page.text.contains("type=\"file\""), allowsUploads)
+            }
+        }
+    }
+
+    @Test func `a share with a team reaches its members with the default permissions`() throws {
+        try DAVClient.run(.nextcloud, withSlotsFor: ["ada", "crew"]) { dora, carl in
+            try await DAVClient.createTeam(of: dora, carl)
+            try await dora.create("given/")
+            try await dora.api.eventually {
+                try await dora.ocs(Self.sharees + "crew").list("exact.groups").map { $0["value"] }
+                    == [["shareType": 1, "shareWith": "crew"]]
+            }
+            let permissions = try await dora.capabilities().value(
+                "files_sharing.default_permissions")
+            try await dora.ocs("POST \(Self.shares)", "path=%2Fgiven&shareType=1&shareWith=crew")
+                .has(["share_type": 1, "permissions": permissions])
+            try await carl.waitFor("given (dora)/", permissions: "SGNVCK")
+            try await carl.create("given (dora)/a")
+        }
+    }
+
+    @Test func `a manager can reshare, and an editor can't`() throws {
+        try DAVClient.run(.nextcloud) { dora, carl in
+            try await dora.capabilities().has(["files_sharing": ["resharing": true]])
+            try await dora.create("given/")
+            let grants = "/v1/files/\(try await dora.id(of: "given"))/grants"
+            for (role, flags, status) in [("editor", "SGDNVCK", 403), ("manager", "SRGDNVCK", 200)]
+            {
+                try await dora.api.call("POST", grants, ["username": "carl", "role": .text(role)])
+                try await carl.waitFor("given (dora)/", permissions: flags)
+                expectEqual(try await carl.property("oc:permissions", of: "given (dora)/"), flags)
+                try await carl.ocs(
+                    "POST \(Self.shares)", "path=%2Fgiven+%28dora%29&shareType=3", status: status)
+            }
+        }
+    }
+
+    @Test func `both mobile apps edit a link without losing its URL or password`() throws {
+        try DAVClient.run(.nextcloud) { dora, _ in
+            let android = try await dora.signIn(.android)
+            let query = "?path=%2Flent%2F&reshares=true&subfiles=false"
+            try await android.create("lent/")
+            expectEqual(try await Self.xmlShares(android, "GET", query), [])
+            let form = "path=%2Flent%2F&shareType=3&shareWith=&password=open+sesame&permissions=1"
+            let id = try await Self.xmlShares(android, "POST", "", form: form).only().string("id")
+            // The app takes the URL from a second request, which may go to another edge.
+            try await dora.api.wait(.milliseconds(200))
+            let url = try await Self.xmlShares(android.at(1), "GET", "/\(id)").only().string("url")
+            let change: JSONValue = [
+                "expireDate": "2099-12-31", "label": "for all", "hideDownload": "false",
+            ]
+            try await Self.xmlShares(android, "PUT", "/\(id)", json: change).only().has([
+                "id": .text(id)
+            ])
+            try await Self.xmlShares(android, "GET", query).only().has([
+                "share_type": "3", "expiration": "2099-12-31 00:00:00", "url": .text(dora.url(url)),
+            ])
+
+            let iPhone = try await dora.signIn(.iOS)
+            let link = try await iPhone.ocs("GET \(Self.shares)\(query)").list("").only()
+                .has(["url": .text(dora.url(url)), "label": "for all"])
+            // This app sends every setting back, including the placeholder for the password.
+            let again =
+                "permissions=1&password=\(link.string("password"))&expireDate=&hideDownload=false"
+            let changed = try await iPhone.ocs("PUT \(Self.shares)/\(id)", again).has([
+                "expiration": .null
+            ])
+            expectTrue(changed.string("password") != "")
+            let page = try await dora.anonymous.expect(200, "GET \(url)")
+            expectTrue(page.text.contains("type=\"password\""))
+            try await Self.xmlShares(android, "DELETE", "/\(id)")
+            try await iPhone.ocs("GET \(Self.shares)\(query)").has([])
+        }
+    }
+
+    @Test func `the Android app changes a share with a user by JSON`() throws {
+        try DAVClient.run(.nextcloud) { dora, _ in
+            let android = try await dora.signIn(.android)
+            try await android.create("lent/")
+            let form = "path=%2Flent%2F&shareType=0&shareWith=carl&permissions=31"
+            let id = try await Self.xmlShares(android, "POST", "", form: form).only().string("id")
+            let change: JSONValue = [
+                "permissions": "1", "note": "", "expireDate": "", "hideDownload": "false",
+            ]
+            try await Self.xmlShares(android, "PUT", "/\(id)", json: change).only().has([
+                "id": .text(id)
+            ])
+            try await Self.xmlShares(android, "GET", "?path=%2Flent%2F").only()
+                .has(["id": .text(id), "permissions": "1", "share_with": "carl"])
+            try await Self.xmlShares(android, "DELETE", "/\(id)")
+            expectEqual(try await Self.xmlShares(android, "GET", ""), [])
+        }
+    }
+}

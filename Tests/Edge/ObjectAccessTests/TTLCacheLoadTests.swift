@@ -1,0 +1,95 @@
+import IORuntime
+import ObjectAccess
+import Primitives
+import SimulatedRuntime
+import Testing
+
+/// Concurrent loads of one key, with different deadlines or across an invalidation.
+struct TTLCacheLoadTests {
+    private enum Failure: Error, Equatable { case silent }
+    private typealias Cache = TTLCache<String, Int, Failure>
+
+    private struct World: Sendable {
+        let cache: Cache
+        let environment: any Environment
+        var loop: any EventLoop { self.environment.loops[0] }
+
+        /// Looks up the key. The load takes `delay`, and fails if that exceeds `timeout`.
+        func ask(
+            for timeout: Duration, _ value: Int = 7, after delay: Duration
+        ) async throws(Failure) -> Int? {
+            let deadline = self.loop.now + timeout
+            return try await self.cache.value(
+                "k", in: self.environment, deadline: deadline
+            ) { () async throws(Failure) -> Int? in
+                let end = min(self.loop.now + delay, deadline)
+                do { try await self.loop.sleep(for: end - self.loop.now) } catch { throw .silent }
+                if end == deadline { throw .silent }
+                return value
+            }
+        }
+    }
+
+    private func run(_ work: @escaping @Sendable (World) async throws -> Void) {
+        let simulator = Simulator(seed: 1)
+        let environment = simulator.makeNode("edge", host: "10.0.0.1").environment
+        let cache = Cache(lifetime: .seconds(1), maxEntries: 10, maxNegativeEntries: 0)
+        simulator.spawn("work", on: environment.simulatedLoops[0]) {
+            do { try await work(World(cache: cache, environment: environment)) } catch {
+                Issue.record(error)
+            }
+        }
+        #expect(simulator.run(for: .seconds(60)).ending == .finished)
+        simulator.discard()
+    }
+
+    @Test func `a caller with a later deadline retries after a shared load times out`() {
+        self.run { world in
+            async let hasty = world.ask(for: .milliseconds(500), after: .seconds(2))
+            try await world.loop.sleep(for: .milliseconds(1))
+            async let patient = world.ask(for: .seconds(30), 8, after: .milliseconds(10))
+            #expect(try await patient == 8)
+            do {
+                _ = try await hasty
+                Issue.record("the question was answered after its deadline")
+            } catch {
+                #expect(error as? Failure == .silent)
+            }
+        }
+    }
+
+    @Test func `a caller never waits past its own deadline for another's load`() {
+        self.run { world in
+            async let patient = world.ask(for: .seconds(30), after: .seconds(20))
+            try await world.loop.sleep(for: .milliseconds(1))
+            let began = world.loop.now
+            await #expect(throws: Failure.silent) {
+                _ = try await world.ask(for: .milliseconds(500), after: .seconds(20))
+            }
+            #expect(world.loop.now - began == .milliseconds(500))
+            #expect(try await patient == 7)
+        }
+    }
+
+    @Test func `a load that began before an invalidation is not cached`() {
+        self.run { world in
+            async let before = world.ask(for: .seconds(30), 1, after: .milliseconds(100))
+            try await world.loop.sleep(for: .milliseconds(10))
+            world.cache.forget("k")
+            let after = try await world.ask(for: .seconds(30), 2, after: .milliseconds(10))
+            #expect(after == 2)
+            #expect(try await before == 1)
+            #expect(try await world.ask(for: .seconds(30), 3, after: .milliseconds(10)) == 2)
+        }
+    }
+
+    @Test func `a refresh that fails late does not return an expired value`() {
+        self.run { world in
+            _ = try await world.ask(for: .seconds(30), after: .milliseconds(10))
+            try await world.loop.sleep(for: .milliseconds(700))
+            await #expect(throws: Failure.silent) {
+                _ = try await world.ask(for: .seconds(5), after: .seconds(20))
+            }
+        }
+    }
+}

@@ -1,0 +1,82 @@
+"""Runs the commands of the README and the guides as a reader would: in one shell, top to bottom."""
+
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+from support.cluster import PROGRAM, ROOT, free_base_port
+
+
+def script_of(document, base_port):
+    """Joins a document's `sh` and `python` blocks, with the default ports moved to `base_port`."""
+    blocks = re.findall(r"^```(sh|python)\n(.*?)^```$", (ROOT / document).read_text(), re.M | re.S)
+    assert blocks, f"{document} has no commands"
+    script = "".join(code if language == "sh" else f"python3 <<'END'\n{code}END\n" for language, code in blocks)
+    script = re.sub(r"^ops/check\b.*", "", script, flags=re.M)  # It would run this test again.
+    script = re.sub(r"(?<=127\.0\.0\.1:)9\d\d\d", lambda port: str(int(port[0]) - 9000 + base_port), script)
+    return re.sub(r"^cluster/up\b", f"cluster/up --base-port {base_port}", script, count=1, flags=re.M)
+
+
+@pytest.fixture
+def checkout(tmp_path):
+    """A mirror of the repository that is already built, and has its own `cluster/run`."""
+    mirror = tmp_path / "holdfast"
+    shutil.copytree(ROOT / "cluster", mirror / "cluster", ignore=shutil.ignore_patterns("run", "restored"))
+    for source in ROOT.iterdir():
+        if source.is_file():
+            shutil.copy(source, mirror)  # `holdfast put` skips symbolic links.
+        elif source.name not in ("cluster", ".build", ".git"):
+            (mirror / source.name).symlink_to(source)
+    (mirror / ".build/release").mkdir(parents=True)
+    (mirror / ".build/release/holdfast").symlink_to(PROGRAM)
+    yield mirror
+    subprocess.run([mirror / "cluster/down", "--wipe"], check=True, timeout=120)
+
+
+@pytest.fixture
+def follow(checkout, tmp_path):
+    """Runs a document's commands, and returns their output. Fails if any command does."""
+
+    def run(document):
+        # The folder of this interpreter has `aws`, and the `python3` that has boto3.
+        path = f"{pathlib.Path(sys.executable).parent}:{os.environ['PATH']}"
+        env = {"PATH": path, "HOME": str(tmp_path), "TMPDIR": str(tmp_path), "HOLDFAST_PROGRAM": PROGRAM}
+        script = "trap 'echo \"failed: $BASH_COMMAND\"' ERR\n" + script_of(document, free_base_port())
+        result = subprocess.run(
+            ["timeout", "300", "bash", "-e", "-o", "pipefail", "-c", script], cwd=checkout, env=env,
+            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        print(result.stdout)
+        assert result.returncode == 0, f"a command of {document} failed; see the output"
+        return result.stdout
+
+    return run
+
+
+def test_the_readme_takes_a_reader_from_a_drive_to_a_bucket(follow, checkout):
+    output = follow("README.md")
+    assert re.search(r"signed in as ada\n.*/s/hl_.*sent KILL to node 4.*/photos/2026/web-app\.png\?", output, re.S)
+    assert not (checkout / "cluster/run").exists()
+
+
+def test_the_user_guide_downloads_what_it_uploads(follow, checkout):
+    follow("ops/guide/users.md")
+    run = checkout / "cluster/run"
+    assert (run / "downloads/users.md").read_bytes() == (ROOT / "ops/guide/users.md").read_bytes()
+    assert (run / "license.txt").read_bytes() == (ROOT / "LICENSE").read_bytes()
+    assert b"ops/reference/promises.md" in (run / "ops.zip").read_bytes()
+
+
+@pytest.mark.long
+def test_the_operator_guide_rotates_the_master_key_and_replaces_nodes(follow):
+    output = follow("ops/guide/operate.md")
+    assert re.search("dropped master key.*removed node 5.*added node 6.*removed node 2", output, re.S)
+
+
+@pytest.mark.long
+def test_the_recipes_work_with_each_s3_tool(follow):
+    assert "Key-Pair-Id=K2JCJMDEHXQW5F" in follow("ops/guide/recipes.md")

@@ -1,0 +1,188 @@
+"""`holdfast share`, `link` and `team`, and commands on paths that others have shared."""
+
+import pytest
+
+from cli.shell import DENIED, FAILED, NOT_FOUND, USAGE
+from s3.client import fetch
+from support.cluster import unique, wait_for
+from support.sync_client import contents
+
+
+def shared_with(shell):
+    return {line["name"]: line for line in shell.json("share", "--with-me")}
+
+
+def test_shares_are_listed_for_both_users_until_they_are_revoked(ada, bob, notes, plan):
+    assert ada.json("share", notes) == [{"user": ada.name, "role": "owner"}]
+    ada.run("share", notes, "--with", bob, "--role", "editor")
+    ada.run("share", plan, "--with", bob)
+    assert [(line["user"], line["role"], line["path"]) for line in ada.json("share", plan)[1:]] == [
+        (bob.name, "editor", notes), (bob.name, "viewer", plan)]
+    assert len(ada.json("share", "--by-me")) == 2
+    assert bob.name in ada.run("share", "--by-me") and notes in ada.run("share", notes)
+    share = wait_for("bob sees the share", lambda: shared_with(bob).get("notes"))
+    assert (share["role"], share["sharedBy"]) == ("editor", ada.name)
+    assert "notes/" in bob.run("share", "--with-me")
+
+    assert f"as editor of {notes}" in ada.stderr(FAILED, "share", plan, "--revoke", bob)
+    ada.run("share", notes, "--revoke", bob)
+    wait_for("bob no longer sees the share", lambda: "notes" not in shared_with(bob))
+
+
+def test_share_rejects_unknown_users_roles_and_drives(ada, notes):
+    ada.stderr(NOT_FOUND, "share", notes, "--with", "no-such-user")
+    ada.stderr(USAGE, "share", notes, "--with", "admin", "--role", "king")
+    ada.stderr(NOT_FOUND, "share", "no-such-drive/notes")
+
+
+def test_a_moved_folder_keeps_its_shares_and_versions(ada, bob, notes, plan):
+    ada.put(plan, "second")
+    ada.run("share", notes, "--with", bob)
+    ada.run("mv", notes, f"{ada}/new notes")
+    assert len(ada.json("versions", f"{ada}/new notes/plan")) == 2
+    assert [line["user"] for line in ada.json("share", f"{ada}/new notes")] == [ada.name, bob.name]
+
+
+@pytest.fixture
+def work(ada, bob):
+    """bob's path of ada's folder `team work`, which he may edit and which has the file `inner/one`."""
+    ada.put(f"{ada}/team work/inner/one", "1")
+    ada.run("share", f"{ada}/team work", "--with", bob, "--role", "editor")
+    return bob.find("team work/")
+
+
+def test_a_shared_folder_is_read_and_written_by_the_path_that_ls_shows(cluster, ada, bob, work):
+    assert work.startswith(f"{ada}:") and work in bob.run("ls")
+    assert "inner/" in bob.run("ls", work)
+    assert [line["key"] for line in bob.json("ls", work, "--recursive")] == ["inner/one"]
+    assert bob.run("cat", f"{work}/inner/one") == "1"
+    bob.put(f"{work}/inner/two", "from bob")
+    assert ada.run("cat", f"{ada}/team work/inner/two") == "from bob"
+    assert bob.json("stat", f"{work}/inner/two")[0]["sizeBytes"] == 8
+    assert bob.json("stat", work)[0]["files"] == bob.json("du", work)[-1]["objects"] == 2
+    bob.run("get", work, "work")
+    assert contents(bob.home / "work/inner") == {"one": b"1", "two": b"from bob"}
+    assert "requires a session" in bob.stderr(
+        USAGE, "ls", work, HOLDFAST_KEY="x", HOLDFAST_SECRET="y", HOLDFAST_EDGES=cluster.url(2))
+
+
+def test_an_editor_copies_moves_and_deletes_within_a_shared_folder(ada, bob, work):
+    bob.run("cp", f"{work}/inner/one", f"{work}/copies/")
+    bob.run("mv", f"{work}/copies", f"{work}/moved")
+    assert ada.run("cat", f"{ada}/team work/moved/one") == "1"
+    bob.stderr(NOT_FOUND, "rm", f"{work}/inner")
+    bob.run("rm", f"{work}/inner/one")
+    bob.run("rm", "--recursive", f"{work}/moved")
+    assert [line["key"] for line in bob.json("ls", work, "--recursive")] == ["inner/"]
+
+
+def test_files_are_copied_and_moved_between_drives_but_not_to_a_bucket(ada, bob, work):
+    bob.run("cp", f"{work}/inner", f"{bob}/mine")
+    assert bob.run("cat", f"{bob}/mine/one") == "1"
+    bob.run("mv", f"{bob}/mine/one", f"{work}/inner/two")
+    assert ada.run("cat", f"{ada}/team work/inner/two") == "1"
+    bob.stderr(NOT_FOUND, "cat", f"{bob}/mine/one")
+    bob.allow_buckets()
+    assert "upload it" in bob.stderr(FAILED, "cp", f"{work}/inner/one", f"{unique('bucket')}/")
+
+
+def test_an_uploader_adds_files_but_cannot_read_them(ada, bob, notes):
+    ada.run("share", notes, "--with", bob, "--role", "uploader")
+    path = f"{bob.find('notes/')}/report"
+    bob.put(path, "from bob")
+    assert ada.run("cat", f"{notes}/report") == "from bob"
+    bob.stderr(NOT_FOUND, "cat", path)
+
+
+def test_a_link_is_created_listed_changed_and_revoked(ada, plan):
+    url = ada.run("link", plan, "--expires", "30d", "--label", "for Eve").strip()
+    assert fetch(url).body == b"first"
+    (link,) = ada.json("link", plan, "--list")
+    assert link["label"] == "for Eve" and link["expires"] and not link["hasPassword"]
+    assert "for Eve" in ada.run("link", plan, "--list")
+    assert "unchanged" in ada.run("link", plan, "--change", link["id"], "--label", "for all", "--downloads", "9")
+    assert ada.json("link", plan, "--list") == [link | {"label": "for all", "maxDownloads": 9}]
+
+    ada.stderr(NOT_FOUND, "link", plan, "--change", "abc", "--label", "x")
+    ada.stderr(NOT_FOUND, "link", plan, "--revoke", "abc")
+    assert "--revoke ID" in ada.stderr(USAGE, "link", "revoke", url)
+    ada.run("link", plan, "--revoke", link["id"])
+    assert fetch(url).status == 404
+
+
+def test_a_link_may_have_a_password(ada, notes):
+    url = ada.run("link", "create", notes, "--password-file", ada.write("secret", "open sesame\n")).strip()
+    assert b'type="password"' in fetch(url).body
+    assert "password" in ada.run("link", notes, "--list")
+
+
+def test_a_link_to_a_folder_may_collect_files(ada, notes, plan):
+    ada.stderr(USAGE, "link", plan, "--upload")
+    ada.stderr(USAGE, "link", notes, "--upload", "--downloads", "2")
+    ada.run("link", notes)
+    assert b"<!doctype html>" in fetch(ada.run("link", notes, "--upload").strip()).body
+    assert {link["role"] for link in ada.json("link", notes, "--list")} == {"viewer", "uploader"}
+    assert "upload only" in ada.run("link", notes, "--list")
+
+
+def test_a_link_may_limit_its_downloads(ada, plan):
+    url = ada.run("link", plan, "--downloads", "1").strip()
+    assert fetch(url).body == b"first" and fetch(url).status == 403
+    (link,) = ada.json("link", plan, "--list")
+    assert link["downloads"] == link["maxDownloads"] == 1
+    assert "1 of 1 downloads" in ada.run("link", plan, "--list")
+
+
+def test_links_to_buckets_require_an_access_key(ada, notes):
+    bucket = unique("bucket")
+    ada.allow_buckets()
+    ada.put(f"{bucket}/a", "1")
+    assert "access key" in ada.stderr(USAGE, "link", f"{bucket}/a")
+    assert "access key" in ada.stderr(USAGE, "link", notes, "--prefix")
+
+
+@pytest.fixture
+def admin(new_shell):
+    return new_shell("admin", 2, "--administrator")
+
+
+@pytest.fixture
+def crew(admin, ada, bob):
+    """A team whose manager ada has added bob as a viewer."""
+    team = unique("crew")
+    admin.run("team", "create", team, "--quota", "1000000000")
+    admin.run("team", "add", team, ada, "--role", "manager")
+    ada.find(team)
+    assert f"{bob} is now viewer" in ada.run("team", "add", team, bob, "--role", "viewer")
+    assert bob.find(team) == team
+    return team
+
+
+def test_members_see_their_team_and_use_its_drives_by_role(admin, ada, bob, crew):
+    assert {line["user"]: line["role"] for line in bob.json("team", "members", crew)} == {
+        ada.name: "manager", bob.name: "viewer"}
+    assert [(line["team"], line["members"]) for line in ada.json("team", "list")] == [(crew, 2)]
+    assert ada.name in admin.run("team", "list")
+    admin.run("team", "drive", crew, f"{crew}-photos")
+    assert bob.find(f"{crew}-photos") == f"{crew}-photos"
+    ada.put(f"{crew}/plans/a", "ours")
+    assert bob.run("cat", f"{crew}/plans/a") == "ours" and "plans/" in bob.run("ls", crew)
+    bob.stderr(DENIED, "put", bob.write("source", "x"), f"{crew}/b")
+    assert "administrators" in bob.stderr(DENIED, "team", "create", unique("team"))
+    admin.stderr(USAGE, "team", "add", crew)
+
+
+def test_a_member_gets_the_shares_of_a_team_and_can_leave_it(ada, bob, crew, notes):
+    ada.run("share", notes, "--with", crew, "--role", "editor")
+    assert wait_for("bob sees the share", lambda: shared_with(bob).get("notes"))["team"] == crew
+    ada.run("share", notes, "--revoke", crew)
+    bob.run("team", "remove", crew, bob)
+    wait_for("bob has left", lambda: bob.json("team", "list") == [])
+
+
+def test_deleting_a_team_transfers_its_drives(admin, ada, crew):
+    ada.put(f"{crew}/a", "ours")
+    assert "--heir" in admin.stderr(USAGE, "team", "delete", crew)
+    admin.run("team", "delete", crew, "--heir", admin)
+    wait_for("ls shows the drive", lambda: crew in [line.get("bucket") for line in admin.json("ls")])
+    wait_for("the edge knows the new owner", lambda: admin.attempt("cat", f"{crew}/a").stdout == "ours")

@@ -1,0 +1,17 @@
+"""Thumbnails from the real sandboxed process."""
+
+PIXEL = bytes.fromhex(
+    "89504e470d0a1a0a0000000d4948445200000001000000010802000000907753de"
+    "0000000c49444154789c63f8cfc0000003010100c9fe92ef0000000049454e44ae426082")
+
+
+def test_an_image_has_a_webp_thumbnail(user):
+    file = user.send("PUT", f"content/{user.name}/pixel", PIXEL, status=201)
+    thumbnail = user.send("GET", f"files/{file['id']}/thumbnail")
+    assert (user.headers["Content-Type"], thumbnail[8:12]) == ("image/webp", b"WEBP")
+    user.at(1).send("HEAD", f"files/{file['id']}/thumbnail")
+
+
+def test_a_damaged_image_has_no_thumbnail(user):
+    file = user.send("PUT", f"content/{user.name}/damaged.png", PIXEL[:20], status=201)
+    user.send("GET", f"files/{file['id']}/thumbnail", status=404)

@@ -1,0 +1,93 @@
+"""The operator's `holdfast user` commands."""
+
+import base64
+import hmac
+import json
+import struct
+import subprocess
+import time
+
+from support.cluster import PROGRAM, Client, unique, wait_for
+
+
+def expect_sign_in(cluster, status, name, password):
+    Client(cluster).send("POST", "sessions", {"username": name, "password": password}, status=status)
+
+
+def is_administrator(user):
+    return user.send("GET", "me")["administrator"]
+
+
+def test_add_generates_a_password_and_rejects_taken_or_invalid_names(cluster, user):
+    assert len(user.password) >= 16
+    assert user.name in cluster.admin("user", "add", user.name, fails=True)
+    assert "40" in cluster.admin("user", "add", "Ada!", fails=True)
+
+
+def test_add_rejects_an_empty_password_file(cluster):
+    cluster.admin("user", "add", unique("user"), "--administrator", "--password-file", "/dev/null", fails=True)
+
+
+def test_the_owner_of_an_access_key_becomes_a_user_only_by_adoption(cluster):
+    name = unique("owner")
+    cluster.admin("key", "create", name)
+    assert "access key" in cluster.admin("user", "add", name, fails=True)
+    cluster.sign_in(name, cluster.admin("user", "add", name, "--adopt"))
+
+
+def test_list_shows_profiles(cluster, user):
+    user.send("PATCH", "me", {"display_name": "Ada Lovelace", "email": "ada@example.org"})
+    lines = [line.split() for line in cluster.admin("user", "list").splitlines()]
+    assert [user.name, "Ada", "Lovelace", "ada@example.org"] in lines
+
+
+def test_disable_suspends_sign_in_and_access_keys_until_enable(cluster, user):
+    key = json.loads(cluster.admin("key", "create", user.name, "--json"))
+    env = cluster.env | {
+        "HOLDFAST_KEY": key["key"], "HOLDFAST_SECRET": key["secret"], "HOLDFAST_EDGES": user.at(2).url}
+
+    def list_buckets():
+        return subprocess.run([PROGRAM, "ls"], env=env, capture_output=True, timeout=60).returncode
+
+    assert list_buckets() == 0
+    cluster.admin("user", "disable", user.name)
+    wait_for("the access key is refused", lambda: list_buckets() == 5)
+    expect_sign_in(cluster, 401, user.name, user.password)
+    cluster.admin("user", "enable", user.name)
+    expect_sign_in(cluster, 201, user.name, user.password)
+
+
+def test_reset_sets_a_password_turns_two_factor_authentication_off_and_keeps_files(cluster, user):
+    user.send("PUT", f"content/{user.name}/a", b"text", status=201)
+    secret = user.send("POST", "me/two-factor", status=201)["secret"]
+    # The code that an authenticator app shows (RFC 6238).
+    digest = hmac.digest(base64.b32decode(secret), struct.pack(">Q", int(time.time()) // 30), "sha1")
+    (number,) = struct.unpack_from(">I", digest, digest[-1] & 15)
+    user.send("PUT", "me/two-factor", {"secret": secret, "code": f"{(number & 0x7fffffff) % 10**6:06}"})
+
+    again = cluster.sign_in(user.name, cluster.admin("user", "reset", user.name))
+    assert again.at(4).send("GET", f"content/{user.name}/a") == b"text"
+
+
+def test_promote_and_demote_change_what_a_session_may_do(cluster, user):
+    cluster.admin("user", "promote", user.name)
+    wait_for("the user is an administrator", lambda: is_administrator(user))
+    user.send("GET", "users")
+    cluster.admin("user", "demote", user.name)
+    wait_for("the user is no administrator", lambda: not is_administrator(user))
+    user.send("GET", "users", status=403)
+
+
+def test_the_last_administrator_cannot_be_demoted(own_cluster):
+    last = own_cluster.add_user("--administrator")
+    own_cluster.admin("user", "demote", "admin")
+    assert "administrator" in own_cluster.admin("user", "demote", last.name, fails=True)
+    own_cluster.admin("user", "promote", "admin")
+    own_cluster.admin("user", "demote", last.name)
+
+
+def test_remove_without_an_heir_needs_confirmation(cluster, user):
+    assert "--yes" in cluster.admin("user", "remove", user.name, "--heir", "nobody", fails=True)
+    assert user.name in cluster.admin("user", "list")
+    cluster.admin("user", "remove", user.name, "--heir", "nobody", "--yes")
+    assert user.name not in cluster.admin("user", "list")

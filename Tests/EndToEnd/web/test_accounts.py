@@ -1,0 +1,115 @@
+"""Signing in and out, invitations, profiles, two-factor authentication and administration."""
+
+from playwright.sync_api import expect
+
+from support.cluster import totp, unique
+
+
+def test_signing_out_removes_file_names_from_the_browser(user, visit):
+    # Requests that overlap the sign-out get a 401.
+    ada = visit(f"{user.url}/ui/", allow=["status of 401"])
+    expect(ada.field("Username")).to_be_visible()
+    ada.expect_accessible()
+    ada.sign_in(user)
+    ada.open("Account")
+    for text in ("This browser", "Access keys"):
+        expect(ada.text(text, exact=True)).to_be_visible()
+    ada.expect_accessible()
+    ada.page.evaluate("""localStorage.setItem("holdfast.uploads", '{"7": "secret.txt"}')""")
+    ada.press("Sign out")
+    expect(ada.field("Username")).to_be_visible()
+    assert "secret.txt" not in ada.page.evaluate("JSON.stringify(localStorage)")
+
+
+def test_the_avatar_shows_the_first_character_of_the_display_name(user, sign_in):
+    bob = sign_in(user)
+    bob.open("Account")
+    bob.press("Edit profile")
+    bob.field("Name").fill("🦊 Bob Hopper")
+    bob.press("Save")
+    expect(bob.heading("Bob Hopper")).to_be_visible()
+    expect(bob.page.locator(".initial")).to_have_text("🦊")
+    bob.expect_accessible()
+
+
+def test_an_invitation_link_sets_a_password_once(admin, visit):
+    name = unique("guest")
+    admin.press("Invite")
+    admin.field("Username").fill(name)
+    admin.press_in_dialog("Invite")
+    url = admin.page.get_by_role("textbox", name="Invitation link").input_value()
+    admin.expect_accessible()
+    admin.press("Done")
+    expect(admin.text(name, exact=True)).to_be_visible()
+
+    guest = visit(url)
+    expect(guest.heading(f"Welcome, {name}")).to_be_visible()
+    guest.expect_accessible()
+    guest.field("New password").fill("correct horse")
+    guest.field("Confirm new password").fill("correct house")
+    guest.press("Set password")
+    expect(guest.alert).to_have_text("Passwords don’t match")
+    guest.field("Confirm new password").fill("correct horse")
+    guest.press("Set password")
+    expect(guest.heading("My files")).to_be_attached()
+
+    late = visit(url, allow=["status of 410"])
+    for label in ("New password", "Confirm new password"):
+        late.field(label).fill("battery staple")
+    late.press("Set password")
+    expect(late.heading("This invitation isn’t valid")).to_be_visible()
+    expect(late.alert).to_contain_text("used")
+
+
+def test_with_two_factor_authentication_signing_in_needs_a_code(user, sign_in, visit):
+    ada = sign_in(user)
+    ada.open("Account")
+    ada.press("Turn on")
+    secret = ada.page.get_by_role("textbox", name="Setup key").input_value()
+    expect(ada.page.get_by_role("img", name="QR code")).to_be_visible()
+    ada.expect_accessible()
+    ada.field("Authentication code").fill(totp(secret))
+    ada.press_in_dialog("Turn on")
+    recovery_code = ada.page.get_by_role("textbox", name="All codes").input_value().split()[0]
+    ada.press("I’ve saved them")
+
+    again = visit(f"{user.at(1).url}/ui/", allow=["status of 401"])
+    again.submit_password(user)
+    again.field("Authentication code").fill("wrong")
+    again.press("Sign in")
+    expect(again.alert).to_contain_text("Invalid code")
+    again.expect_accessible()
+    again.field("Authentication code").fill(recovery_code)
+    again.press("Sign in")
+    expect(again.heading("My files")).to_be_attached()
+
+
+def test_an_administrator_creates_a_team_adds_a_member_and_deletes_it(user, admin):
+    user.send("PATCH", "me", {"display_name": "🦊 Bob Hopper"})
+    team = unique("team")
+    admin.open("Teams")
+    admin.press("New team")
+    admin.field("Name").fill(team)
+    admin.press("Create")
+    admin.menu_item(team, "Members").click()
+    expect(admin.page.locator(f'datalist option[value="{user.name}"]')).to_have_attribute("label", "🦊 Bob Hopper")
+    admin.field("Username").fill(user.name)
+    admin.page.get_by_role("combobox", name="Role", exact=True).select_option("Can edit")
+    admin.press("Add")
+    expect(admin.field(f"Role for {user.name}")).to_have_value("editor")
+    admin.expect_accessible()
+    admin.key("Escape")
+
+    admin.menu_item(team, "Delete").click()
+    admin.page.get_by_label("Transfer files to").select_option("nobody")
+    admin.press("Delete")
+    expect(admin.text(f"Deleted the team {team}")).to_be_visible()
+    expect(admin.page.get_by_role("gridcell", name=team)).to_have_count(0)
+
+
+def test_the_cluster_view_says_how_many_nodes_can_fail(admin):
+    admin.open("Cluster")
+    expect(admin.heading("Any 2 nodes of 5 can fail without data loss")).to_be_visible()
+    expect(admin.text("All data is fully replicated")).to_be_visible()
+    expect(admin.text("Healthy", exact=True)).to_have_count(5)
+    admin.expect_accessible()

@@ -1,0 +1,130 @@
+"""Browsing, previewing and changing files."""
+
+import re
+import zipfile
+
+from playwright.sync_api import expect
+
+from web.visitor import TRIP, write_files
+
+
+def test_a_dropped_folder_is_uploaded_and_its_names_are_shown_as_text(user, sign_in, tmp_path):
+    files = {**TRIP, "trip/photos/raw/empty": b"", "trip/<b>Grüße & so.txt": b"hello",
+             # Unescaped, this would read "invoiceexe.pdf".
+             "trip/invoice\u202efdp.exe": b"MZ"}
+    ada = sign_in(user)
+    ada.page.clock.install()
+    ada.drop(write_files(tmp_path, files) / "trip")
+    expect(ada.text(f"{len(files)} files uploaded")).to_be_visible()
+    ada.open("trip")
+    for name in ("plan.txt", "photos", "<b>Grüße & so.txt", "invoice\ufffdfdp.exe"):
+        expect(ada.link(name)).to_be_visible()
+    ada.expect_accessible()
+    ada.page.clock.run_for(7_000)
+    expect(ada.uploads).to_be_hidden()
+
+
+def test_markdown_is_rendered_and_its_html_stays_text(ada):
+    ada.open("trip", "notes.md")
+    expect(ada.link("place")).to_have_attribute("href", "https://example.org/a_(b)")
+    expect(ada.page.get_by_role("img", name="beach 1.png")).to_have_js_property("naturalWidth", 60)
+    expect(ada.text("<b>text</b>")).to_be_visible()
+    expect(ada.text("cell", exact=True)).to_have_css("text-align", "right")
+    ada.expect_accessible()
+
+
+def test_rename_delete_and_undo_appear_in_a_browser_at_another_edge(ada, user, sign_in):
+    other = sign_in(user.at(1))
+    for visitor in (ada, other):
+        visitor.open("trip")
+        expect(visitor.link("plan.txt")).to_be_visible()
+    ada.select("plan.txt")
+    ada.key("F2")
+    ada.page.keyboard.type("The plan\n")
+    for visitor in (ada, other):
+        expect(visitor.link("The plan.txt")).to_be_visible()
+        expect(visitor.link("plan.txt")).to_be_hidden()
+    ada.key("Delete")
+    for visitor in (ada, other):
+        expect(visitor.link("The plan.txt")).to_be_hidden()
+    ada.press("Undo")
+    for visitor in (ada, other):
+        expect(visitor.link("The plan.txt")).to_be_visible()
+
+
+def test_thumbnails_appear_in_both_layouts_and_the_layout_survives_a_reload(ada):
+    ada.open("trip", "photos")
+    thumbnails = ada.page.locator("img.thumbnail")
+    for is_grid in ("false", "true"):
+        expect(ada.button("Grid view")).to_have_attribute("aria-pressed", is_grid)
+        expect(thumbnails).to_have_count(2)
+        expect(thumbnails.first).to_have_js_property("naturalWidth", 60)
+        ada.press("Grid view")
+        ada.expect_accessible()
+        ada.page.reload()
+
+
+def test_the_viewer_steps_through_images_and_history_leads_back_through_folders(ada):
+    ada.open("trip", "photos", "beach 1.png")
+    expect(ada.page.get_by_role("img", name="beach 1.png")).to_have_js_property("naturalWidth", 60)
+    ada.expect_accessible()
+    ada.key("ArrowRight")
+    expect(ada.page.get_by_role("img", name="beach 2.png")).to_have_js_property("naturalWidth", 40)
+    ada.expect_accessible()
+    ada.key("ArrowRight")
+    ada.key("Escape")
+    expect(ada.page).to_have_url(re.compile(r"/trip/photos$"))
+    ada.page.reload()
+    expect(ada.link("beach 2.png")).to_be_visible()
+    ada.page.go_back()
+    expect(ada.link("plan.txt")).to_be_visible()
+
+
+def test_a_search_result_can_be_deleted_and_restored(ada):
+    expect(ada.link("trip")).to_be_visible()
+    ada.field("Search this folder").fill("beach 2")
+    ada.open("Search all files for “beach 2”")
+    expect(ada.link("beach 2.png")).to_be_visible()
+    ada.expect_accessible()
+    ada.select("beach 2.png")
+    ada.key("Delete")
+    expect(ada.link("beach 2.png")).to_be_hidden()
+    ada.press("Undo")
+    expect(ada.link("beach 2.png")).to_be_visible()
+
+
+def test_recent_activity_and_trash_show_what_happened(ada, user):
+    user.send("DELETE", f"files/{user.send('GET', f'files?path={user.name}/trip/plan.txt')['id']}", status=None)
+    ada.open("Recent")
+    expect(ada.link("beach 1.png")).to_be_visible()
+    ada.open("Activity")
+    expect(ada.text("Deleted “plan.txt”")).to_be_visible()
+    ada.expect_accessible()
+    ada.open("Trash")
+    expect(ada.button("Select plan.txt")).to_be_visible()
+    ada.expect_accessible()
+    ada.menu_item("plan.txt", "Delete permanently").click()
+    ada.press_in_dialog("Delete permanently")
+    expect(ada.heading("Trash is empty")).to_be_visible()
+
+
+def test_two_tabs_share_one_websocket_and_both_see_changes(ada, user, sign_in):
+    first = ada.page
+    ada.open_tab(first.url)
+    expect(ada.link("trip")).to_be_visible()
+    other = sign_in(user.at(1))
+    expect(other.link("trip")).to_be_visible()
+    other.press("New folder")
+    other.field("Name").fill("created elsewhere")
+    other.press("Create")
+    for page in (first, ada.page):
+        expect(page.get_by_role("link", name="created elsewhere")).to_be_visible()
+    assert len(ada.sockets) == 1
+
+
+def test_a_folder_downloads_as_a_zip_archive(ada):
+    ada.select("trip")
+    download = ada.download()
+    assert download.suggested_filename == "trip.zip"
+    with zipfile.ZipFile(download.path()) as archive:
+        assert {path: archive.read(path) for path in archive.namelist() if not path.endswith("/")} == TRIP

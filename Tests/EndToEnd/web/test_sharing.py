@@ -1,0 +1,214 @@
+"""Sharing with users and teams, and by links."""
+
+import datetime
+
+import pytest
+from playwright.sync_api import expect
+
+from support.cluster import unique
+from web.visitor import PHONE, text_file, write_files
+
+
+@pytest.fixture
+def friend(cluster):
+    return cluster.add_user().at(1)
+
+
+@pytest.fixture
+def trip(ada, user):
+    """The API path of ada's folder."""
+    return f"files/{user.send('GET', f'files?path={user.name}/trip')['id']}"
+
+
+@pytest.fixture
+def team(cluster, friend):
+    """The name of a team in which `friend` is an editor."""
+    name = unique("team")
+    admin = cluster.add_user("--administrator", prefix="admin")
+    admin.send("POST", "teams", {"name": name}, status=201)
+    admin.send("PUT", f"teams/{name}/members/{friend.name}", {"role": "editor"}, status=None)
+    return name
+
+
+def test_a_recipient_sees_renames_and_role_changes_without_reloading(ada, user, trip, friend, sign_in, tmp_path):
+    friend.send("PATCH", "me", {"display_name": "Bob Hopper"})
+    ada.open_sharing("trip")
+    ada.share(friend.name, "Can view")
+    role = ada.field(f"Role for {friend.name}")
+    expect(role).to_have_value("viewer")
+    expect(ada.text(f"Bob Hopper ({friend.name})")).to_be_visible()
+    ada.expect_accessible()
+
+    bob = sign_in(friend)
+    bob.open("Shared with me", "trip")
+    expect(bob.link("plan.txt")).to_be_visible()
+    bob.expect_accessible()
+    expect(bob.button("Upload")).to_be_hidden()
+    for name in ("journey", "trip"):
+        user.send("PATCH", trip, {"name": name})
+        expect(bob.heading(name)).to_be_attached()
+    bob.select("plan.txt")
+    expect(bob.button("Download")).to_be_visible()
+    expect(bob.button("Delete")).to_be_hidden()
+
+    role.select_option("Can edit")
+    expect(ada.text(f"{friend.name}: can edit")).to_be_visible()
+    ada.key("Escape")
+    expect(bob.button("Delete")).to_be_visible()
+    bob.press("Clear selection")
+    expect(bob.button("Upload")).to_be_visible()
+    bob.drop(write_files(tmp_path, {"reply.txt": b"yes"}) / "reply.txt")
+    expect(bob.link("reply.txt")).to_be_visible()
+    ada.open("trip")
+    ada.select("reply.txt")
+    ada.key("Delete")
+    expect(bob.link("reply.txt")).to_be_hidden()
+
+
+def test_an_open_folder_disappears_when_it_is_unshared(ada, user, trip, friend, sign_in):
+    user.send("POST", f"{trip}/grants", {"username": friend.name, "role": "editor"}, status=None)
+    bob = sign_in(friend, allow=["status of 404"])
+    bob.open("Shared with me", "trip")
+    expect(bob.link("plan.txt")).to_be_visible()
+    ada.open("Shared with me", "Shared by me")
+    expect(ada.link("trip")).to_be_visible()
+    ada.expect_accessible()
+    ada.menu_item("trip", "Share").click()
+    ada.press(f"Stop sharing with {friend.name}")
+    expect(ada.field(f"Role for {friend.name}")).to_be_hidden()
+    expect(bob.text("Folder not found")).to_be_visible()
+    ada.key("Escape")
+    expect(ada.link("trip")).to_be_hidden()
+    bob.open("Shared with me")
+    expect(bob.text("Nothing has been shared with you")).to_be_visible()
+
+
+def test_a_team_member_uploads_to_a_folder_that_is_shared_for_upload_only(ada, friend, team, sign_in):
+    bob = sign_in(friend)
+    bob.open("Shared with me")
+    ada.open_sharing("trip")
+    ada.share(team, "Can upload only")
+    expect(ada.field(f"Role for {team}")).to_have_value("uploader")
+    bob.choose(bob.menu_item("trip", "Upload files"), text_file("from bob.txt"))
+    expect(bob.text("1 file uploaded")).to_be_visible()
+    ada.press(f"Stop sharing with {team}")
+    ada.key("Escape")
+    ada.open("trip")
+    expect(ada.link("from bob.txt")).to_be_visible()
+
+
+def test_a_team_member_moves_a_file_to_the_team_drive(friend, team, sign_in):
+    bob = sign_in(friend)
+    bob.upload(text_file("plan.txt"))
+    bob.menu_item("plan.txt", "Move").click()
+    bob.page.get_by_role("treeitem", name=team).click()
+    bob.press("Move here")
+    expect(bob.text(f"Moved “plan.txt” to “{team}”")).to_be_visible()
+    bob.open("Shared with me", team)
+    expect(bob.link("plan.txt")).to_be_visible()
+    expect(bob.button("Upload")).to_be_visible()
+
+
+def test_a_file_request_accepts_files_and_explains_why_a_folder_fails(ada, visit, tmp_path):
+    ada.open_sharing("trip")
+    visitor = visit(ada.create_link("for photos", role="uploader"))
+    ada.key("Escape")
+    visitor.expect_accessible()
+    picker = visitor.page.locator("input[type=file]")
+    visitor.drop(write_files(tmp_path, {"album/a": b"a"}) / "album", onto=picker)
+    expect(visitor.button("Remove album")).to_be_visible()
+    picker.set_input_files([text_file("from outside.txt"), text_file("private.txt")])
+    visitor.press("Remove private.txt")
+    visitor.expect_accessible()
+    visitor.press("Upload")
+    expect(visitor.page.get_by_role("status")).to_have_text("Uploaded 1 file.")
+    expect(visitor.alert).to_contain_text("Couldn’t upload “album”. It is a folder")
+    ada.open("trip")
+    expect(ada.link("from outside.txt")).to_be_visible()
+
+
+def test_a_link_previews_text_markdown_and_images_without_an_account(ada, visit):
+    ada.open_sharing("trip")
+    visitor = visit(ada.create_link("public"))
+    visitor.expect_accessible()
+    visitor.open("plan.txt")
+    expect(visitor.text("one two", exact=True)).to_be_visible()
+    visitor.expect_accessible()
+    visitor.open("trip", "notes.md")
+    expect(visitor.page.locator("article img")).to_have_js_property("naturalWidth", 60)
+    visitor.open("trip", "photos")
+    expect(visitor.page.locator("li img").first).not_to_have_js_property("naturalWidth", 0)
+    visitor.open("beach 1.png")
+    expect(visitor.page.locator("img")).to_have_js_property("naturalWidth", 60)
+    visitor.expect_accessible()
+    assert visitor.download(visitor.link("Download")).suggested_filename == "beach 1.png"
+    expect(visitor.link("Next")).to_be_visible()
+    expect(visitor.link("Previous")).to_be_hidden()
+    visitor.key("ArrowRight")
+    expect(visitor.page.locator("img")).to_have_js_property("naturalWidth", 40)
+
+
+def test_editing_a_link_changes_its_label_expiry_date_and_password(ada, visit):
+    ada.open_sharing("trip")
+    visitor = visit(ada.create_link("public"))
+    ada.press("Edit “public”")
+    ada.field("Label").fill("protected")
+    tomorrow = str(datetime.date.today() + datetime.timedelta(days=1))
+    ada.field("Expiry date").fill(tomorrow)
+    ada.field("Password").fill("open sesame")
+    ada.expect_accessible()
+    # A clock that is behind has the effect of a slow request. Neither may push the expiry into the next day.
+    ada.page.evaluate("() => { const now = Date.now; Date.now = () => now() - 60_000; }")
+    ada.press("Save")
+    expect(ada.text("protected", exact=True)).to_be_visible()
+    expect(ada.button("Edit “protected”")).to_be_focused()
+    ada.press("Edit “protected”")
+    expect(ada.field("Expiry date")).to_have_value(tomorrow)
+    ada.press("Cancel")
+    visitor.page.reload()
+    expect(visitor.page.get_by_label("Password")).to_be_visible()
+
+
+def test_a_link_enforces_its_password_its_download_limit_and_its_deletion(ada, visit):
+    ada.open_sharing("trip")
+    url = ada.create_link("for eve", password="open sesame", max_downloads=1)
+    eve = visit(url, device=PHONE, allow=["status of 403", "status of 404"])
+    eve.expect_accessible()
+    for password, result in (("wrong", eve.text("Incorrect password")), ("open sesame", eve.link("plan.txt"))):
+        expect(result).to_be_hidden()
+        eve.page.get_by_label("Password").fill(password)
+        eve.press("Continue")
+        expect(result).to_be_visible()
+
+    eve.open("plan.txt")
+    eve.download(eve.link("Download"))
+    eve.open("Download")
+    expect(eve.text("has reached its download limit")).to_be_visible()
+    expect(eve.page.get_by_role("heading")).to_have_text("Something went wrong")
+    eve.page.goto(eve.page.url.partition("?")[0])
+    expect(eve.text("has reached its download limit")).to_be_visible()
+
+    ada.press("Edit “for eve”")
+    ada.field("Password").fill("another")
+    ada.field("Remove password").check()
+    expect(ada.field("Password")).to_have_value("")
+    ada.press("Delete “for eve”")
+    ada.press("Delete link")
+    expect(ada.text("for eve", exact=True)).to_be_hidden()
+    expect(ada.field("Label")).to_be_hidden()
+    eve.page.reload()
+    expect(eve.text("This link has expired, was deleted")).to_be_visible()
+
+
+def test_shared_by_me_counts_links_and_can_delete_one(ada, user, trip):
+    for label in ("first", "second"):
+        user.send("POST", f"{trip}/links", {"label": label}, status=201)
+    ada.open("Shared with me", "Shared by me")
+    row = ada.page.get_by_role("row").filter(has=ada.link("trip"))
+    expect(row.get_by_role("gridcell", name="2 links", exact=True)).to_be_visible()
+    ada.menu_item("trip", "Share").click()
+    ada.press("Delete “first”")
+    ada.press("Delete link")
+    expect(ada.text("first", exact=True)).to_be_hidden()
+    ada.key("Escape")
+    expect(row.get_by_role("gridcell", name="1 link", exact=True)).to_be_visible()

@@ -1,0 +1,197 @@
+"""Uploads that conflict, are interrupted, or don't fit."""
+
+import os
+import re
+
+import pytest
+from playwright.sync_api import expect
+
+from support.weak_line import WeakLine
+from web.visitor import text_file, write_files
+
+CHUNK_BYTES = 4 << 20
+CHUNK_URL = re.compile(r"/v1/uploads/[^/]+/chunks/(\d+)")
+UPLOADS_URL = re.compile(r"/v1/uploads$")
+# Simulates a slow disk: only the first read of a file completes before `releaseReads()`.
+HOLD_READS = """() => {
+    const read = Blob.prototype.arrayBuffer;
+    const released = new Promise(resolve => { window.releaseReads = resolve; });
+    let count = 0;
+    Blob.prototype.arrayBuffer = async function () {
+        if (count++ > 0) await released;
+        return read.call(this);
+    };
+}"""
+# Returns the longest time between two frames, in seconds, during the next four seconds.
+LONGEST_FRAME = """async () => {
+    let longest = 0;
+    for (let last = performance.now(), end = last + 4000; last < end; last = performance.now()) {
+        await new Promise(requestAnimationFrame);
+        longest = Math.max(longest, performance.now() - last);
+    }
+    return longest / 1000;
+}"""
+
+
+@pytest.fixture
+def draft(tmp_path):
+    """A local file of three chunks."""
+    return write_files(tmp_path, {"draft.bin": os.urandom(9 << 20)}) / "draft.bin"
+
+
+def sent_chunks(visitor):
+    return {int(number) for request in visitor.requests for number in CHUNK_URL.findall(request.url)}
+
+
+@pytest.mark.long
+def test_an_upload_survives_a_lost_connection_and_resumes_in_another_browser(user, visit, sign_in, draft, tmp_path):
+    film = write_files(tmp_path, {"film.bin": os.urandom(40 << 20)}) / "film.bin"
+    with WeakLine(user.edge, limit_bytes=20_000_000) as line:
+        # Without other edges, the web app can't fail over.
+        ada = visit(f"http://{line.address}/ui/", allow=["net::ERR_", "WebSocket"],
+                    routes={"**/ui/edges.json": lambda route: route.fulfill(json=[])}).sign_in(user)
+        ada.upload(film)
+        # The browser counts bytes in socket buffers, so it is up to four chunks ahead of the server.
+        partly_sent = ada.uploads.get_by_text(re.compile(r"^[4-9]\d%"))
+        retrying = ada.uploads.get_by_text("Connection lost. Retrying…")
+        expect(partly_sent).to_be_visible()
+        line.cut()
+        expect(retrying).to_be_visible()
+        line.restore(limit_bytes=9_000_000)
+        expect(retrying).to_be_hidden()
+        expect(partly_sent).to_be_visible()
+        ada.press("Pause")
+        expect(ada.uploads.get_by_role("heading")).to_have_text("Uploads paused")
+        ada.upload(draft)
+        with ada.page.expect_response(UPLOADS_URL):
+            ada.press("Resume")
+        ada.context.close()
+
+    other = sign_in(user.at(1))
+    expect(other.uploads.get_by_role("heading")).to_have_text("2 uploads interrupted")
+    expect(other.uploads.get_by_text(re.compile(r"^\d+% of 42 MB"))).to_be_visible()
+    other.expect_accessible()
+    other.press("Cancel draft.bin")
+    other.choose(other.button("Choose files"), text_file("unrelated.txt"))
+    expect(other.text("No interrupted upload matches")).to_be_visible()
+    other.page.evaluate(HOLD_READS)
+    other.choose(other.button("Choose files"), film)
+    expect(other.uploads.get_by_text(re.compile(r"^Verifying: [1-9]\d%"))).to_be_visible()
+    assert sent_chunks(other) == set()
+    other.page.evaluate("releaseReads()")
+    expect(other.text("1 file uploaded")).to_be_visible()
+    assert 0 < len(sent_chunks(other)) < 10
+    with other.page.expect_response(UPLOADS_URL) as interrupted:
+        other.page.reload()
+    assert interrupted.value.json() == {"uploads": []}
+    other.select("film.bin")
+    assert other.download().path().read_bytes() == film.read_bytes()
+
+
+@pytest.mark.parametrize("options", [{}, {"modified_at": "2001-02-03T04:05:06Z"}], ids=["no time", "other time"])
+def test_resuming_with_a_changed_file_of_the_same_size_starts_over(user, sign_in, draft, options):
+    path = f"{user.name}/folder/draft.bin"
+    upload = user.send("POST", "uploads", {"path": path, "parents": True, "size": 9 << 20, **options}, status=201)
+    user.send("PUT", f"uploads/{upload['id']}/chunks/1", bytes(CHUNK_BYTES))
+    ada = sign_in(user)
+    ada.choose(ada.button("Choose files"), draft)
+    expect(ada.text("“draft.bin” has changed")).to_be_visible()
+    expect(ada.text("1 file uploaded")).to_be_visible()
+    assert user.send("GET", f"content/{path}") == draft.read_bytes()
+    assert user.send("GET", f"files/{user.send('GET', f'files?path={path}')['id']}/versions")["versions"] == []
+    assert user.send("GET", "uploads") == {"uploads": []}
+
+
+def test_an_interrupted_replacement_resumes_only_if_the_user_chooses_to_replace(user, sign_in, draft):
+    path, content = f"{user.name}/draft.bin", draft.read_bytes()
+    user.send("PUT", f"content/{path}", b"old", status=201)
+    upload = user.send("POST", "uploads", {"path": path, "size": len(content)}, status=201)
+    user.send("PUT", f"uploads/{upload['id']}/chunks/1", content[:CHUNK_BYTES])
+    for choice, chunks, stored in ("Keep both", {1, 2, 3}, b"old"), ("Replace", {2, 3}, content):
+        ada = sign_in(user)
+        expect(ada.text("1 upload interrupted")).to_be_visible()
+        ada.upload(draft)
+        ada.press(choice)
+        expect(ada.text("1 file uploaded")).to_be_visible()
+        assert sent_chunks(ada) == chunks
+        assert user.send("GET", f"content/{path}") == stored
+    assert user.send("GET", "uploads") == {"uploads": []}
+
+
+def test_files_whose_names_differ_only_in_case_are_both_uploaded(user, sign_in):
+    ada = sign_in(user)
+    twins = [text_file(name, name.encode()) for name in ("TWIN", "twin")]
+    ada.upload(*twins)
+    for name in ("TWIN", "twin (2)"):
+        expect(ada.link(name)).to_be_visible()
+    expect(ada.text("2 files uploaded")).to_be_visible()
+    ada.upload(*reversed(twins))
+    ada.press("Replace")
+    expect(ada.link("twin (3)")).to_be_visible()
+    expect(ada.text("1 file uploaded")).to_be_visible()
+    assert user.send("GET", f"content/{user.name}/TWIN") == b"TWIN"
+
+
+def test_a_file_is_skipped_only_if_its_content_is_unchanged(user, sign_in, tmp_path):
+    ada = sign_in(user)
+    file = tmp_path / "container"
+    steps = (b"old", "1 file uploaded"), (b"old", "Skipped 1 unchanged file"), (b"new", "already exists")
+    for content, message in steps:
+        file.write_bytes(content)
+        os.utime(file, (1_700_000_000, 1_700_000_000))
+        ada.upload(file)
+        expect(ada.text(message)).to_be_visible()
+    ada.press("Replace")
+    expect(ada.text("1 file uploaded")).to_be_visible()
+    assert user.send("GET", f"content/{user.name}/container") == b"new"
+
+
+def test_uploads_survive_an_expired_session_and_a_new_tab_offers_the_rest(user, sign_in, tmp_path):
+    folder = write_files(tmp_path / "late", {str(number): b"%d" % number for number in range(40)})
+    # Each upload takes one permit. Without one, it hangs.
+    permits, held = [], []
+    ada = sign_in(user, allow=["status of 401", "net::ERR_", "WebSocket"], routes={
+        "**/v1/content/**": lambda route: (permits.pop(), route.continue_()) if permits else held.append(route)})
+    ada.drop(folder)
+    uploading = ada.heading(re.compile("^Uploading"))
+    expect(uploading).to_have_text("Uploading 40 files")
+    ada.page.evaluate("""fetch("/v1/sessions/current", {method: "DELETE", headers: {"X-Requested-With": "test"}})""")
+    # Not a click: the web app may have noticed already.
+    ada.page.evaluate("location.hash = '#/recent'")
+    expect(ada.field("Username")).to_be_visible()
+    ada.page.evaluate("location.hash = '#/files'")
+    permits.extend(range(5))
+    ada.sign_in(user)
+    expect(uploading).to_have_text("Uploading 35 files")
+    for route in held:
+        route.abort()
+    ada.page.close()
+
+    ada.open_tab(f"{user.url}/ui/")
+    expect(ada.text("35 files in “late” not uploaded to “My files”")).to_be_visible()
+    ada.expect_accessible()
+    ada.choose(ada.button("Choose folder"), folder)
+    expect(ada.text("35 files uploaded")).to_be_visible()
+    expect(ada.text("Skipped 5 unchanged files")).to_be_visible()
+
+
+def test_a_full_drive_fails_the_remaining_uploads_without_sending_them(cluster, sign_in, tmp_path):
+    user = cluster.add_user("--quota", "10000")
+    ada = sign_in(user, allow=["status of 507"])
+    ada.drop(write_files(tmp_path / "too much", {str(number): b"x" * 1_000 for number in range(200)}))
+    expect(ada.uploads.get_by_role("heading")).to_have_text("190 uploads failed")
+    expect(ada.uploads.get_by_text("This drive is out of space").first).to_be_visible()
+    assert sum(request.method == "PUT" for request in ada.requests) < 20
+    ada.expect_accessible()
+    cluster.admin("user", "quota", user.name, "--quota", "none")
+    ada.press("Retry")
+    expect(ada.uploads.get_by_role("heading")).to_have_text("200 files uploaded")
+
+
+@pytest.mark.long
+def test_the_app_stays_responsive_while_10000_files_are_dropped(user, sign_in, tmp_path):
+    ada = sign_in(user)
+    ada.drop(write_files(tmp_path / "many", {str(number): b"" for number in range(10_000)}))
+    assert ada.page.evaluate(LONGEST_FRAME) < 2
+    expect(ada.heading(re.compile(r"^Uploading \d+,\d{3} files"))).to_be_visible()
+    ada.press("Cancel")

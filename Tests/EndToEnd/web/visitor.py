@@ -1,0 +1,184 @@
+"""A page object for the web app, and sample files."""
+
+import struct
+import zlib
+
+from axe_playwright_python.sync_playwright import Axe
+from playwright.sync_api import expect
+
+DESKTOP = {"viewport": {"width": 1280, "height": 800}}
+PHONE = {"viewport": {"width": 360, "height": 740}, "has_touch": True, "is_mobile": True}
+
+
+def png(width, height):
+    def chunk(kind, content):
+        return struct.pack(">I", len(content)) + kind + content + struct.pack(">I", zlib.crc32(kind + content))
+
+    header = struct.pack(">IIBBBBB", width, height, 8, 2, 0, 0, 0)
+    rows = (b"\0" + b"\x20\x80\x90" * width) * height
+    return b"\x89PNG\r\n\x1a\n" + chunk(b"IHDR", header) + chunk(b"IDAT", zlib.compress(rows)) + chunk(b"IEND", b"")
+
+
+TRIP = {
+    "trip/plan.txt": b"one\ntwo\n",
+    "trip/notes.md": b"[place](https://example.org/a_(b)) ![](photos/beach%201.png) <b>text</b>\n\n|a|\n|-:|\n|cell|",
+    "trip/photos/beach 1.png": png(60, 40),
+    "trip/photos/beach 2.png": png(40, 60),
+}
+
+
+def text_file(name, content=b"hello"):
+    """A file for the browser's file picker."""
+    return {"name": name, "mimeType": "text/plain", "buffer": content}
+
+
+def write_files(directory, contents):
+    """Writes contents by relative path, and returns the directory."""
+    for path, content in contents.items():
+        (directory / path).parent.mkdir(parents=True, exist_ok=True)
+        (directory / path).write_bytes(content)
+    return directory
+
+
+class Visitor:
+    """A browser profile with one tab. It collects uncaught exceptions and console errors in `errors`.
+
+    Chromium logs each failed request as an error. `allow` lists parts of the messages that a test expects.
+    """
+
+    def __init__(self, browser, url, device=DESKTOP, allow=(), routes=None):
+        self.errors = []
+        self.allow = list(allow)
+        self.context = browser.new_context(**device)
+        self.sockets = []
+        self.requests = []
+        self.open_tab(url, routes)
+
+    def open_tab(self, url, routes=None):
+        """Opens a tab and makes it the current one. `routes` maps URL patterns to handlers that intercept them."""
+        self.page = self.context.new_page()
+        self.page.on("pageerror", lambda error: self.errors.append(str(error)))
+        self.page.on("console", self.log)
+        self.page.on("websocket", lambda socket: self.sockets.append(socket))
+        self.page.on("request", lambda request: self.requests.append(request))
+        for pattern, handler in (routes or {}).items():
+            self.page.route(pattern, handler)
+        self.page.goto(url)
+
+    def log(self, message):
+        if message.type == "error" and not any(part in message.text for part in self.allow):
+            self.errors.append(f"{message.text} {message.location.get('url')}")
+
+    def link(self, name):
+        return self.page.get_by_role("link", name=name, exact=True)
+
+    def button(self, name):
+        return self.page.get_by_role("button", name=name, exact=True)
+
+    def heading(self, name):
+        return self.page.get_by_role("heading", name=name)
+
+    def text(self, text, exact=False):
+        return self.page.get_by_text(text, exact=exact)
+
+    def field(self, label):
+        return self.page.get_by_label(label, exact=True)
+
+    @property
+    def alert(self):
+        return self.page.get_by_role("alert")
+
+    @property
+    def uploads(self):
+        return self.page.get_by_role("region", name="Uploads")
+
+    def open(self, *links):
+        for name in links:
+            self.link(name).first.click()
+
+    def press(self, name):
+        self.button(name).click()
+
+    def press_in_dialog(self, name):
+        self.page.get_by_role("dialog").get_by_role("button", name=name, exact=True).click()
+
+    def key(self, key):
+        self.page.keyboard.press(key)
+
+    def select(self, name):
+        self.press(f"Select {name}")
+
+    def menu_item(self, row, name):
+        """Opens a row's menu and returns one of its items."""
+        self.press(f"Actions for {row}")
+        return self.page.get_by_role("menuitem", name=name)
+
+    def submit_password(self, user):
+        self.field("Username").fill(user.name)
+        self.field("Password").fill(user.password)
+        self.press("Sign in")
+
+    def sign_in(self, user):
+        self.submit_password(user)
+        expect(self.heading("My files")).to_be_attached()
+        return self
+
+    def drop(self, path, onto=None):
+        """Drags a local file or folder onto the list, with real drag events."""
+        expect(self.page.locator(".view.loading")).to_have_count(0)
+        box = (onto or self.page.get_by_role("grid")).bounding_box()
+        point = {"x": box["x"] + box["width"] / 2, "y": box["y"] + box["height"] / 2}
+        dragged = {"items": [], "files": [str(path)], "dragOperationsMask": 1}
+        devtools = self.context.new_cdp_session(self.page)
+        for kind in ("dragEnter", "dragOver", "drop"):
+            devtools.send("Input.dispatchDragEvent", {"type": kind, "data": dragged, **point})
+
+    def choose(self, button, *files):
+        """Clicks a button that opens the file picker, and picks files."""
+        with self.page.expect_file_chooser() as chooser:
+            button.click()
+        chooser.value.set_files(files)
+
+    def upload(self, *files):
+        expect(self.page.locator(".view.loading")).to_have_count(0)
+        self.press("Upload")
+        self.choose(self.page.get_by_role("menuitem", name="Upload files"), *files)
+
+    def download(self, control=None):
+        with self.page.expect_download() as download:
+            (control or self.button("Download")).click()
+        return download.value
+
+    def open_sharing(self, name):
+        self.select(name)
+        self.press("Share")
+
+    def share(self, name, role):
+        """Shares with a user or team in the open share dialog."""
+        self.field("User or team").fill(name)
+        self.page.get_by_role("combobox", name="Role", exact=True).select_option(role)
+        self.press_in_dialog("Share")
+
+    def create_link(self, label, role="viewer", password="", max_downloads=""):
+        """Creates a link in the open share dialog, and returns its URL."""
+        self.press("Create link")
+        self.field("Label").fill(label)
+        self.page.get_by_label("Anyone with the link").select_option(role)
+        self.field("Password").fill(password)
+        if max_downloads:
+            self.field("Download limit").fill(str(max_downloads))
+        expect(self.page.get_by_role("dialog")).not_to_contain_text("undefined")
+        self.press("Create")
+        url = self.page.get_by_role("textbox", name="Link URL").input_value()
+        self.press("Done")
+        expect(self.button("Create link")).to_be_focused()
+        expect(self.text(label, exact=True)).to_be_visible()
+        return url
+
+    def expect_accessible(self):
+        """Checks that the page fits the window and has no serious or critical axe violations."""
+        overflow = self.page.evaluate("document.documentElement.scrollWidth - innerWidth")
+        assert overflow <= 0, f"the page is {overflow} pixels wider than the window"
+        violations = Axe().run(self.page, options={"resultTypes": ["violations"]}).response["violations"]
+        assert [(violation["id"], [node["html"] for node in violation["nodes"]])
+                for violation in violations if violation["impact"] in ("serious", "critical")] == []

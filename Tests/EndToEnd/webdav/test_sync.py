@@ -1,0 +1,113 @@
+"""The desktop clients of Nextcloud and ownCloud keep the devices of one user in sync."""
+
+import os
+import random
+import shutil
+
+import pytest
+
+from support.sync_client import CONFLICT, Device, OwnCloudDevice
+from support.webdav import home
+
+
+def sync(*devices):
+    """Runs the clients in turn, and returns the transfers of the last one."""
+    for device in devices:
+        device.sync()
+    return devices[-1].transfers()
+
+
+@pytest.mark.parametrize("rounds, large_mib", [(1, 12), pytest.param(4, 130, marks=pytest.mark.long)])
+def test_nextcloudcmd_merges_the_edits_of_two_devices(user, tmp_path, rounds, large_mib):
+    rng = random.Random(7)
+    one, two = Device(tmp_path, "one", user, OWNCLOUD_CHUNK_SIZE="10000000"), Device(tmp_path, "two", user)
+    one.write("large", rng.randbytes(large_mib << 20))
+    assert any(path.endswith("/.file") for _, path in sync(one)), "the file was not uploaded in chunks"
+    for turn in range(rounds):
+        for device in one, two:
+            for number in range(5):
+                path = f"folder {rng.randrange(4)}/{device.name} {turn} {number}"
+                device.write(path, rng.randbytes(rng.randrange(5_000)))
+            deleted, moved = rng.sample(sorted(device.folder.rglob(f"{device.name} *")), 2)
+            deleted.unlink()
+            moved.rename(device.folder / f"{moved.name} moved")
+        sync(one, two, one)
+        assert one.contents() == two.contents() and len(one.paths()) > 5, turn
+    shutil.rmtree(one.folder / "folder 1")
+    sync(one, two)
+    assert one.contents() == two.contents() and "folder 1" not in two.paths()
+
+
+def test_owncloudcmd_syncs_two_devices_and_sends_only_changes(user, tmp_path):
+    one, two = OwnCloudDevice(tmp_path, "one", user), OwnCloudDevice(tmp_path, "two", user)
+    old = "plans/ä ö/old +%&.txt"
+    os.utime(one.write(old, "old"), (10**9, 10**9))
+    one.write("large", os.urandom(25 << 20))
+    two.write("letter", "first")
+    chunks = [path for method, path in sync(one) if method == "PUT" and path.endswith("0000000")]
+    assert len(chunks) > 1
+    sync(two, one)
+    assert one.contents() == two.contents() and len(one.paths()) == 5
+    assert (two.folder / old).stat().st_mtime == 10**9
+
+    one.rename("plans", "done")
+    (one.folder / "large").unlink()
+    assert sync(one) == [("DELETE", "/large"), ("MOVE", "/plans")]
+    assert sync(two) == []
+    assert one.contents() == two.contents() and len(one.paths()) == 4
+
+
+@pytest.mark.long
+def test_owncloudcmd_keeps_both_sides_of_a_conflict(user, tmp_path):
+    one, two = OwnCloudDevice(tmp_path, "one", user), OwnCloudDevice(tmp_path, "two", user)
+    two.write("letter", "first")
+    sync(two, one)
+    one.write("letter", "by one")
+    two.write("letter", "by the second")
+    sync(one, two)
+    (copy,) = (path for path in two.paths() if CONFLICT in path)
+    assert two.contents() == {"letter": b"by one", copy: b"by the second"}
+    sync(two, one)
+    assert one.contents() == two.contents()
+    one.sync()
+    assert one.requests() == [("PROPFIND", "/")]
+
+
+@pytest.mark.long
+def test_a_conflict_copy_is_uploaded_in_the_same_run(user, tmp_path):
+    user.send("PUT", f"content/{user.name}/conflicts/letter?parents=true", b"on the server", status=201)
+    device = Device(tmp_path, "device", user)
+    device.command = ["nextcloudcmd", "--path", "/conflicts"]
+    device.write("letter", "on the device")
+    device.try_sync()
+    (copy,) = (path for path in device.paths() if CONFLICT in path)
+    assert user.send("GET", f"content/{user.name}/conflicts/{copy}") == b"on the device"
+    assert device.contents()["letter"] == b"on the server"
+
+
+@pytest.mark.long
+def test_a_folder_can_be_replaced_by_a_copy_whose_name_differs_in_case(user, tmp_path):
+    one, two = Device(tmp_path, "one", user), Device(tmp_path, "two", user)
+    # The client asks the user if all files seem to be gone.
+    one.write("letter", "stays")
+    for number in range(3):
+        one.write(f"Photos/{number}.jpg", f"only copy {number}")
+    sync(one, two)
+    shutil.copytree(one.folder / "Photos", one.folder / "photos", copy_function=shutil.copyfile)
+    shutil.rmtree(one.folder / "Photos")
+    expected = one.contents()
+    sync(one, one, two)
+    assert one.contents() == two.contents() == expected
+
+
+@pytest.mark.long
+def test_a_file_from_before_1970_is_downloaded(user, tmp_path):
+    """The client would refuse the real date, and report an error in every run."""
+    user.send("PUT", home(user) + "letter", b"stays", status=201)
+    user.send("PUT", home(user) + "old", b"old", status=201, X_OC_Mtime="-86400")
+    device = Device(tmp_path, "device", user)
+    device.sync()
+    assert device.contents()["old"] == b"old"
+    user.send("DELETE", home(user) + "old", status=204)
+    device.sync()
+    assert device.paths() == ["letter"]

@@ -1,0 +1,127 @@
+import EdgeNode
+import Foundation
+import HTTPTransport
+import MetaNode
+import Node
+import ObjectAccess
+import Settings
+import StoreNode
+import Telemetry
+import TestSupport
+import Testing
+
+@Suite struct NodeSettingTests {
+    private func options(
+        _ arguments: String, variables: [String: String] = [:]
+    ) throws -> NodeOptions {
+        let parser = OptionParser(values: NodeSetting.all.map(\.name))
+        let parsed = try parser.parse(
+            arguments.split(whereSeparator: \.isWhitespace).map(String.init))
+        var options = NodeOptions(identityDirectory: "/identity", dataDirectory: "/data")
+        try options.read(SettingSources(options: parsed, variables: variables))
+        return options
+    }
+
+    /// The page has every default and range, so this also fails if one changes by accident.
+    @Test func `the reference page matches the table of settings`() throws {
+        let path = "ops/reference/settings.md"
+        if ProcessInfo.processInfo.environment["REWRITE"] == "1" {
+            try NodeSettingGroup.referencePage.write(
+                toFile: "\(Checkout.root)/\(path)", atomically: true, encoding: .utf8)
+        }
+        #expect(
+            try Checkout.text(path) == NodeSettingGroup.referencePage,
+            "run REWRITE=1 ops/test NodeTests")
+    }
+
+    @Test func `the systemd unit only mentions variables that exist`() throws {
+        let mentioned = try Checkout.text("ops/packaging/holdfast.service")
+            .split { $0.isWhitespace || $0 == "=" }.filter { $0.hasPrefix("HOLDFAST_") }
+        let known = NodeSetting.all.map { SettingSources.variable(for: $0.name) }
+        #expect(!mentioned.isEmpty)
+        #expect(mentioned.map(String.init).filter { !known.contains($0) } == [])
+    }
+
+    @Test func `every documented default is a valid value`() throws {
+        for setting in NodeSetting.all {
+            let options = try self.options("--\(setting.name) \(setting.defaultValue)")
+            #expect(setting.format(options) == setting.defaultValue, "\(setting.name)")
+        }
+    }
+
+    @Test func `an option overrides its variable`() throws {
+        let variables = ["HOLDFAST_THREADS": "3", "HOLDFAST_LOG_LEVEL": "error"]
+        let options = try self.options("--threads 5", variables: variables)
+        #expect(options.threadCount == 5)
+        #expect(options.logLevel == .error)
+    }
+
+    @Test func `edge settings reach their properties`() throws {
+        let options = try self.options(
+            """
+            --cache-mib 6 --metadata-cache-mib 7 --link-staleness 3s --max-body-mib 8
+            --domains Files.Example.com,s3.example.com --client-request-rate 9 --client-rate-mib 10
+            --max-client-connections 11 --compression off
+            """)
+        #expect(options.access.cacheBytes == 6 << 20)
+        #expect(options.access.headCacheBytes == 7 << 20)
+        #expect(options.access.boundedAge == .seconds(3))
+        #expect(options.access.maxBodyBytes == 8 << 20)
+        #expect(options.edge.domains == ["files.example.com", "s3.example.com"])
+        #expect(options.edge.clientRequests == 9)
+        #expect(options.edge.clientBytes == 10 << 20)
+        #expect(options.edge.http.maxConnectionsPerClient == 11)
+        #expect(!options.access.isCompressing)
+    }
+
+    @Test func `storage settings reach their properties`() throws {
+        let options = try self.options(
+            """
+            --reserve-mib 6 --low-space-mib 4 --ballast-mib 1 --raft-retention-entries 5000
+            --raft-retention-mib 7 --snapshot-rate-mib 9 --invalidation-log-entries 4096
+            --store-timeout 2m --repair-rate-mib 10
+            """)
+        #expect(options.reserveBytes == 6 << 20)
+        #expect(options.disk.lowSpaceBytes == 4 << 20)
+        #expect(options.disk.ballastBytes == 1 << 20)
+        #expect(options.log.entriesKeptForSlow == 5_000)
+        #expect(options.log.bytesKeptForSlow == 7 << 20)
+        #expect(options.log.snapshots.bytesPerSecond == 9 << 20)
+        #expect(options.log.invalidationsKept == 4_096)
+        #expect(options.placement.storeTimeout == .seconds(120))
+        #expect(options.janitor.copyBytesPerSecond == 10 << 20)
+    }
+
+    @Test func `garbage collection settings reach their properties`() throws {
+        let options = try self.options(
+            """
+            --deletion-grace 2h --full-disk-grace 1m --orphan-grace 3h --upload-lifetime 1h
+            --abandoned-upload-grace 2d --sweep-interval 7s --deletion-interval 8s
+            --orphan-interval 9m --audit-interval 10m
+            """)
+        #expect(options.sweep.grace == .seconds(7_200))
+        #expect(options.sweep.graceWhenFull == .seconds(60))
+        #expect(options.janitor.orphanGrace == .seconds(10_800))
+        #expect(options.access.uploadLifetime == .seconds(3_600))
+        #expect(options.sweep.uploadTimeout == .seconds(172_800))
+        #expect(options.sweep.period == .seconds(7))
+        #expect(options.janitor.pullPeriod == .seconds(8))
+        #expect(options.janitor.scanPeriod == .seconds(540))
+        #expect(options.sweep.auditPeriod == .seconds(600))
+    }
+
+    @Test(arguments: [
+        "--threads 0", "--log-level loud", "--compression yes", "--domains files_example.com",
+        "--domains 192.0.2.1", "--metadata-cache-mib 0", "--link-staleness 1s",
+        "--link-staleness 2m", "--raft-retention-entries 999", "--raft-retention-mib 0",
+        "--snapshot-rate-mib -1", "--snapshot-rate-mib fast", "--invalidation-log-entries 1023",
+        "--deletion-grace 366d", "--audit-interval 8d",
+        // Values that conflict with another setting.
+        "--orphan-grace 5h", "--upload-lifetime 6h", "--orphan-grace 1h --upload-lifetime 2h",
+        "--reserve-mib 447", "--ballast-mib 705",
+    ])
+    func `an invalid value is rejected with the name of its option`(arguments: String) {
+        let error = #expect(throws: SettingsError.self) { try self.options(arguments) }
+        #expect(error?.description.contains(arguments.prefix { $0 != " " }) == true)
+    }
+}

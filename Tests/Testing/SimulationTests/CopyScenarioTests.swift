@@ -1,0 +1,161 @@
+import Catalog
+import DriveAccess
+import IORuntime
+import ObjectAccess
+import Primitives
+import SimulatedAPI
+import SimulatedRuntime
+import Simulation
+import Testing
+
+/// Tests copying and moving folders to another drive.
+struct CopyScenarioTests {
+    @Test func `nothing is left of a copy or a move that fails half-way`() throws {
+        try self.tell(quotaBytes: 50_000) { fixture in
+            for isMove in [false, true] {
+                let refusal = try await fixture.transfer(isMove: isMove)
+                #expect(refusal == .quotaExceeded)
+                let use = try await fixture.use(of: fixture.bob)
+                #expect(use.root.bytes == 0 && use.root.sums?.files == 0)
+                #expect(use.root.sums?.folders == 0 && use.row.trashBytes == 0)
+                #expect(try await fixture.use(of: fixture.ada).root.sums?.files == 10)
+            }
+        }
+    }
+
+    @Test func `a file added to a copy that then fails goes to the trash`() throws {
+        try self.tell(quotaBytes: 50_000) { fixture in
+            async let note: Void = fixture.writeNote()
+            let refusal = try await fixture.transfer(isMove: false)
+            try await note
+            #expect(refusal == .quotaExceeded)
+            #expect(try await fixture.children(of: ItemPath([]), in: fixture.bob) == [])
+            let trash = try await fixture.trash()
+            #expect(trash.map(\.name.description) == ["plans"])
+            let folder = ItemPath(from: try #require(trash.first).number)
+            #expect(try await fixture.children(of: folder, in: fixture.bob).contains("note"))
+        }
+    }
+
+    @Test func `a folder moves to another drive with everything in it`() throws {
+        try self.tell(quotaBytes: nil) { fixture in
+            #expect(try await fixture.transfer(isMove: true) == nil)
+            let use = try await fixture.use(of: fixture.bob)
+            #expect(use.root.sums?.files == 10 && use.root.bytes == 100_000)
+            #expect(try await fixture.children(of: ItemPath([]), in: fixture.ada) == [])
+        }
+    }
+
+    private func tell(
+        quotaBytes: UInt64?, _ fixture: @escaping @Sendable (CopyFixture) async throws -> Void
+    ) throws {
+        var settings = SimulatedClusterSettings()
+        let users = try ["ada", "bob"].map { try #require(UserName($0)) }
+        settings.buckets += users.map(\.drive)
+        try Stage(seed: 311, settings).tell { stage in
+            try await fixture(
+                try await CopyFixture(stage, ada: users[0], bob: users[1], quotaBytes: quotaBytes))
+        }
+    }
+}
+
+/// Ada's folder `plans` has ten files of 10,000 bytes, and Bob is a manager of her drive.
+private struct CopyFixture: Sendable {
+    let stage: Stage
+    let ada: UserName
+    let bob: UserName
+    private let plans = ItemPath(["plans"].compactMap { ItemName($0) })
+
+    init(_ stage: Stage, ada: UserName, bob: UserName, quotaBytes: UInt64?) async throws {
+        self.stage = stage
+        self.ada = ada
+        self.bob = bob
+        _ = try await stage.add(ada)
+        _ = try await stage.add(bob, quotaBytes: quotaBytes)
+        for count in 0..<10 {
+            let name = try #require(ItemName("\(count)"))
+            try await self.put(
+                ItemPath(self.plans.names + [name]), bytes(10_000, UInt64(count)), in: ada, by: ada)
+        }
+        let share = SetGrant(.manager, to: bob, on: ItemPath([]), in: ada.drive, by: ada)
+        _ = try await self.withDrives { (drives, _, deadline) throws(DriveError) in
+            try await drives.change(share, deadline: deadline)
+        }
+    }
+
+    private func withDrives<Value: Sendable>(
+        _ work:
+            @escaping @Sendable (DriveAccess, any EventLoop, Instant) async throws(DriveError) ->
+            Value
+    ) async throws -> Value {
+        try await self.stage.succeed {
+            await $0.ask(self.stage[1]) { access, loop, deadline throws(AccessError) in
+                do throws(DriveError) {
+                    return try await work(DriveAccess(access), loop, deadline)
+                } catch { throw .unavailable("\(error)") }
+            }
+        }
+    }
+
+    private func put(
+        _ path: ItemPath, _ body: [UInt8], in owner: UserName, by user: UserName
+    ) async throws {
+        var upload = DriveAccess.Upload(to: path, in: owner.drive, by: user)
+        upload.createsParents = true
+        let wanted = upload
+        _ = try await self.withDrives { (drives, loop, deadline) throws(DriveError) in
+            try await drives.store(BytesSource(body), wanted, on: loop, deadline: deadline)
+        }
+    }
+
+    /// Copies or moves the folder to Bob's drive, and returns the refusal, if any.
+    func transfer(isMove: Bool) async throws -> DriveRefusal? {
+        let copy = DriveAccess.Copy(
+            self.plans, in: self.ada.drive, to: self.plans, in: self.bob.drive, by: self.bob)
+        return try await self.withDrives { (drives, loop, _) throws(DriveError) -> DriveRefusal? in
+            do throws(DriveError) {
+                _ =
+                    isMove
+                    ? try await drives.move(copy, on: loop, stepTimeout: .seconds(30))
+                    : try await drives.copy(copy, on: loop, stepTimeout: .seconds(30))
+                return nil
+            } catch {
+                guard case .refused(let refusal) = error else { throw error }
+                return refusal
+            }
+        }
+    }
+
+    /// Puts a file into the copy as soon as its folder exists.
+    func writeNote() async throws {
+        while try await self.children(of: ItemPath([]), in: self.bob).isEmpty {
+            try await self.stage.simulator.loop.sleep(for: .microseconds(100))
+        }
+        let name = try #require(ItemName("note"))
+        try await self.put(
+            ItemPath(self.plans.names + [name]), Array("mine".utf8), in: self.bob, by: self.bob)
+    }
+
+    func children(of folder: ItemPath, in owner: UserName) async throws -> [String] {
+        try await self.withDrives { (drives, _, deadline) throws(DriveError) in
+            try await drives.query(
+                ChildrenQuery(of: folder, in: owner.drive, for: owner), deadline: deadline
+            ).children.map(\.name.description)
+        }
+    }
+
+    func use(of user: UserName) async throws -> DriveUsage {
+        try await self.withDrives { (drives, _, deadline) throws(DriveError) in
+            try await drives.query(DriveQuery(user.drive, for: user), deadline: deadline)
+        }
+    }
+
+    /// Returns the items in Bob's trash.
+    func trash() async throws -> [Item] {
+        try await self.withDrives { (drives, _, deadline) throws(DriveError) in
+            try await drives.query(
+                TrashQuery(of: self.bob.drive, for: self.bob), deadline: deadline
+            ).items.map(\.item)
+        }
+    }
+}

@@ -1,0 +1,109 @@
+import Catalog
+import CatalogNames
+import ClusterClient
+import FileClient
+import HTTPSyntax
+import IORuntime
+import MetaNode
+import Node
+import Primitives
+import SimulatedAPI
+import SimulatedRuntime
+import Simulation
+import Testing
+import Wire
+
+/// Tests how quickly removed and disabled keys stop working.
+struct KeyScenarioTests {
+    /// The key pair and the signature were generated with `openssl`, using SHA-256 and a policy for
+    /// all of `photos` until the year 2100.
+    private static let publicKey = """
+        3059301306072a8648ce3d020106082a8648ce3d03010703420004cc01220bf2174e3727da911a870ba3af2dc423\
+        14f798ffe3e851c2454258a51c7a75342deff2ca6dce1f42a0b17b77168c7934b9eac0bb8d38a520ba5975249d
+        """
+    private static let signedTarget = """
+        /photos/a?Policy=eyJTdGF0ZW1lbnQiOlt7IlJlc291cmNlIjoiaHR0cCo6Ly8qL3Bob3Rvcy8qIiwiQ29uZGl0aW9u\
+        Ijp7IkRhdGVMZXNzVGhhbiI6eyJBV1M6RXBvY2hUaW1lIjo0MTAyNDQ0ODAwfX19XX0_\
+        &Signature=MEUCIQDHSfvD-sTIufN7vo2FTWqTY467f57K0ZXr79LlncPGEgIgUd2xbp1UvB4sTNL9Hj1fE24YhnenoU\
+        11~vx3gM8MRfM_&Key-Pair-Id=K-PHOTOS&Hash-Algorithm=SHA256
+        """
+
+    @Test func `a removed link key stops working within a second, or 5 s on a partitioned edge`()
+        throws
+    {
+        try Stage(seed: 105).tell { stage in
+            let key = try key("a")
+            try await stage.succeed { await $0.put(key, bytes(300), through: stage[0]) }
+            let owner = try #require(OwnerID(NewCluster.firstOwner))
+            let signer = LinkKey(
+                id: "K-PHOTOS", algorithm: .ecdsaP256,
+                publicKey: try #require(Hex.decode(Self.publicKey)), wrappedPrivateKey: [],
+                grant: LinkKeyGrant(owner: owner))
+            #expect(try await stage.decide(.addLinkKey(signer), in: .system) == .linkKeyAdded)
+            for machine in stage.cluster.machines {
+                try await stage.waitForStatus(.ok, to: Self.signedTarget, at: machine)
+            }
+
+            // Clients can still reach the edge, but it cannot reach other nodes.
+            let edge = stage[4]
+            stage.simulator.network.partition([edge], from: stage.others(than: edge))
+            let cutOff = stage.simulator.now
+            let removed = try await stage.decide(.removeLinkKey(id: signer.id), in: .system)
+            #expect(removed == .linkKeyRemoved)
+            try await stage.simulator.loop.sleep(for: .milliseconds(1_100))
+            for machine in stage.others(than: edge) {
+                #expect(try await stage.status(of: Self.signedTarget, at: machine) == .forbidden)
+            }
+            var lastSuccess = cutOff
+            while stage.simulator.now - cutOff < .seconds(12) {
+                if try await stage.status(of: Self.signedTarget, at: edge) == .ok {
+                    lastSuccess = stage.simulator.now
+                }
+                try await stage.simulator.loop.sleep(for: .milliseconds(100))
+            }
+            #expect(lastSuccess - cutOff < .milliseconds(5_500))
+            stage.simulator.network.heal()
+            try await stage.waitForStatus(.forbidden, to: Self.signedTarget, at: edge)
+        }
+    }
+
+    @Test func `a disabled access key is rejected by every edge within a second`()
+        throws
+    {
+        try Stage(seed: 106).tell { stage in
+            let id = try #require(AccessKeyID(stage.cluster.credentials.accessKey))
+            let group = try #require(
+                stage.cluster.node(on: stage[0])?.cluster.group(owning: id.slot))
+            for machine in stage.cluster.machines {
+                #expect(try await stage.acceptsAccessKey(at: machine))
+            }
+            let disabled = try await stage.decide(.setAccessKeyState(id, .disabled), in: group)
+            #expect(disabled == .accessKeyStateSet)
+            try await stage.simulator.loop.sleep(for: .milliseconds(1_100))
+            for machine in stage.cluster.machines {
+                #expect(try await !stage.acceptsAccessKey(at: machine))
+            }
+            _ = try await stage.decide(.setAccessKeyState(id, .active), in: group)
+            try await stage.simulator.loop.sleep(for: .milliseconds(1_100))
+            for machine in stage.cluster.machines {
+                #expect(try await stage.acceptsAccessKey(at: machine))
+            }
+        }
+    }
+}
+
+extension Stage {
+    /// Returns whether an edge accepts a request signed with the cluster's first access key.
+    fileprivate func acceptsAccessKey(at machine: SimulatedNode) async throws -> Bool {
+        let result = await self.client.withFileClient(of: machine) {
+            client throws(FileClientError) in
+            try await client.objects.buckets()
+        }
+        switch try #require(result) {
+        case .success: return true
+        case .failure(.refused(let refusal, _)) where refusal.code == "InvalidAccessKeyId":
+            return false
+        case .failure(let error): throw error
+        }
+    }
+}

@@ -1,0 +1,313 @@
+import Catalog
+import CatalogNames
+import ChunkProtocol
+import ChunkStore
+import ClusterClient
+import IORuntime
+import MetaNode
+import Node
+import ObjectAccess
+import Placement
+import Primitives
+import SimulatedAPI
+import SimulatedRuntime
+import Simulation
+import StoreNode
+import Telemetry
+import Testing
+
+/// Tests automatic repair and rebalancing (P5), during which all acknowledged objects stay
+/// readable.
+struct RepairScenarioTests {
+    @Test func `a lost store's chunks are re-replicated, so that two more may fail`() throws {
+        try Stage(seed: 71).tell(within: .seconds(900)) { stage in
+            let (cluster, admin) = (stage.cluster, stage.cluster.makeOperator())
+            let objects = try await stage.putLarge(12)
+            let spare = try await cluster.addNode(zone: "c", by: admin)
+            let lost = stage[1]
+            let number = cluster.nodeID(of: lost)
+            cluster.lose(lost)
+            try await cluster.remove(number, isLost: true, by: admin)
+            try await stage.awaitRepair { layout in
+                !layout.homeSets.joined().contains(number)
+            }
+            #expect(stage.sum(of: "holdfast_repair_copies_created_total") > 0)
+            try await cluster.awaitVotes(of: spare, by: admin)
+
+            // Both may share chunks with the lost store.
+            stage[1].crash()
+            stage[2].crash()
+            try await stage.expect(objects)
+        }
+    }
+
+    @Test func `chunks are rebalanced onto a new store`() throws {
+        try Stage(seed: 72).tell(within: .seconds(900)) { stage in
+            let cluster = stage.cluster
+            let objects = try await stage.putLarge(20)
+            let new = try await cluster.addNode(.store, zone: "c", by: cluster.makeOperator())
+            let number = cluster.nodeID(of: new)
+            try await stage.awaitRepair { layout in
+                layout.homeSets.joined().contains(number)
+            }
+            let store = try #require(cluster.node(on: new)?.store)
+            #expect(await cluster.ask(new) { await store.status().chunks } ?? 0 > 0)
+            try await stage.expectOnlyLiveChunks(of: objects.keys.sorted())
+            try await stage.expect(objects)
+        }
+    }
+
+    @Test func `stand-in copies move to their home when it returns`() throws {
+        try Stage(seed: 73).tell(within: .seconds(600)) { stage in
+            let away = stage[3]
+            away.crash()
+            let objects = try await stage.putLarge(12)
+            #expect(stage.sum(of: "holdfast_access_handoff_writes_total") > 0)
+            stage.cluster.restart(away)
+            try await stage.wait("it is back") { $0.cluster.running.count == 5 }
+            try await stage.awaitRepair()
+            try await stage.expectOnlyLiveChunks(of: objects.keys.sorted())
+            try await stage.expect(objects)
+        }
+    }
+
+    @Test func `a store that stays down leaves the layout, and rejoins when it returns`() throws {
+        try Stage(seed: 74).tell(within: .seconds(3_600)) { stage in
+            let objects = try await stage.putLarge(6)
+            let away = stage[4]
+            let number = stage.cluster.nodeID(of: away)
+            away.crash()
+            // The store stays in the layout for longer than a reboot takes.
+            try await stage.simulator.loop.sleep(for: .seconds(570))
+            #expect(try stage.node(0).cluster.layout?.version == LayoutVersion(1))
+            try await stage.simulator.loop.sleep(for: .seconds(60))
+            try await stage.awaitRepair { $0.descriptor(of: number)?.state == .silent }
+            try await stage.expect(objects)
+            stage.cluster.restart(away)
+            try await stage.awaitRepair { layout in
+                layout.homeSets.joined().contains(number)
+            }
+            try await stage.expect(objects)
+        }
+    }
+
+    @Test func `a corrupt copy is repaired after a read finds it`() throws {
+        try Stage(seed: 75).tell { stage in
+            let large = try key("large")
+            try await stage.succeed { await $0.put(large, bytes(200_000), through: stage[0]) }
+            let holder = try stage.damageOneCopy()
+            let found = try await stage.succeed { await $0.get(large, through: holder) }
+            #expect(found.body == bytes(200_000))
+            // The counter only includes copies that were read back.
+            try await stage.wait("the copy is repaired") { stage in
+                stage.total { $0.janitor?.counters.copiesMade.value ?? 0 } == 1
+            }
+            try await stage.awaitRepair()
+        }
+    }
+}
+
+extension RepairScenarioTests {
+    @Test func `with three stores, copies stay pending until a lost one is replaced`() throws {
+        var settings = SimulatedClusterSettings()
+        settings.nodeCount = 3
+        try Stage(seed: 77, settings).tell(within: .seconds(900)) { stage in
+            let (cluster, admin) = (stage.cluster, stage.cluster.makeOperator())
+            let objects = try await stage.putLarge(5)
+            let lost = stage[2]
+            cluster.lose(lost)
+            try await cluster.remove(NodeID(3), isLost: true, by: admin)
+            try await stage.wait("copies are pending") { stage in
+                stage.pendingCopies > 0
+            }
+            let late = try key("late")
+            try await stage.succeed { await $0.put(late, bytes(300_000), through: stage[0]) }
+            try await cluster.addNode(zone: "c", by: admin)
+            try await stage.awaitRepair { $0.homeSets.joined().contains(NodeID(4)) }
+            #expect(stage.pendingCopies == 0)
+            stage[0].crash()
+            cluster.restart(stage[0])
+            try await stage.expect(objects.merging([late: bytes(300_000)]) { $1 })
+        }
+    }
+
+    @Test func `scrubbing finds and repairs a corrupt copy`() throws {
+        var settings = SimulatedClusterSettings()
+        settings.janitor.scrubPeriod = .seconds(10)
+        try Stage(seed: 76, settings).tell { stage in
+            let large = try key("large")
+            try await stage.succeed { await $0.put(large, bytes(200_000), through: stage[0]) }
+            _ = try stage.damageOneCopy()
+            try await stage.wait("its store finds it") { stage in
+                stage.total { $0.janitor?.counters.corrupt.value ?? 0 } > 0
+            }
+            try await stage.wait("the copy is repaired") { stage in
+                stage.total { $0.janitor?.counters.copiesMade.value ?? 0 } == 1
+            }
+        }
+    }
+}
+
+/// Tests that one blocked repair doesn't delay others.
+extension RepairScenarioTests {
+    @Test func `chunks without any copy do not block the repair of others`() throws {
+        var settings = SimulatedClusterSettings()
+        settings.zones = ["a", "b", "c", "d", "e"]
+        // A round has time for only one page, and the lost chunks fill one.
+        settings.janitor.copiesPerPage = 2
+        settings.janitor.copyBytesPerSecond = 64 << 10
+        settings.janitor.repairRoundDuration = .seconds(1)
+        try Stage(seed: 81, settings).tell(within: .seconds(900)) { stage in
+            let objects = try await stage.putLarge(30)
+            let held = try await stage.inventories()
+            let left = held[3].union(held[4])
+            let victim = stage.cluster.machines.prefix(3)
+            for machine in victim { machine.crash() }
+            for machine in victim {
+                for path in machine.disk.filePaths where path.hasSuffix(".segment") {
+                    machine.disk.loseFile(path)
+                }
+                stage.cluster.restart(machine)
+            }
+            var whole: [ObjectKey: [UInt8]] = [:]
+            for (key, body) in objects
+            where try await stage.liveChunks(of: [key]).isSubset(of: left) { whole[key] = body }
+            #expect(whole.count > 0 && whole.count < objects.count - 2)
+            try await stage.wait("the lost copies are detected") { $0.pendingCopies > 0 }
+            let end = stage.simulator.now + .seconds(300)
+            while stage.pendingCopies > 0, stage.simulator.now < end {
+                try await stage.simulator.loop.sleep(for: .seconds(1))
+            }
+            stage[3].crash()
+            stage[4].crash()
+            try await stage.expect(whole)
+        }
+    }
+
+    @Test func `a full store fetches no copies until it has free space`() throws {
+        try Stage(seed: 82).tell(within: .seconds(600)) { stage in
+            let full = stage[3]
+            full.disk.capacityBytes = full.disk.usedBytes + 900 << 10
+            let objects = try await stage.putLarge(10)
+            let hasPendingCopies = { () -> Bool in stage.pendingCopies > 0 }
+            try await stage.wait("copies are pending") { _ in hasPendingCopies() }
+            let janitor = try #require(stage.cluster.node(on: full)?.janitor)
+            let errors = janitor.counters.errors.value
+            try await stage.simulator.loop.sleep(for: .seconds(60))
+            #expect(hasPendingCopies() && janitor.counters.errors.value == errors)
+            full.disk.capacityBytes = 64 << 30
+            try await stage.awaitRepair()
+            try await stage.expect(objects)
+        }
+    }
+
+    @Test func `a surplus copy stays while a holder is unreachable`() throws {
+        try Stage(seed: 83).tell(within: .seconds(600)) { stage in
+            _ = try await stage.putLarge(1)
+            let held = try await stage.inventories()
+            let chunk = try #require(held.first { !$0.isEmpty }?.min())
+            let holders = held.indices.filter { held[$0].contains(chunk) }
+            let other = try #require(held.indices.first { !held[$0].contains(chunk) })
+            try await stage.copy(chunk, from: stage[holders[0]], to: stage[other])
+            // Unlike a kill, isolation doesn't reset connections, so no node is notified.
+            stage.simulator.network.isolate(stage[holders[1]])
+            try await stage.simulator.loop.sleep(for: .seconds(90))
+            #expect(try await stage.inventories()[other].contains(chunk))
+            stage.simulator.network.heal()
+            try await stage.awaitRepair()
+            #expect(try await !stage.inventories()[other].contains(chunk))
+        }
+    }
+}
+
+extension RareEvent {
+    static let lostChunks = RareEvent(
+        "chunks that a disk lost silently are detected and repaired",
+        "holdfast_janitor_lost_chunks_total", on: { try Stage(seed: 78) }
+    ) { stage in
+        let objects = try await stage.putLarge(8)
+        let victim = stage[2]
+        let store = try #require(stage.cluster.node(on: victim)?.store)
+        let chunks = await stage.cluster.ask(victim) { await store.status().chunks }
+        victim.crash()
+        for path in victim.disk.filePaths where path.hasSuffix(".segment") {
+            victim.disk.loseFile(path)
+        }
+        stage.cluster.restart(victim)
+        try await stage.wait("all lost chunks are detected") { stage in
+            stage.sum(of: "holdfast_janitor_lost_chunks_total") == chunks
+        }
+        try await stage.awaitRepair()
+
+        // For some objects, the repaired copies are now the only ones.
+        stage[0].crash()
+        stage[4].crash()
+        try await stage.expect(objects)
+    }
+}
+
+extension Stage {
+    /// The number of pending copies, according to the groups' leaders.
+    fileprivate var pendingCopies: UInt64 {
+        self.total { node in
+            (node.meta?.dutyReports.repairProgress ?? []).reduce(0) {
+                $0 + $1.result.ledger.count.copiesPending
+            }
+        }
+    }
+
+    /// Gives a store a copy that the metadata doesn't record.
+    fileprivate func copy(
+        _ name: ChunkName, from source: SimulatedNode, to target: SimulatedNode
+    ) async throws {
+        let sourceStore = try #require(self.cluster.node(on: source)?.store)
+        let targetStore = try #require(self.cluster.node(on: target)?.store)
+        let found = await self.cluster.ask(source) {
+            let rows = try? await sourceStore.inventory(after: nil, limit: 100)
+            return (rows?.first { $0.name == name }?.slot, await sourceStore.copy(of: name))
+        }
+        guard case (let slot?, (.found(let frames, _), let body))? = found else {
+            throw Timeout(reason: "\(name) cannot be read")
+        }
+        let put = PutChunkRequest(name: name, slot: slot, frames: frames)
+        #expect(await self.cluster.ask(target) { await targetStore.put(put, [body]) } == .stored)
+    }
+
+    /// Corrupts the second frame of the only chunk on one of its holders, and returns that holder.
+    fileprivate func damageOneCopy() throws -> SimulatedNode {
+        let holder = try #require(
+            self.cluster.machines.first { $0 !== self[0] && StoredSegment.path(on: $0) != nil })
+        let path = try #require(StoredSegment.path(on: holder))
+        #expect(holder.disk.flipBits(0x10, in: path, at: 100_000))
+        return holder
+    }
+
+    /// Stores objects of two chunks each.
+    func putLarge(_ count: Int) async throws -> [ObjectKey: [UInt8]] {
+        var objects: [ObjectKey: [UInt8]] = [:]
+        for number in 0..<count {
+            let (name, body) = (try key("large-\(number)"), bytes(300_000, UInt64(number)))
+            try await self.succeed { client in
+                let running = self.cluster.running
+                let edge = running.isEmpty ? self[0] : running[number % running.count]
+                return await client.put(name, body, through: edge)
+            }
+            objects[name] = body
+        }
+        return objects
+    }
+
+    /// Waits for a layout that satisfies `isWanted`, and until every chunk is on its homes.
+    fileprivate func awaitRepair(
+        by isWanted: @escaping @Sendable (Layout) -> Bool = { _ in true }
+    ) async throws {
+        try await self.wait("the layout follows") { stage in
+            stage.cluster.running.allSatisfy { machine in
+                stage.cluster.node(on: machine)?.cluster.layout.map(isWanted) ?? false
+            }
+        }
+        let audit = StoreAudit(cluster: self.cluster, bucket: self.client.bucket)
+        let findings = try await audit.settle(self.cluster.running, within: .seconds(240))
+        #expect(findings.violations == [] && findings.leftover == [])
+    }
+}

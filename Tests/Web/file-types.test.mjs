@@ -1,0 +1,32 @@
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import {hasThumbnail, iconOf, viewerOf} from "../../Sources/Web/app/files/file-types.js";
+import {decodeText} from "../../Sources/Web/app/files/text-encoding.js";
+
+for (const [name, type, icon, viewer] of [
+    ["a.png", "image/png", "image", "image"],
+    ["a.tif", "image/tiff", "image", null],
+    ["a.html", "text/html; charset=utf-8", "text", "text"],
+    ["a.MD", "text/plain", "text", "markdown"],
+    ["a.pdf", "application/pdf", "document", "pdf"],
+    ["a.swift", "application/octet-stream", "text", "text"],
+    ["LICENSE", "application/octet-stream", "file", "text"],
+    ["a.bin", "application/octet-stream", "file", null],
+    ["a.zip", "application/zip", "archive", null],
+]) {
+    test(`${name} has the ${icon} icon and ${viewer ? `the ${viewer}` : "no"} viewer`, () => {
+        const file = {kind: "file", name, mime_type: type};
+        assert.deepEqual([iconOf(file), viewerOf(file)], [icon, viewer]);
+    });
+}
+
+test("images from 1 byte to 64 MiB have thumbnails", () => {
+    const has = size => hasThumbnail({kind: "file", name: "a.png", mime_type: "image/png", size});
+    assert.deepEqual([0, 1, 64 << 20, (64 << 20) + 1].map(has), [false, true, true, false]);
+});
+
+test("text is decoded as UTF-8, UTF-16 or Windows-1252, and binary content isn't", () => {
+    const inputs = [[0xc3, 0xa9], [0xff, 0xfe, 0xe9, 0], [0xe9, 0x21], [0x61, 0xc3], [0x61, 0]];
+    assert.deepEqual(inputs.map(bytes => decodeText(new Uint8Array(bytes))), ["é", "é", "é!", "a", null]);
+});
