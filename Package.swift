@@ -216,7 +216,6 @@ let all: [Target] = [
     program("Sources/Testing/holdfast-simulate", "IORuntime Primitives Settings Simulation"),
 
     module("Tests/Support/CatalogNames", "Catalog Placement Primitives"),
-    module("Tests/Support/Checkout", ""),
     module(
         "Tests/Support/SimulatedAPI",
         """
@@ -224,6 +223,7 @@ let all: [Target] = [
         IORuntime MetaNode Node ObjectAccess Primitives SimulatedRuntime Simulation Wire
         """),
     module("Tests/Support/StoreContract", "OrderedStorage Primitives"),
+    module("Tests/Support/TestSupport", ""),
     tests("Tests/Base/OrderedStorageTests", "OrderedStorage Primitives StoreContract"),
     tests("Tests/Base/PrimitivesTests", "Primitives"),
     tests("Tests/Base/TelemetryTests", "Primitives Telemetry"),
@@ -231,9 +231,11 @@ let all: [Target] = [
     tests("Tests/Core/CachePolicyTests", "CachePolicy Primitives Wire"),
     tests(
         "Tests/Core/CatalogTests",
-        "Catalog CatalogNames OrderedStorage Placement Primitives Wire", data: ["Recordings"]),
+        """
+        Catalog CatalogNames OrderedStorage Placement Primitives TestSupport Wire
+        """, data: ["Recordings"]),
     tests("Tests/Core/ChunkProtocolTests", "ChunkProtocol Placement Primitives Wire"),
-    tests("Tests/Core/ConsensusTests", "Consensus Primitives Wire", data: ["Scripts"]),
+    tests("Tests/Core/ConsensusTests", "Consensus Primitives TestSupport Wire", data: ["Scripts"]),
     tests("Tests/Core/FormatsTests", "Formats Primitives", data: ["Archives"]),
     tests("Tests/Core/HTTPSyntaxTests", "HTTPSyntax Primitives"),
     tests("Tests/Core/PlacementTests", "Placement Primitives Wire"),
@@ -263,7 +265,7 @@ let all: [Target] = [
         "Tests/Cluster/MetaNodeTests",
         """
         Catalog CatalogNames ClusterClient Consensus Cryptography IORuntime MetaNode OrderedStorage
-        PeerTransport Placement Primitives SimulatedRuntime Telemetry Wire
+        PeerTransport Placement Primitives SimulatedRuntime Telemetry TestSupport Wire
         """),
     tests("Tests/Edge/DriveAccessTests", "Catalog DriveAccess Primitives"),
     tests(
@@ -274,9 +276,9 @@ let all: [Target] = [
     tests(
         "Tests/Edge/FilesAPITests",
         """
-        Catalog CatalogNames Checkout ClusterClient Cryptography DriveAccess FileClient FilesAPI
-        Formats HTTPSyntax IORuntime Node ObjectAccess Primitives Signing SimulatedAPI
-        SimulatedRuntime Simulation Telemetry
+        Catalog CatalogNames ClusterClient Cryptography DriveAccess FileClient FilesAPI Formats
+        HTTPSyntax IORuntime Node ObjectAccess Primitives Signing SimulatedAPI SimulatedRuntime
+        Simulation Telemetry TestSupport
         """),
     tests(
         "Tests/Edge/GatewayTests",
@@ -297,8 +299,8 @@ let all: [Target] = [
     tests(
         "Tests/Edge/S3APITests",
         """
-        Catalog Checkout ClusterClient Cryptography Formats Gateway HTTPSyntax IORuntime
-        ObjectAccess Primitives S3API Signing SimulatedAPI SimulatedRuntime Simulation Wire
+        Catalog ClusterClient Cryptography Formats Gateway HTTPSyntax IORuntime ObjectAccess
+        Primitives S3API Signing SimulatedAPI SimulatedRuntime Simulation TestSupport Wire
         """),
     tests(
         "Tests/Edge/SignedURLsTests",
@@ -323,13 +325,13 @@ let all: [Target] = [
         "FileClient IORuntime Primitives Settings SimulatedRuntime Telemetry"),
     tests(
         "Tests/Programs/ClusterTests",
-        "ChaosKit Checkout FileClient HTTPSyntax HTTPTransport IORuntime Primitives holdfast"),
+        "ChaosKit FileClient HTTPSyntax HTTPTransport IORuntime Primitives TestSupport holdfast"),
     tests(
         "Tests/Programs/NodeTests",
         """
-        Catalog CatalogNames Checkout ChunkProtocol ClusterClient Consensus Cryptography EdgeNode
-        FileClient HTTPTransport IORuntime MetaNode Node ObjectAccess Placement Primitives Settings
-        SimulatedRuntime StoreNode Telemetry
+        Catalog CatalogNames ChunkProtocol ClusterClient Consensus Cryptography EdgeNode FileClient
+        HTTPTransport IORuntime MetaNode Node ObjectAccess Placement Primitives Settings
+        SimulatedRuntime StoreNode Telemetry TestSupport
         """),
     tests(
         "Tests/Testing/SimulatedRuntimeTests",
@@ -337,13 +339,13 @@ let all: [Target] = [
     tests(
         "Tests/Testing/SimulationTests",
         """
-        Catalog CatalogNames Checkout ChunkProtocol ChunkStore ClusterClient Consensus Cryptography
+        Catalog CatalogNames ChunkProtocol ChunkStore ClusterClient Consensus Cryptography
         DriveAccess FileClient Formats HTTPSyntax HTTPTransport IORuntime MetaNode Node ObjectAccess
         OrderedStorage PeerTransport Placement Primitives SimulatedAPI SimulatedRuntime Simulation
-        StoreNode Telemetry Wire
+        StoreNode Telemetry TestSupport Wire
         """),
-    tests("Tests/Tidy", "Checkout"),
-    //END
+    tests("Tests/Tidy", "TestSupport"),
+//END
 ]
 
 /// The named targets and everything that they depend on, in their original order.

@@ -79,7 +79,7 @@ struct StyleTests {
         let pattern = #"\.(enabled|disabled)\(\s*($|if:)|pytest\.(mark\.|importor)?skip"#
         let found = try SourceTree.search(pattern, in: ["Tests"]).filter {
             // Mounting needs root, which ops/check cannot install.
-            !$0.path.hasSuffix("/Tier.swift") && !$0.path.contains("mount")
+            !$0.path.hasSuffix("/Tier.swift") && !$0.text.contains("needs root")
         }
         #expect(found == [])
     }

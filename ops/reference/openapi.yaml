@@ -454,7 +454,7 @@ paths:
                   nodes:
                     type: array
                     items: {$ref: "#/components/schemas/Node"}
-                  copies: {type: integer, nullable: true, description: The replication factor}
+                  copies: {type: integer, nullable: true, description: The minimum number of copies of a file}
                   tolerated_losses:
                     type: integer
                     nullable: true

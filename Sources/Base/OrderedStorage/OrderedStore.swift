@@ -61,6 +61,7 @@ package protocol OrderedReader: AnyObject, Sendable {
     func scan(_ family: Family, _ range: KeyRange) -> any OrderedCursor
 }
 
+/// A reader of the store's contents at one point in time.
 package protocol OrderedSnapshot: OrderedReader {}
 
 /// Iterates over the pairs of a range in ascending key order.
@@ -74,6 +75,7 @@ package protocol OrderedCursor: AnyObject {
     func seek(_ key: [UInt8])
 }
 
+/// A key and its value.
 package struct KeyValue: Equatable, Sendable {
     package let key: [UInt8]
     package let value: [UInt8]
@@ -144,6 +146,7 @@ package struct KeyRange: Equatable, Sendable {
 
 /// Changes that are applied atomically, in the order they were added.
 package struct WriteBatch: Sendable, Equatable {
+    /// One mutation in a batch.
     package enum Change: Sendable, Equatable {
         case put(Family, key: [UInt8], value: [UInt8])
         case delete(Family, key: [UInt8])

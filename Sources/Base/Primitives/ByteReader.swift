@@ -89,6 +89,15 @@ public struct ByteReader: Sendable {
         }
     }
 
+    /// Reads a one-byte format version.
+    ///
+    /// - Throws: `FormatError.unknownVersion` unless it equals `known`.
+    @inlinable
+    public mutating func readVersion(_ known: UInt8) throws(FormatError) {
+        let version = try self.read(UInt8.self)
+        guard version == known else { throw .unknownVersion(Int(version)) }
+    }
+
     /// Reads exactly `count` bytes that have no length prefix.
     @inlinable
     public mutating func readRaw(_ count: Int) throws(FormatError) -> ArraySlice<UInt8> {

@@ -2,6 +2,7 @@ import Primitives
 
 /// Parses long options (`--name value`, `--name=value`, flags) and positional operands.
 package struct OptionParser: Sendable {
+    /// Whether an option takes no value, one value, or several.
     package enum Kind: Equatable, Sendable {
         case flag
         /// Takes one value.

@@ -1,7 +1,6 @@
-import Primitives
-
 /// A settings file: `name = value` lines, blank lines, and comments that start with `#`.
 package struct SettingsFile: Equatable, Sendable {
+    /// Why a settings file is invalid.
     package enum Failure: Error, Equatable, Sendable {
         case notText
         case malformed(line: Int)

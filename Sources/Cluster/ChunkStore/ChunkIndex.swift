@@ -317,8 +317,7 @@ extension ChunkIndex {
         do throws(FormatError) {
             var reader = ByteReader(value)
             if let version {
-                let found: UInt8 = try reader.read()
-                guard found == version else { throw .unknownVersion(Int(found)) }
+                try reader.readVersion(version)
             }
             let result = try read(&reader)
             try reader.finish()

@@ -1,6 +1,5 @@
 import IORuntime
 import OrderedStorage
-import Primitives
 
 /// A locked store directory whose index is up to date. Opening blocks.
 struct OpenedStore: Sendable {

@@ -9,6 +9,7 @@ import Primitives
 /// segments in both directions. Memory use grows with the number of records after the watermark, or
 /// of all chunks if there is no index.
 package struct StoreVerification {
+    /// Why a store could not be verified.
     package enum Failure: Error, Equatable, Sendable {
         case notAStore(directory: String)
         /// A running node holds the lock.

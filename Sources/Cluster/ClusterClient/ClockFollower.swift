@@ -76,8 +76,7 @@ package struct ClockAnswer: WireMessage, Equatable, Sendable {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        let version: UInt8 = try reader.read()
-        guard version == 1 else { throw .unknownVersion(Int(version)) }
+        try reader.readVersion(1)
         self.wall = Timestamp(milliseconds: Int64(bitPattern: try reader.read()))
     }
 }

@@ -1,4 +1,3 @@
-import CachePolicy
 import Catalog
 import IORuntime
 import PeerTransport

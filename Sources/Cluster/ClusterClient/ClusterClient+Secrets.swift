@@ -68,7 +68,7 @@ extension ClusterClient {
             deadline: deadline
         ) { (answer: GenerateBucketKeyAnswer) in
             switch answer {
-            case .made(let key): .answer(key)
+            case .generated(let key): .answer(key)
             case .refused(let refusal): .refused(refusal)
             }
         }

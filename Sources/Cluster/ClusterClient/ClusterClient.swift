@@ -11,13 +11,15 @@ import Placement
 import Primitives
 import Synchronization
 import Telemetry
-import Wire
 
 /// A process's client for the cluster's groups and stores. It finds leaders, retries until a
 /// deadline, and caches the layout, the group table and which nodes are reachable.
 ///
 /// Each process has one. Its incarnation, assigned by group 0, makes its chunk names and sessions
 /// unique.
+///
+/// Calls to a group throw a `ClusterError` if no leader responds before the deadline, the disk is
+/// full, or the response is malformed. After `.outcomeUnknown`, the command may have been applied.
 package final class ClusterClient: Sendable {
     let environment: any Environment
     package let loop: any EventLoop

@@ -1,6 +1,5 @@
 import Catalog
 import PeerTransport
-import Primitives
 
 /// An error from calling a group.
 package enum ClusterError: Error, Equatable, Sendable {

@@ -18,7 +18,7 @@ package struct ClusterOverview: Sendable {
 
     /// All nodes except removed ones.
     package let nodes: [Node]
-    /// The replication factor, or `nil` if it is not known yet.
+    /// The minimum number of copies of an acknowledged write, or `nil` if it is not known yet.
     package let copies: Int?
     /// The number of node failures that the cluster tolerates, or `nil` if it is not known yet.
     package let toleratedLosses: Int?

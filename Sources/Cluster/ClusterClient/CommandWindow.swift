@@ -7,6 +7,7 @@ import Primitives
 /// A number is never reused, even across sessions, because the group would answer the second
 /// command with the first one's result.
 package struct CommandWindow: Sendable {
+    /// Whether a command can be sent now.
     package enum Start: Equatable, Sendable {
         case command(CommandIdentity)
         /// The caller must open a session, then call `opened` or `openingFailed`.

@@ -20,13 +20,13 @@ package struct FollowRequest: WireMessage, Equatable {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        let version: UInt8 = try reader.read()
-        guard version == 1 else { throw .unknownVersion(Int(version)) }
+        try reader.readVersion(1)
         self.group = GroupID(try reader.read())
         self.after = LogIndex(try reader.read())
     }
 }
 
+/// The response to a request for cache invalidations.
 package enum FollowAnswer: WireMessage, Equatable {
     case invalidations(InvalidationUpdate)
     /// The replica has applied nothing after the requested index.
@@ -67,12 +67,12 @@ package struct ReadIndexRequest: WireMessage, Equatable {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        let version: UInt8 = try reader.read()
-        guard version == 1 else { throw .unknownVersion(Int(version)) }
+        try reader.readVersion(1)
         self.group = GroupID(try reader.read())
     }
 }
 
+/// The response to a request for a read index.
 package enum ReadIndexAnswer: WireMessage, Equatable {
     case index(LogIndex)
     case refused(GroupRefusal)

@@ -27,7 +27,7 @@ package struct GenerateCredentialRequest: WireMessage, Equatable {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.expectFirstVersion()
+        try reader.readVersion(1)
         let at = reader.offset
         switch try reader.read(UInt8.self) {
         case 1: self.credential = .accessKey(try AccessKeyID(from: &reader))
@@ -53,6 +53,7 @@ package enum NewCredential: Equatable, Sendable {
     case twoFactor(UserName, secret: [UInt8])
 }
 
+/// A new credential: its wrapped secret, and the part that the caller may see.
 package struct GeneratedCredential: Equatable, Sendable {
     /// The secret, wrapped by the current master key.
     package let wrapped: [UInt8]
@@ -65,16 +66,17 @@ package struct GeneratedCredential: Equatable, Sendable {
     }
 }
 
+/// The response to a request for a new credential.
 package enum GenerateCredentialAnswer: WireMessage, Equatable {
-    case made(GeneratedCredential)
+    case generated(GeneratedCredential)
     case refused(GroupRefusal)
 
     package func encode(into writer: inout ByteWriter) {
         switch self {
-        case .made(let made):
+        case .generated(let credential):
             writer.write(UInt8(1))
-            writer.writeBytes(made.wrapped)
-            writer.writeBytes(made.revealed)
+            writer.writeBytes(credential.wrapped)
+            writer.writeBytes(credential.revealed)
         case .refused(let refusal):
             writer.write(UInt8(2))
             refusal.encode(into: &writer)
@@ -87,7 +89,7 @@ package enum GenerateCredentialAnswer: WireMessage, Equatable {
         case 1:
             let wrapped = try reader.readBytes(
                 field: "wrapped secret", limit: CatalogLimits.wrappedBytes)
-            self = .made(
+            self = .generated(
                 GeneratedCredential(
                     wrapped: Array(wrapped),
                     revealed: Array(try reader.readBytes(field: "credential", limit: 256))))
@@ -108,7 +110,7 @@ extension ClusterClient {
             deadline: deadline
         ) { (answer: GenerateCredentialAnswer) in
             switch answer {
-            case .made(let made): .answer(made)
+            case .generated(let credential): .answer(credential)
             case .refused(let refusal): .refused(refusal)
             }
         }

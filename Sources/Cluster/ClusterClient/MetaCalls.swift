@@ -56,8 +56,7 @@ package struct ProposeRequest: WireMessage, Equatable {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        let version: UInt8 = try reader.read()
-        guard version == 1 else { throw .unknownVersion(Int(version)) }
+        try reader.readVersion(1)
         self.group = GroupID(try reader.read())
         self.commands = try reader.readArray(
             field: "commands", limit: Self.maxCommands
@@ -117,6 +116,7 @@ extension GroupRefusal: CustomStringConvertible {
     }
 }
 
+/// A leader's response to proposed commands.
 package enum ProposeAnswer: WireMessage, Equatable {
     /// The commands were applied. The results are in the same order.
     case applied(at: LogIndex, results: [CommandResult])
@@ -191,6 +191,7 @@ package enum Freshness: UInt8, Sendable {
     case leaderLocal = 3
 }
 
+/// A request to run a query in a group.
 package struct QueryRequest: WireMessage, Equatable {
     package let group: GroupID
     package let freshness: Freshness
@@ -210,8 +211,7 @@ package struct QueryRequest: WireMessage, Equatable {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        let version: UInt8 = try reader.read()
-        guard version == 1 else { throw .unknownVersion(Int(version)) }
+        try reader.readVersion(1)
         self.group = GroupID(try reader.read())
         guard let freshness = Freshness(rawValue: try reader.read()) else {
             throw .invalid(field: "freshness", offset: reader.offset - 1)
@@ -221,6 +221,7 @@ package struct QueryRequest: WireMessage, Equatable {
     }
 }
 
+/// The response to a `QueryRequest`.
 package enum QueryAnswer: WireMessage, Equatable {
     /// The answer, from a state that has applied at least `applied`.
     case answer(CatalogAnswer, applied: LogIndex)

@@ -25,7 +25,7 @@ package struct SigningKeyRequest: WireMessage, Equatable {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.expectFirstVersion()
+        try reader.readVersion(1)
         self.group = GroupID(try reader.read())
         self.accessKey = try AccessKeyID(from: &reader)
         self.scope = SigV4Scope(
@@ -34,6 +34,7 @@ package struct SigningKeyRequest: WireMessage, Equatable {
     }
 }
 
+/// The response to a request for a SigV4 signing key.
 package enum SigningKeyAnswer: WireMessage, Equatable {
     /// The access key without its secret, and the derived key.
     case found(AccessKey, SigV4SigningKey)
@@ -88,12 +89,13 @@ package struct BucketKeyRequest: WireMessage, Equatable {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.expectFirstVersion()
+        try reader.readVersion(1)
         self.group = GroupID(try reader.read())
         self.bucket = try BucketName(from: &reader)
     }
 }
 
+/// The response to a request for a bucket and its key.
 package enum BucketKeyAnswer: WireMessage, Equatable {
     /// The bucket without its wrapped key, and the 32-byte plaintext key.
     case found(Bucket, key: [UInt8])
@@ -140,18 +142,19 @@ package struct GenerateBucketKeyRequest: WireMessage, Equatable {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.expectFirstVersion()
+        try reader.readVersion(1)
         self.bucket = try BucketName(from: &reader)
     }
 }
 
+/// The response to a request for a new bucket key.
 package enum GenerateBucketKeyAnswer: WireMessage, Equatable {
-    case made(WrappedKey)
+    case generated(WrappedKey)
     case refused(GroupRefusal)
 
     package func encode(into writer: inout ByteWriter) {
         switch self {
-        case .made(let key):
+        case .generated(let key):
             writer.write(UInt8(1))
             key.encode(into: &writer)
         case .refused(let refusal):
@@ -162,7 +165,7 @@ package enum GenerateBucketKeyAnswer: WireMessage, Equatable {
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
-        case 1: self = .made(try WrappedKey(from: &reader))
+        case 1: self = .generated(try WrappedKey(from: &reader))
         case 2: self = .refused(try GroupRefusal(from: &reader))
         default: throw .invalid(field: "answer", offset: reader.offset - 1)
         }
@@ -180,7 +183,7 @@ package struct WrappedKey: WireMessage, Equatable {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.expectFirstVersion()
+        try reader.readVersion(1)
         self.bytes = Array(
             try reader.readBytes(field: "wrapped key", limit: CatalogLimits.wrappedBytes))
     }
@@ -197,7 +200,7 @@ package struct HeldMasterKeys: WireMessage, Equatable {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.expectFirstVersion()
+        try reader.readVersion(1)
         self.ids = try reader.readArray(
             field: "master keys", limit: CatalogLimits.masterKeys
         ) { reader throws(FormatError) in
@@ -222,12 +225,13 @@ package struct SignLinkRequest: WireMessage, Equatable {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.expectFirstVersion()
+        try reader.readVersion(1)
         let bytes = try reader.readBytes(field: "policy", limit: LinkPolicy.sizeLimitBytes)
         self.policy = try LinkPolicy(decoding: Array(bytes))
     }
 }
 
+/// The response to a request to sign a link.
 package enum SignLinkAnswer: WireMessage, Equatable {
     /// The link's query string.
     case signed(query: String)
@@ -263,10 +267,5 @@ extension ByteReader {
         let key = Array(try self.readBytes(field: field, limit: 32))
         guard key.count == 32 else { throw .invalid(field: field, offset: at) }
         return key
-    }
-
-    mutating func expectFirstVersion() throws(FormatError) {
-        let version: UInt8 = try self.read()
-        guard version == 1 else { throw .unknownVersion(Int(version)) }
     }
 }

@@ -31,7 +31,7 @@ package struct SigV2CheckRequest: WireMessage, Equatable {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.expectFirstVersion()
+        try reader.readVersion(1)
         self.group = GroupID(try reader.read())
         self.accessKey = try AccessKeyID(from: &reader)
         self.text = Array(try reader.readBytes(field: "text", limit: Self.textLimitBytes))
@@ -40,6 +40,7 @@ package struct SigV2CheckRequest: WireMessage, Equatable {
     }
 }
 
+/// The result of verifying a SigV2 signature.
 package enum SigV2CheckAnswer: WireMessage, Equatable {
     /// The signature matches this access key, which is returned without its secret.
     case valid(AccessKey)

@@ -53,7 +53,7 @@ package struct SignInRequest: WireMessage, Equatable {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.expectFirstVersion()
+        try reader.readVersion(1)
         self.group = GroupID(try reader.read())
         self.user = try UserName(from: &reader)
         self.passwordKey = Array(try reader.readBytes(field: "password", limit: 32))
@@ -72,6 +72,7 @@ package struct SignInRequest: WireMessage, Equatable {
     }
 }
 
+/// The result of a sign-in attempt.
 package enum SignInAnswer: WireMessage, Equatable {
     case signedIn
     /// The password is wrong, or the user is disabled or unknown. The cases are indistinguishable.

@@ -29,13 +29,14 @@ package struct UserCommandRequest: WireMessage, Equatable {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.expectFirstVersion()
+        try reader.readVersion(1)
         self.group = GroupID(try reader.read())
         self.secret = try reader.readString(field: "secret", limit: Self.secretLimitBytes)
         self.command = Array(try reader.readBytes(field: "command"))
     }
 }
 
+/// The response to a command submitted on a user's behalf.
 package enum UserCommandAnswer: WireMessage, Equatable {
     case decided(ProposeAnswer)
     /// The token is invalid, or its user may not run the command.

@@ -4,7 +4,6 @@ import IORuntime
 import OrderedStorage
 import PeerTransport
 import Placement
-import Primitives
 import Telemetry
 
 /// A meta node's dependencies within its process.

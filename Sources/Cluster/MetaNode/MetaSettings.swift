@@ -2,10 +2,8 @@ import CachePolicy
 import Catalog
 import Consensus
 import IORuntime
-import PeerTransport
 import Primitives
 import Telemetry
-import Wire
 
 /// The configuration of a node's meta role.
 package struct MetaSettings: Sendable {

@@ -49,8 +49,7 @@ extension InvalidationUpdate: WireMessage {
     ///
     /// - Throws: `FormatError` if it is malformed, or its names are out of order or out of range.
     package init(from reader: inout ByteReader) throws(FormatError) {
-        let version: UInt8 = try reader.read()
-        guard version == Self.formatVersion else { throw .unknownVersion(Int(version)) }
+        try reader.readVersion(Self.formatVersion)
         let at = reader.offset
         switch try reader.read(UInt8.self) {
         case 1:

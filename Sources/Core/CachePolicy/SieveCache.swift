@@ -31,7 +31,6 @@ public struct SieveCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
     }
     /// The current total size of the entries.
     package private(set) var sizeBytes = 0
-    package private(set) var evictions = 0
 
     @usableFromInline var entries: [Entry?] = []
     private var free: [Int] = []
@@ -103,7 +102,6 @@ public struct SieveCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
         invariant(index >= 0, "a non-empty cache must have an entry to evict")
         self.hand = index
         self.unlink(index)
-        self.evictions += 1
     }
 
     private mutating func unlink(_ index: Int) {

@@ -21,6 +21,7 @@ package enum ChunkError: Error, Equatable, Sendable {
         }
     }
 
+    /// What a reader does after an error.
     package enum Remedy: Equatable, Sendable {
         /// The failure may be transient. The store is deprioritized meanwhile.
         case readAnotherCopy
@@ -99,6 +100,7 @@ package struct ChunkRead: Sendable {
         }
     }
 
+    /// The state of the read.
     package enum Outcome: Equatable, Sendable {
         case undecided
         /// Every frame was received.

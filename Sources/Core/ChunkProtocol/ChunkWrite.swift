@@ -10,6 +10,7 @@ package struct ChunkWrite: Sendable {
     /// The nodes to which the caller must send the encrypted chunk.
     package typealias Sends = [NodeID]
 
+    /// The state of the write.
     package enum Outcome: Equatable, Sendable {
         case undecided
         /// Enough nodes store the chunk durably. `standIns` are the holders that are not homes; the

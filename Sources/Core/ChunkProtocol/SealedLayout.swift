@@ -1,5 +1,3 @@
-import Primitives
-
 /// The division of a chunk's plaintext into 64 KiB frames.
 ///
 /// Each frame is compressed if that pays off, encrypted separately and followed by its tag, so a

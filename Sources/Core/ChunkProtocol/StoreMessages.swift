@@ -39,7 +39,7 @@ package struct PutChunkRequest: WireMessage, Equatable {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.expectVersion(1)
+        try reader.readVersion(1)
         self.name = try ChunkName(from: &reader)
         self.slot = Slot(rawValue: try reader.read())
         self.frames = try reader.readArray(
@@ -112,7 +112,7 @@ package struct ReadChunkRequest: WireMessage, Equatable {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.expectVersion(1)
+        try reader.readVersion(1)
         self.name = try ChunkName(from: &reader)
         self.firstFrame = try reader.read()
         self.frameCount = try reader.read()
@@ -177,7 +177,7 @@ package struct CopyChunkRequest: WireMessage, Equatable {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.expectVersion(1)
+        try reader.readVersion(1)
         self.name = try ChunkName(from: &reader)
     }
 }
@@ -251,7 +251,7 @@ package struct StoreStatus: WireMessage, Equatable {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.expectVersion(Self.formatVersion)
+        try reader.readVersion(Self.formatVersion)
         self.chunks = try reader.read()
         self.sealedBytes = try reader.read()
         self.segments = try reader.read()
@@ -268,13 +268,6 @@ extension ChunkName {
 
     fileprivate init(from reader: inout ByteReader) throws(FormatError) {
         self.init(incarnation: try reader.read(), counter: try reader.read())
-    }
-}
-
-extension ByteReader {
-    fileprivate mutating func expectVersion(_ version: UInt8) throws(FormatError) {
-        let found: UInt8 = try self.read()
-        guard found == version else { throw .unknownVersion(Int(found)) }
     }
 }
 

@@ -90,8 +90,7 @@ extension Configuration: WireMessage {
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
-        let version = try reader.read(UInt8.self)
-        guard version == Self.version else { throw .unknownVersion(Int(version)) }
+        try reader.readVersion(Self.version)
         self.init(
             voters: try reader.readNodes(field: "voters"),
             outgoingVoters: try reader.readNodes(field: "outgoing voters"),

@@ -171,6 +171,7 @@ package enum RaftRole: Hashable, Sendable {
     case leader
 }
 
+/// A replica's role, term and leader after a change.
 package struct RoleChange: Hashable, Sendable {
     package let role: RaftRole
     package let term: Term

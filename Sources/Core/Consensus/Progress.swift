@@ -2,6 +2,7 @@ import Primitives
 
 /// A leader's replication state for one follower.
 package struct Progress: Sendable {
+    /// How the leader replicates to the follower.
     package enum State: Sendable, Equatable {
         /// The leader is looking for the point where the logs match, with one append per round
         /// trip. Entered at the start of a term, after a rejection, and when the follower was

@@ -39,6 +39,7 @@ package struct Quorum: Hashable, Sendable {
         return values[(values.count - 1) / 2]
     }
 
+    /// The state of a vote.
     package enum Verdict: Sendable {
         case won
         case lost

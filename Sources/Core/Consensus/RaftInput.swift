@@ -69,6 +69,7 @@ package struct WriteToken: Hashable, Sendable {
 
 /// The result of a `LoadRequest`.
 package struct LoadedEntries: Sendable {
+    /// The result of reading entries from storage.
     package enum Outcome: Sendable {
         /// The anchor before the first requested entry, and consecutive entries from there, up to
         /// at most the last requested one.

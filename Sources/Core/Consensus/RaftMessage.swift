@@ -13,6 +13,7 @@ package struct RaftMessage: Hashable, Sendable {
         self.body = body
     }
 
+    /// The type and payload of a message.
     package enum Body: Hashable, Sendable {
         /// Asks whether the receiver would vote for the sender in the next term (Raft thesis §9.6).
         case preVoteRequest(VoteRequest)
@@ -49,6 +50,7 @@ package struct RaftMessage: Hashable, Sendable {
     }
 }
 
+/// A candidate's request for a vote or pre-vote (Raft thesis §3.4, §9.6).
 package struct VoteRequest: Hashable, Sendable {
     /// The position of the candidate's last entry.
     package let last: LogPosition
@@ -62,6 +64,7 @@ package struct VoteRequest: Hashable, Sendable {
     }
 }
 
+/// The response to a pre-vote request (Raft thesis §9.6).
 package struct PreVoteResponse: Hashable, Sendable {
     /// The term in which the pre-candidate would campaign.
     package let campaignTerm: Term
@@ -73,6 +76,7 @@ package struct PreVoteResponse: Hashable, Sendable {
     }
 }
 
+/// The response to a vote request.
 package struct VoteResponse: Hashable, Sendable {
     package let granted: Bool
 
@@ -146,6 +150,7 @@ package struct Heartbeat: Hashable, Sendable {
     }
 }
 
+/// A follower's acknowledgement of a heartbeat.
 package struct HeartbeatResponse: Hashable, Sendable {
     /// The read position of the heartbeat.
     package let readPosition: UInt64

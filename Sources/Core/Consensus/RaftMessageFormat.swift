@@ -85,8 +85,7 @@ extension RaftMessage: WireMessage {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        let version = try reader.read(UInt8.self)
-        guard version == Self.version else { throw .unknownVersion(Int(version)) }
+        try reader.readVersion(Self.version)
         let kindOffset = reader.offset
         guard let kind = Kind(rawValue: try reader.read()) else {
             throw .invalid(field: "message kind", offset: kindOffset)

@@ -18,7 +18,6 @@ package struct RaftStatus: Sendable {
     package let recoveryTarget: LogPosition?
     /// The size of the unapplied entries.
     package let unappliedBytes: Int
-    package let waitingReads: Int
     /// Whether the log has an unapplied configuration.
     package let isChanging: Bool
     /// The target of a leadership transfer in progress, during which proposals are refused.
@@ -26,6 +25,7 @@ package struct RaftStatus: Sendable {
     /// The followers, sorted. Empty unless this replica is the leader.
     package let peers: [Peer]
 
+    /// The replication progress of one peer.
     package struct Peer: Sendable {
         package let node: NodeID
         package let state: Progress.State
@@ -55,7 +55,6 @@ extension RaftReplica {
             commit: self.commit, persisted: self.log.persisted, last: self.log.last,
             recoveryTarget: self.recoveryTarget,
             unappliedBytes: self.log.sizeBytes(after: self.applied, through: self.log.last.index),
-            waitingReads: self.leadership.reads.waiting,
             isChanging: !self.log.configurations.isEmpty,
             transferTarget: self.leadership.transferTarget,
             peers: self.peers.compactMap { node in

@@ -19,6 +19,7 @@ package struct MultipartDecoder: Sendable {
         case related = "multipart/related"
     }
 
+    /// One unit of decoded input.
     package enum Event: Equatable, Sendable {
         /// A form field. The name is in lower case.
         case field(name: String, value: [UInt8])

@@ -6,6 +6,7 @@ import Primitives
 /// When a long run of body bytes is known to follow, the caller may read it directly into its
 /// destination and report that with `consumeRun`.
 package struct BodyDecoder: Sendable {
+    /// The result of one decoding step.
     package enum Step: Equatable, Sendable {
         /// Drop `consumed` bytes, and call again when more input has arrived.
         case needMore(consumed: Int)

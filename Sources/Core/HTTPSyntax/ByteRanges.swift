@@ -34,6 +34,7 @@ package struct RangeRequest: Equatable, Sendable {
     /// ignored (RFC 9110 §14.2).
     package static let maxRanges = 16
 
+    /// The bytes to send for content of a known size.
     package enum Resolution: Equatable, Sendable {
         /// A suffix of an empty representation, which no `Content-Range` can express (RFC 9110
         /// §14.1.2).

@@ -40,6 +40,7 @@ package struct Conditions: Equatable, Sendable {
         case other
     }
 
+    /// The result of evaluating the preconditions.
     package enum Verdict: Equatable, Sendable {
         case proceed
         /// Respond with 304.

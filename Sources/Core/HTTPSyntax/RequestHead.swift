@@ -60,6 +60,7 @@ package struct RequestHead: Sendable {
 
 /// Parses successive request heads incrementally.
 package struct RequestParser: Sendable {
+    /// The result of parsing the input so far.
     package enum Outcome: Sendable {
         /// Call again with the same buffer once more input has arrived.
         case needMore

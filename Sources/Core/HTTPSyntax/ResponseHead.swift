@@ -14,6 +14,7 @@ package struct ResponseHead: Sendable {
 
 /// Parses successive response heads incrementally.
 package struct ResponseParser: Sendable {
+    /// The result of parsing the input so far.
     package enum Outcome: Sendable {
         /// Call again with the same buffer once more input has arrived.
         case needMore

@@ -9,6 +9,7 @@ package struct WebSocketFrame: Equatable, Sendable {
         case pong = 10
     }
 
+    /// The result of parsing the input so far.
     package enum Parsed: Equatable, Sendable {
         case frame(WebSocketFrame, consumed: Int)
         case needMore

@@ -25,8 +25,7 @@ extension Layout: WireMessage {
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         let start = reader.offset
-        let format = try reader.read(UInt8.self)
-        guard format == Self.formatVersion else { throw .unknownVersion(Int(format)) }
+        try reader.readVersion(Self.formatVersion)
         let version = LayoutVersion(try reader.read(UInt64.self))
         let replicaCount = Int(try reader.read(UInt8.self))
         let partitionBits = Int(try reader.read(UInt8.self))

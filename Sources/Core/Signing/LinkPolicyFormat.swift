@@ -36,8 +36,7 @@ extension LinkPolicy {
     /// - Throws: `FormatError` if it is malformed, allows no method or has an invalid path.
     package init(decoding bytes: [UInt8]) throws(FormatError) {
         var reader = ByteReader(bytes)
-        let format = try reader.read(UInt8.self)
-        guard format == Self.formatVersion else { throw .unknownVersion(Int(format)) }
+        try reader.readVersion(Self.formatVersion)
         let id = LinkID(try reader.read(UInt64.self))
         let keyID = LinkKeyID(try reader.read(UInt32.self))
         let methodsAt = reader.offset

@@ -5,6 +5,7 @@ import Primitives
 
 /// Share links, which give access to an item without an account.
 extension DriveAccess {
+    /// The parameters of a link to create.
     package struct NewLink: Sendable {
         package let path: ItemPath
         package let drive: BucketName

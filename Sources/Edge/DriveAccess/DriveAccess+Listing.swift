@@ -1,8 +1,9 @@
 import Catalog
+import ClusterClient
 import ObjectAccess
 import Primitives
 
-/// Listing a user's drives and shares, and looking up many items at once.
+/// Listing a user's drives and shares, looking up many items at once, and watching for changes.
 extension DriveAccess {
     /// Returns the current shares with the user and their teams, including hidden ones.
     package func shares(
@@ -67,5 +68,17 @@ extension DriveAccess {
                 ItemPath(from: item.number), in: item.drive, for: subject, deadline: deadline
             ).place
         }
+    }
+
+    /// Starts watching drives for changes. The caller must call `objects.driveWatchers.end`
+    /// afterwards.
+    package func watch(
+        _ drives: Set<BucketName>, deadline: Instant
+    ) async throws(DriveError) -> DriveWatch {
+        do throws(AccessError) {
+            return try await self.objects.metadata.mappingErrors { () throws(ClusterError) in
+                try await self.objects.driveWatchers.watch(Array(drives), deadline: deadline)
+            }
+        } catch { throw .access(error) }
     }
 }

@@ -60,6 +60,8 @@ package struct DriveHandle<Failure: Error> {
         fileprivate var hasMore = true
 
         /// Returns the next child, or `nil` after the last one.
+        ///
+        /// - Throws: `Failure` if the next page can't be listed.
         package mutating func next() async throws(Failure) -> Item? {
             if self.buffered.isEmpty, self.hasMore {
                 let page = try await self.drive.page(

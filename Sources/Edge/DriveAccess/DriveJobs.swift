@@ -8,6 +8,9 @@ import Wire
 
 /// Runs folder copies and moves between drives as jobs, which can outlive their request and their
 /// edge.
+///
+/// Methods throw `DriveError.refused` if the drive rejects the operation, and `.access` if the
+/// cluster fails it.
 package struct DriveJobs: Sendable {
     private static let recordPeriod: Duration = .seconds(2)
     private static let stepTimeout: Duration = .seconds(30)
@@ -119,7 +122,9 @@ package struct DriveJobs: Sendable {
         _ message: [UInt8], _ drives: DriveAccess, on loop: any EventLoop
     ) async {
         let user: UserName
-        do throws(FormatError) { user = try ResumeJobsMessage(decoding: message).user } catch { return }
+        do throws(FormatError) { user = try ResumeJobsMessage(decoding: message).user } catch {
+            return
+        }
         do throws(DriveError) {
             let deadline = loop.now + Self.stepTimeout
             var subject = Subject(user)

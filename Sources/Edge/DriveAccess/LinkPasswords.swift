@@ -26,6 +26,7 @@ package final class LinkPasswords: Sendable {
         let isRight: Bool
     }
 
+    /// The result of checking a password.
     package enum Verdict: Sendable {
         /// The password is correct. `key` is its scrypt output, which is cheaper to verify again.
         case right(key: [UInt8])
@@ -102,8 +103,7 @@ extension LinkPasswords.Guess {
     }
 
     init(from reader: inout ByteReader) throws(FormatError) {
-        let version = try reader.read(UInt8.self)
-        guard version == 1 else { throw .unknownVersion(Int(version)) }
+        try reader.readVersion(1)
         let link = try TokenHash(from: &reader)
         let address = try reader.readString(field: "address", limit: CatalogLimits.addressBytes)
         self.init(source: .init(link: link, address: address), isRight: try reader.readBool())

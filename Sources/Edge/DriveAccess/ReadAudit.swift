@@ -4,10 +4,10 @@ import ObjectAccess
 import Primitives
 import Synchronization
 
-/// Who has read which file, for the audit logs of drives.
+/// Records file reads in the audit logs of drives.
 ///
-/// An edge collects reads and writes them down once a minute: one entry for each user, file and
-/// hour. If the edge dies, its last minute is missing.
+/// An edge aggregates reads and flushes them once a minute, as one entry per user, file and hour.
+/// If the edge crashes, its last minute is lost.
 package final class ReadAudit: Sendable {
     private struct Key: Hashable, Sendable {
         let drive: BucketName
@@ -30,7 +30,7 @@ package final class ReadAudit: Sendable {
 
     private static let period: Duration = .seconds(60)
     private static let timeout: Duration = .seconds(30)
-    /// Collected together. Beyond this number, the oldest minute is written at once.
+    /// The maximum number of pending entries. Further reads are dropped until the next flush.
     private static let maxEntries = 50_000
 
     private let objects: ObjectAccess
@@ -58,7 +58,7 @@ package final class ReadAudit: Sendable {
         if mustBegin { loop.spawn { await self.write(on: loop) } }
     }
 
-    /// Writes down at once that somebody copies a file or folder to another drive.
+    /// Records immediately that a user copied a file or folder to another drive.
     func noteCopy(
         of item: Item, in drive: BucketName, by subject: Subject, on loop: any EventLoop
     ) {
@@ -70,12 +70,12 @@ package final class ReadAudit: Sendable {
         self.note(entry, in: drive, on: loop)
     }
 
-    /// Writes something down at once.
+    /// Records an entry immediately, without waiting for the result.
     package func note(_ entry: AuditEntry, in drive: BucketName, on loop: any EventLoop) {
         loop.spawn { await self.record([entry], in: drive, on: loop) }
     }
 
-    /// Goes on until a minute brings no reads.
+    /// Flushes once per period, until a period passes without reads.
     private func write(on loop: any EventLoop) async {
         while true {
             do { try await loop.sleep(for: Self.period) } catch { return }
@@ -106,7 +106,7 @@ package final class ReadAudit: Sendable {
                 _ = try await self.objects.metadata.submit(
                     RecordAudit(part, in: drive), deadline: loop.now + Self.timeout)
             } catch {
-                // Nobody waits for it, and a read needs no proof that it was noted.
+                // Auditing reads is best effort, and must not fail the read.
             }
         }
     }

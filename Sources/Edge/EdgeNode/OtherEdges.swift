@@ -15,14 +15,14 @@ final class OtherEdges: Sendable {
     static let messageKind: UInt16 = 0x0310
     private static let period: Duration = .seconds(10)
     private static let firstPause: Duration = .milliseconds(100)
-    /// Without a port.
+    /// An empty message, which requests an announcement from every edge.
     private static let question: [UInt8] = []
 
-    /// What an edge says of itself.
+    /// An edge's announcement of its ports.
     struct Ports: WireMessage, Equatable {
         let node: NodeID
         let plain: UInt16
-        /// Nil: the edge has no certificate.
+        /// The HTTPS port, or `nil` if the edge has no certificate.
         let secure: UInt16?
     }
 
@@ -61,8 +61,8 @@ final class OtherEdges: Sendable {
         } catch { return }
     }
 
-    /// Edges that are down are among them: their pages go on elsewhere, and pages of others go on
-    /// there later.
+    /// The origins of all known edges. Those that are down are included, because their clients fail
+    /// over to this edge, and this edge's clients may fail over to them later.
     var origins: EdgeOrigins {
         let ports = self.known.withLock { $0 }
         let nodes = self.cluster.nodes.sorted { $0.id < $1.id }
@@ -92,8 +92,7 @@ extension OtherEdges.Ports {
     }
 
     init(from reader: inout ByteReader) throws(FormatError) {
-        let version = try reader.read(UInt8.self)
-        guard version == 1 else { throw .unknownVersion(Int(version)) }
+        try reader.readVersion(1)
         self.init(
             node: NodeID(try reader.read()), plain: try reader.read(),
             secure: try reader.readOptional { (reader) throws(FormatError) in try reader.read() })

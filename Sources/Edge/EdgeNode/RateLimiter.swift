@@ -124,8 +124,7 @@ package struct UsageReport: WireMessage, Equatable {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        let version = try reader.read(UInt8.self)
-        guard version == 1 else { throw .unknownVersion(Int(version)) }
+        try reader.readVersion(1)
         self.init(requests: try Self.entries(&reader), bytes: try Self.entries(&reader))
     }
 

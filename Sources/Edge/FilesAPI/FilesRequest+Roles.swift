@@ -2,7 +2,6 @@ import Catalog
 import DriveAccess
 import Gateway
 import HTTPSyntax
-import Primitives
 
 /// Operations whose 403 responses name the role that the user lacks.
 extension FilesRequest {

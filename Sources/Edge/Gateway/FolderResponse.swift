@@ -78,6 +78,7 @@ package enum FolderResponse {
     /// be resumed.
     ///
     /// - Parameter includesHashes: Whether to record each file's content hash in the archive.
+    /// - Throws: `Refusal` if the folder can't be read.
     package static func serveTar(
         of folder: LocatedItem, in drive: BucketName, for subject: Subject, _ drives: DriveAccess,
         to exchange: APIExchange, includesHashes: Bool = false

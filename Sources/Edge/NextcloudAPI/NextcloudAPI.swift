@@ -10,7 +10,6 @@ import DriveAccess
 import Formats
 import Gateway
 import HTTPSyntax
-import Primitives
 import Telemetry
 import WebDAV
 

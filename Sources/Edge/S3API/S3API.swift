@@ -7,7 +7,6 @@
 import Gateway
 import HTTPSyntax
 import ObjectAccess
-import Primitives
 
 /// The S3 API of an edge (Amazon S3 API Reference).
 package struct S3API: EdgeAPI {

@@ -1,5 +1,4 @@
 import Formats
-import Gateway
 
 extension XMLElement {
     /// Enough for configuration documents: 1,000 rules with eight elements each.

@@ -5,7 +5,6 @@ import HTTPSyntax
 import HTTPTransport
 import IORuntime
 import ObjectAccess
-import Primitives
 import Signing
 
 extension SignedURLAPI {

@@ -7,6 +7,7 @@ import Primitives
 /// The *tree* is a user's drive as sync clients see it below `/remote.php`, with shared items and
 /// team drives mounted in its root.
 package struct DAVPath: Equatable {
+    /// What a path refers to: the list of drives, or an item in one.
     package enum Place: Equatable {
         /// The collection `/dav`, which lists all drives that the user can open.
         case drives

@@ -9,6 +9,9 @@ import ObjectAccess
 import Primitives
 
 /// An authenticated WebDAV request, with the state needed to serve it.
+///
+/// Methods throw a `DAVProblem`, which becomes the error response, if the request is malformed or
+/// the drive refuses it or is unavailable.
 package struct DAVRequest {
     package let exchange: APIExchange
     package let drives: DriveAccess

@@ -1,5 +1,4 @@
 import Catalog
-import Primitives
 
 /// A path that a request reads or changes, and its current state.
 package struct DAVTarget {

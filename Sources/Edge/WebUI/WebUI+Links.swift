@@ -266,8 +266,19 @@ extension WebUI {
                 file, upload, on: exchange.loop, deadline: exchange.deadline)
             return nil
         } catch {
-            let refusal = Refusal(of: error)
+            let refusal = Self.refusalForVisitor(error)
             return refusal.status == .notFound ? Self.linkNotFound : refusal
+        }
+    }
+
+    /// Converts an upload's error without revealing the state of the drive or its trash.
+    private static func refusalForVisitor(_ error: DriveError) -> Refusal {
+        switch error {
+        case .access(let error): Refusal(of: error)
+        case .refused(.forbidden): Refusal(.forbidden)
+        case .refused(.quotaExceeded), .refused(.trashFull):
+            Refusal(.quotaExceeded, "There's no space for this file. Contact the link's sender")
+        case .refused: Self.linkNotFound
         }
     }
 

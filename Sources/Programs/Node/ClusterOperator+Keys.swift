@@ -76,7 +76,8 @@ extension ClusterOperator {
         let id = String(greatest + 1)
         func key(_ made: GeneratedCredential) -> LinkKey {
             LinkKey(
-                id: id, algorithm: .ed25519, publicKey: made.revealed, wrappedPrivateKey: made.wrapped)
+                id: id, algorithm: .ed25519, publicKey: made.revealed,
+                wrappedPrivateKey: made.wrapped)
         }
         return key(
             try await self.addCredential(.linkKey(id: id)) { made async throws(OperatorError) in
@@ -129,6 +130,7 @@ extension ClusterOperator {
 
     // MARK: - Both kinds
 
+    /// The kind of key that was revoked.
     package enum Revoked: Equatable, Sendable {
         case accessKey(owner: OwnerID)
         /// The links that the key has signed are revoked with it.

@@ -79,6 +79,8 @@ package struct JoiningNode: Sendable {
 
     /// Issues the node's identity. It isn't listed as a voter: the groups add it through their
     /// logs.
+    ///
+    /// - Throws: `OperatorError.certificate` if the certificates can't be issued.
     package func identity(
         of record: NodeRecord, among nodes: [NodeRecord], voters: [NodeID], groups: [GroupID],
         now: Timestamp

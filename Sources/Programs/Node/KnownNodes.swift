@@ -119,6 +119,8 @@ package final class KnownNodes: Sendable {
     }
 
     /// Saves the current state durably. Blocks.
+    ///
+    /// - Throws: `FileError` if a file operation fails.
     package func write(
         into identityDirectory: String, _ files: any FileSystem
     ) throws(FileError) {

@@ -1,7 +1,6 @@
 import Cryptography
 import IORuntime
 import MetaNode
-import Primitives
 import Telemetry
 
 /// Polls a meta node's master key file, so that a rotation needs no restart.

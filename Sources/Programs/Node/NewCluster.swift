@@ -56,6 +56,7 @@ package struct NewCluster: Sendable {
         }
     }
 
+    /// Why a cluster can't be created.
     package enum Failure: Error, Equatable, Sendable, CustomStringConvertible {
         case layout(LayoutError)
         case certificate(CertificateError)
@@ -185,6 +186,7 @@ package struct NewCluster: Sendable {
     /// - Parameters:
     ///   - linkSeed: The seed of the private link key, `Ed25519PrivateKey.seedSizeBytes` long.
     ///   - partitionBits: The base-2 logarithm of the number of partitions, which can never change.
+    /// - Throws: `Failure` if the access key is invalid or the nodes allow no layout.
     package static func bootstrap(
         cluster: ClusterID, nodes: [NodePlan], dataGroups: Int = Self.defaultDataGroups,
         accessKey: String, secret: String, linkSeed: [UInt8], master: MasterKey,

@@ -50,6 +50,7 @@ package struct NodeConfiguration: Equatable, Sendable {
         self.groups = groups
     }
 
+    /// Why a configuration file is invalid.
     package enum Failure: Error, Equatable, Sendable, CustomStringConvertible {
         case malformedLine(number: Int)
         case unknownName(String)

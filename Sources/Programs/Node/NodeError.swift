@@ -22,7 +22,8 @@ package enum NodeError: Error, Equatable, Sendable, CustomStringConvertible {
         switch self {
         case .file(let reason): reason
         case .identity(let path, let reason):
-            "\(path): \(reason); restore the identity directory that `holdfast init` created"
+            (reason.hasPrefix(path) ? reason : "\(path): \(reason)")
+                + "; restore the identity directory that `holdfast init` created"
         case .foreignData(let directory, let found, let expected):
             "\(directory) belongs to \(found), not \(expected); point --data at this node's own "
                 + "directory"
@@ -40,6 +41,8 @@ package enum NodeError: Error, Equatable, Sendable, CustomStringConvertible {
                 + "ID --lost`, then `holdfast node add`"
         case .cannotListen(let address, let reason):
             "cannot listen on \(address): \(reason); free the port or choose another"
+        case .store(let reason) where reason.contains("While lock file"):
+            "the data directory is in use by another process: \(reason)"
         case .store(let reason): "cannot open the node's storage: \(reason)"
         case .stopped(let reason): reason
 

@@ -46,6 +46,8 @@ package struct NodeIdentity: Sendable {
 
 extension NodeIdentity {
     /// Writes the identity directory durably. Blocks.
+    ///
+    /// - Throws: `FileError` if a file operation fails.
     package func write(
         into directory: String, _ files: any FileSystem
     ) throws(FileError) {
@@ -73,6 +75,7 @@ extension NodeIdentity {
         }
     }
 
+    /// The names of the files in an identity directory.
     package enum File {
         package static let configuration = "node.conf"
         package static let authority = "ca.pem"

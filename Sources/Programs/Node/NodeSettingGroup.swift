@@ -10,7 +10,7 @@ import StoreNode
 /// The default is the initial value of that property. Then regenerate the reference page with
 /// `REWRITE=1 ops/test NodeTests`.
 package struct NodeSettingGroup: Sendable {
-    /// The page of `holdfast help` that lists the group.
+    /// The `holdfast help` topic that lists the group.
     package let topic: String
     package let title: String
     let settings: [NodeSetting]

@@ -6,7 +6,6 @@ import IORuntime
 import MetaNode
 import ObjectAccess
 import PeerTransport
-import Primitives
 import StoreNode
 import Telemetry
 

@@ -13,7 +13,8 @@ package enum OperatorError: Error, Equatable, Sendable, CustomStringConvertible 
 
     package var description: String {
         switch self {
-        case .unreadable(let path, let reason): "\(path): \(reason)"
+        case .unreadable(let path, let reason):
+            reason.hasPrefix(path) ? reason : "\(path): \(reason)"
         case .notACluster(let directory):
             "\(directory) is not a cluster directory: expected authority/ca.pem, "
                 + "authority/ca.key and node-*/identity, as created by `holdfast init`"

@@ -26,6 +26,7 @@ package struct SavedUsers: Codable, Equatable, Sendable {
         case users = "people"  // legacy name
     }
 
+    /// A saved user.
     package struct Entry: Codable, Equatable, Sendable {
         package let name: String
         package var administrator = false
@@ -81,6 +82,7 @@ package struct SavedUsers: Codable, Equatable, Sendable {
         self.cluster = cluster.description
     }
 
+    /// Why the saved users can't be parsed.
     package enum Failure: Error, Equatable, Sendable, CustomStringConvertible {
         case malformed
         case newer(version: Int)
@@ -95,6 +97,9 @@ package struct SavedUsers: Codable, Equatable, Sendable {
         }
     }
 
+    /// Parses the JSON form.
+    ///
+    /// - Throws: `Failure` if it is malformed or has a newer version.
     package init(_ bytes: [UInt8]) throws(Failure) {
         guard let value = JSONValue(bytes), let version = value["version"]?.integer(as: Int.self)
         else { throw .malformed }

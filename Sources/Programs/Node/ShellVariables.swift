@@ -89,6 +89,7 @@ package struct ShellVariables: Equatable, Sendable {
     /// Updates a cluster's `env`, if it exists, to list the nodes in that directory. Blocks.
     ///
     /// - Parameter removed: The nodes to leave out.
+    /// - Throws: `OperatorError` if an identity can't be read or the file can't be updated.
     package static func update(
         clusterDirectory directory: String, without removed: Set<NodeID>, _ files: any FileSystem
     ) throws(OperatorError) {

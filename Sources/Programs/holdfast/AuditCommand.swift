@@ -48,6 +48,11 @@ enum AuditCommand {
                     isWritten = Terminal.write(text, to: .output)
                     return isWritten && left > 0
                 }
+            } catch .refused(let refusal, let subject) where refusal.code == "no-such-file" {
+                let refusal = EdgeRefusal(
+                    status: refusal.status, code: "no-such-drive",
+                    message: "This drive doesn't exist, or you don't have access to it")
+                throw .transfer(.refused(refusal, subject: subject))
             } catch { throw .transfer(error) }
             return isWritten ? ExitStatus.success : ExitStatus.failure
         })
@@ -75,9 +80,11 @@ enum AuditCommand {
     }
 
     private static func cells(_ action: AuditedAction) -> [String] {
-        [
+        // The API's `linkCreated` is shown as "link created".
+        let words = action.action.map { $0.isUppercase ? " \($0.lowercased())" : "\($0)" }.joined()
+        return [
             ListTime.text(action.time), action.user,
-            action.action + (action.count > 1 ? " (\(action.count) times)" : ""), action.name,
+            words + (action.count > 1 ? " (\(action.count) times)" : ""), action.name,
             action.address, action.session,
         ]
     }

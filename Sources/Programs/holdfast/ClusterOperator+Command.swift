@@ -1,5 +1,6 @@
 import IORuntime
 import Node
+import Settings
 
 extension ClusterOperator {
     /// Connects to the cluster whose authority is in `directory`, and runs `body` as its operator.
@@ -16,5 +17,15 @@ extension ClusterOperator {
             }
             try await body(try ClusterOperator(identity, in: environment), identity)
         } catch { throw .failed("\(error)") }
+    }
+}
+
+extension ParsedOptions {
+    /// Returns the cluster directory, from `--dir` or `HOLDFAST_DIR`.
+    func clusterDirectory() throws(CommandError) -> String {
+        let sources = SettingSources(options: self, variables: ProgramEnvironment.variables)
+        do throws(SettingsError) { return try sources.require("dir").value } catch {
+            throw .settings(error)
+        }
     }
 }

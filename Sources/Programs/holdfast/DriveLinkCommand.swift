@@ -153,7 +153,7 @@ struct DriveLinkCommand {
                     link.expires.map { "expires \(ListTime.text($0))" } ?? "no expiry",
                     link.hasPassword ? "password" : "", Self.use(of: link), link.label,
                     link.problem.map { "inactive: \($0)" } ?? "",
-                ]
+                ].filter { !$0.isEmpty }
             })
     }
 

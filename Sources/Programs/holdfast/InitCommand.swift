@@ -60,9 +60,9 @@ struct InitCommand {
 
     init(_ options: ParsedOptions) throws(CommandError) {
         let sources = SettingSources(options: options)
-        let (directory, count, dataGroups, basePort): (String, Int?, Int?, Int?)
+        let directory = try options.clusterDirectory()
+        let (count, dataGroups, basePort): (Int?, Int?, Int?)
         do throws(SettingsError) {
-            directory = try sources.require("dir").value
             count = try sources.number("nodes", in: Self.nodesRange)
             dataGroups = try sources.number("data-groups", in: NewCluster.dataGroupsRange)
             basePort = try sources.number("base-port", in: Self.basePortRange)

@@ -100,11 +100,7 @@ struct KeyCommand {
         guard Self.verbs.contains(name) else {
             throw .unknownCommand(name, of: "key", Self.verbs + MasterKeyCommand.verbs)
         }
-        do throws(SettingsError) {
-            let sources = SettingSources(
-                options: options, variables: ProgramEnvironment.variables)
-            self.directory = try sources.require("dir").value
-        } catch { throw .settings(error) }
+        self.directory = try options.clusterDirectory()
         self.isJSON = options.flag("json")
         if self.isJSON, name != "list", name != "create" {
             throw .option("json", requires: "list or create")

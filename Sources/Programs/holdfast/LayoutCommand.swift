@@ -45,10 +45,7 @@ struct LayoutCommand {
     private let directory: String
 
     init(_ options: ParsedOptions) throws(CommandError) {
-        let sources = SettingSources(options: options)
-        do throws(SettingsError) {
-            self.directory = try sources.require("dir").value
-        } catch { throw .settings(error) }
+        self.directory = try options.clusterDirectory()
         guard let verb = Verb(rawValue: options.operands[0]) else {
             throw .unknownCommand(options.operands[0], of: "layout", Self.subcommand.verbs)
         }

@@ -59,9 +59,9 @@ struct MembershipCommand {
             throw .unknownCommand(options.operands[0], of: "node", Self.verbs)
         }
         self.verb = verb
+        self.directory = try options.clusterDirectory()
         let sources = SettingSources(options: options)
         do throws(SettingsError) {
-            self.directory = try sources.require("dir").value
             self.preferences = JoiningNode.Preferences(
                 zone: options.value("zone"), host: options.value("host"),
                 basePort: try sources.number("base-port", in: Self.basePortRange))

@@ -25,12 +25,13 @@ final class ProgressDisplay: Sendable {
     private static let clearLine = "\r\u{1B}[K"
 
     init(
-        _ verb: String, _ progress: TransferProgress, isQuiet: Bool, _ environment: RealEnvironment
+        _ verb: String, noun: String = "file", _ progress: TransferProgress, isQuiet: Bool,
+        _ environment: RealEnvironment
     ) {
         self.environment = environment
         self.progress = progress
         self.isQuiet = isQuiet
-        self.state = Mutex(State(text: TransferText(verb, start: environment.now)))
+        self.state = Mutex(State(text: TransferText(verb, noun: noun, start: environment.now)))
     }
 
     func begin() {
@@ -64,8 +65,10 @@ final class ProgressDisplay: Sendable {
             state.isEnded = true
             return state.text.summary(counts, at: self.environment.now)
         }
-        // If no file was found, the error message is enough.
-        self.say(self.isQuiet || counts.files == 0 ? nil : summary)
+        // If nothing was transferred or skipped, the error message is enough.
+        let total = counts.filesDone + counts.filesUnchanged + counts.filesSkipped
+        let isEmpty = counts.files == 0 || (total == 0 && counts.filesFailed <= 1)
+        self.say(self.isQuiet || isEmpty ? nil : summary)
         if showsResumeHint, !self.isQuiet, let hint = self.resumeHint { self.say(hint) }
     }
 

@@ -9,8 +9,8 @@ enum RemoveCommand {
             Usage: holdfast rm BUCKET/KEY… [--recursive] [--versions]
 
             Delete objects without prompting. A missing object is not an error. BUCKET alone
-            deletes an empty bucket. Deleted objects can only be restored if versioning is
-            enabled; see holdfast versions --help.
+            deletes an empty bucket. In a drive, deleted items go to the trash. In a bucket,
+            they can only be restored if versioning is enabled; see holdfast help versions.
 
               --recursive        also delete everything in the folder KEY/; with BUCKET
                                  alone, delete the bucket and everything in it
@@ -43,7 +43,7 @@ enum RemoveCommand {
                 return 0
             }
             let display = ProgressDisplay(
-                "removed", progress, isQuiet: options.flag("quiet"), environment)
+                "removed", noun: "item", progress, isQuiet: options.flag("quiet"), environment)
             try await ClientCommand.runTransfer(client, environment, display) {
                 () async throws(FileClientError) in
                 for path in paths {

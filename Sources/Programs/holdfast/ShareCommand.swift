@@ -100,7 +100,7 @@ struct ShareCommand {
             case .share(let path, let user, let role):
                 let file = try await drives.existing(path)
                 try await drives.share(file, with: user, as: role)
-                return Self.say("\(user) is now \(role) of \(file.path)")
+                return Self.say("\(user) now has the \(role) role on \(file.path)")
             case .revoke(let path, let user):
                 let file = try await drives.existing(path)
                 let left = try await drives.unshare(file, from: user)

@@ -46,11 +46,11 @@ struct SlotsCommand {
     private let directory: String
 
     init(_ options: ParsedOptions) throws(CommandError) {
+        self.directory = try options.clusterDirectory()
         let sources = SettingSources(options: options)
         let slots = 0...Slot.count - 1
         let (first, last, group): (Int?, Int?, Int?)
         do throws(SettingsError) {
-            self.directory = try sources.require("dir").value
             first = try sources.number("from", in: slots)
             last = try sources.number("to", in: slots)
             group = try sources.number("group", in: 1...Slot.count)

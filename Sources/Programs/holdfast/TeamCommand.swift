@@ -103,7 +103,7 @@ struct TeamCommand {
         case .members(let team): return self.write(try await drives.team(team).members)
         case .add(let user, let team, let role):
             try await drives.setRole(role, of: user, inTeam: team)
-            return ShareCommand.say("\(user) is now \(role) in \(team)")
+            return ShareCommand.say("\(user) now has the \(role) role in \(team)")
         case .remove(let user, let team):
             try await drives.removeMember(user, ofTeam: team)
             return ShareCommand.say("\(user) is no longer a member of \(team)")

@@ -70,11 +70,7 @@ struct UserCommand {
 
     init(_ options: ParsedOptions) throws(CommandError) {
         let name = options.operands[0]
-        do throws(SettingsError) {
-            let sources = SettingSources(
-                options: options, variables: ProgramEnvironment.variables)
-            self.directory = try sources.require("dir").value
-        } catch { throw .settings(error) }
+        self.directory = try options.clusterDirectory()
         self.isJSON = options.flag("json")
         self.passwordFile = options.value("password-file")
         for (option, verbs) in [

@@ -102,7 +102,7 @@ struct VersionsCommand {
         switch self.verb {
         case .enable, .suspend:
             throw .usage(
-                "\(self.place) is in a drive, which always keeps versions for 30 days; "
+                "\(self.place): drives always keep versions for 30 days; "
                     + "\(self.verb.rawValue) only works on buckets")
         case .list, .restore, .delete: break
         }

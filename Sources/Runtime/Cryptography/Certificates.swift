@@ -99,6 +99,8 @@ package struct CertificateAuthority: Sendable {
     private let key: KeyHandle
 
     /// Creates the CA of a new cluster, with a key from OpenSSL's random generator.
+    ///
+    /// - Throws: `CertificateError` if OpenSSL fails.
     package static func create(
         cluster: ClusterID, now: Timestamp
     ) throws(CertificateError) -> CertificateAuthority {

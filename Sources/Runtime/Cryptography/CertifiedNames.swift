@@ -1,11 +1,12 @@
 internal import COpenSSL
-internal import Primitives
 
 /// The host names that a certificate is valid for.
 package struct CertifiedNames: Sendable {
     private let certificate: CertificateHandle
 
     /// Reads the names of the first certificate in `pair`.
+    ///
+    /// - Throws: `CertificateError` if there is no readable certificate.
     package init(_ pair: CertifiedKey) throws(CertificateError) {
         guard let certificate = try PEM.certificates(in: pair.certificatePEM).first else {
             throw .unreadable(what: "certificate", reason: "none found")

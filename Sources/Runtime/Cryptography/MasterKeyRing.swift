@@ -71,6 +71,7 @@ extension UnwrapError: CustomStringConvertible {
 ///
 /// The ID is derived from the key, so a mistyped key is detected when the file is read.
 extension MasterKeyRing {
+    /// Why a key file is invalid.
     package enum Failure: Error, Equatable, Sendable, CustomStringConvertible {
         case malformedLine(number: Int)
         case unknownVersion
@@ -94,6 +95,9 @@ extension MasterKeyRing {
         return "version = 1\n\(lines.joined())"
     }
 
+    /// Parses a key file.
+    ///
+    /// - Throws: `Failure` if its version, a line or the number of keys is invalid.
     package init(text: String) throws(Failure) {
         var keys: [MasterKey] = []
         var hasVersion = false

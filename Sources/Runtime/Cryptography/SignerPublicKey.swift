@@ -43,6 +43,8 @@ package struct SignerPublicKey: Sendable {
     private static let rsaBits = 2_048...4_096
 
     /// Parses a key in the format of `bytes`.
+    ///
+    /// - Throws: `SignerKeyError` if the key is malformed or unsupported.
     package init(bytes: [UInt8]) throws(SignerKeyError) {
         let key = bytes.withUnsafeBufferPointer { buffer in
             var position = buffer.baseAddress
@@ -52,6 +54,8 @@ package struct SignerPublicKey: Sendable {
     }
 
     /// Parses a public key in PEM, as written by `openssl pkey -pubout`.
+    ///
+    /// - Throws: `SignerKeyError` if the key is private, malformed or unsupported.
     package init(pem: String) throws(SignerKeyError) {
         if pem.contains("PRIVATE KEY-----") { throw .isPrivate }
         let text = Array(pem.utf8)

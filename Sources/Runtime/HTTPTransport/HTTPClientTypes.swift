@@ -1,6 +1,5 @@
 import HTTPSyntax
 import IORuntime
-import Primitives
 
 /// The limits and timeouts of an `HTTPClient`.
 package struct HTTPClientSettings: Equatable, Sendable {

@@ -1,5 +1,4 @@
 import HTTPSyntax
-import Primitives
 
 /// The limits and timeouts of an `HTTPServer`.
 package struct HTTPServerSettings: Equatable, Sendable {

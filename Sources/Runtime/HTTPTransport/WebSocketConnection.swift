@@ -23,6 +23,8 @@ package final class WebSocketConnection {
     }
 
     /// Sends a ping, which keeps proxies from closing the connection.
+    ///
+    /// - Throws: `StreamError` if the write fails or times out.
     package func ping() async throws(StreamError) { try await self.send(WebSocketFrame(.ping)) }
 
     private func send(_ frame: WebSocketFrame) async throws(StreamError) {
@@ -31,6 +33,8 @@ package final class WebSocketConnection {
     }
 
     /// Handles the frames received so far. Returns false once the connection is closed.
+    ///
+    /// - Throws: `StreamError` if a reply can't be sent.
     package func processIncoming() async throws(StreamError) -> Bool {
         while !self.isOver {
             switch WebSocketFrame.parse(self.messages.received.bytes) {

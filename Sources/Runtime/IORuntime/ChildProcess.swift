@@ -5,6 +5,7 @@ import Synchronization
 
 /// A program to run, and where its output goes. A name without a slash is looked up in PATH.
 package struct ChildCommand: Sendable {
+    /// The destination of a child's output.
     package enum Output: Sendable, Equatable {
         /// Shared with this process.
         case inherited
@@ -41,6 +42,7 @@ package struct ChildCommand: Sendable {
 
 /// A child process. It keeps running if this object is released.
 package final class ChildProcess: Sendable {
+    /// How a child terminated: with an exit code, or by a signal.
     package enum ExitStatus: Equatable, Sendable {
         case exited(Int32)
         case signalled(Int32)
@@ -162,6 +164,7 @@ extension ChildProcess.ExitStatus: CustomStringConvertible {
     }
 }
 
+/// An error from starting a child process, or from its input or output.
 package enum ProcessError: Error, Equatable, Sendable {
     case notStarted(program: String, errno: Int32)
     case input(call: String, errno: Int32)

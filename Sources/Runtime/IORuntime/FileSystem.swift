@@ -32,6 +32,7 @@ package protocol FileSystem: AnyObject, Sendable {
     func space(_ path: String) throws(FileError) -> (totalBytes: UInt64, freeBytes: UInt64)
 }
 
+/// How to open a file.
 package enum FileMode: Sendable, Equatable {
     case read
     /// Reads and writes an existing file.
@@ -42,6 +43,7 @@ package enum FileMode: Sendable, Equatable {
     case create
 }
 
+/// The type of a directory entry.
 package enum FileKind: Sendable, Equatable {
     case file
     case directory
@@ -50,6 +52,7 @@ package enum FileKind: Sendable, Equatable {
     case special
 }
 
+/// The metadata of a file or directory.
 package struct FileStatus: Sendable, Equatable {
     package var isDirectory: Bool
     package var sizeBytes: UInt64
@@ -68,6 +71,8 @@ package struct FileStatus: Sendable, Equatable {
 }
 
 /// An open file. Offsets are explicit, so several threads may use it at once.
+///
+/// Methods throw a `FileError` if the underlying system call fails.
 package protocol File: AnyObject, Sendable {
     /// Reads into `buffer` at `offset`. The result is short only at the end of the file.
     func read(

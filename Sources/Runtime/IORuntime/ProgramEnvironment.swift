@@ -57,6 +57,8 @@ package enum ProgramEnvironment {
 
     /// Syncs the whole file system that contains `path`, which is faster than syncing many files
     /// individually. Blocks.
+    ///
+    /// - Throws: `FileError` if `syncfs` fails.
     package static func syncFileSystem(of path: String) throws(FileError) {
         let result = holdfast_sync_file_system(path)
         if result < 0 { throw FileError(call: "syncfs", path: path, errno: -result) }

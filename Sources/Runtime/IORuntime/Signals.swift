@@ -85,6 +85,8 @@ package final class SignalStream: Sendable {
 
 extension RealEnvironment {
     /// Returns a stream that receives `signals` from now on.
+    ///
+    /// - Throws: `StreamError` if a system call fails.
     package func catchSignals(
         _ signals: [ProcessSignal]
     ) async throws(StreamError) -> SignalStream {

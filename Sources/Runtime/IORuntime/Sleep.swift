@@ -3,6 +3,8 @@ import Primitives
 extension EpollLoop {
     /// Sleeps until the first turn of this loop at or after the deadline. Callers on other loops
     /// resume on their own.
+    ///
+    /// - Throws: `CancellationError` if the task is cancelled.
     package func sleep(for span: Duration) async throws {
         let deadline = self.now + span
         let sleep = Sleep()

@@ -100,6 +100,9 @@ package protocol Peers: Sendable {
 }
 
 extension Peers {
+    /// Calls a peer on the control lane.
+    ///
+    /// - Throws: `CallError` if the call fails or the deadline passes.
     package func call(
         _ node: NodeID, _ request: PeerRequest, deadline: Instant
     ) async throws(CallError) -> PeerResponse {

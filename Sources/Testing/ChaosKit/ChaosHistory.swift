@@ -4,6 +4,7 @@ import Primitives
 
 /// The record of a scenario's writes, reads and kills, shared by its tasks.
 package actor ChaosHistory {
+    /// The nodes killed at one time, and how long recovery took.
     package struct Kill: Sendable {
         package let nodes: [NodeID]
         /// The groups whose leader was killed.

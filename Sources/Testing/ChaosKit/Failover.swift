@@ -15,6 +15,7 @@ package struct Failover: Sendable {
         case paused
     }
 
+    /// The scenario's parameters.
     package struct Plan: Sendable {
         package var kills: Int
         package var pauses: Int

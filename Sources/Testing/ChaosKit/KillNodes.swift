@@ -7,6 +7,7 @@ import Primitives
 /// Uploads and downloads run through all edges while nodes are killed (SIGKILL) and restarted, one
 /// at a time and then two at once.
 package struct KillNodes: Sendable {
+    /// The scenario's parameters.
     package struct Plan: Sendable {
         package var seed: UInt64
         package var span: Duration

@@ -11,6 +11,7 @@ import Primitives
 ///
 /// The nodes die with this process, however it exits.
 package actor ProcessCluster {
+    /// The cluster's configuration.
     package struct Plan: Sendable {
         /// The path of the `holdfast` executable.
         package var program: String

@@ -2,6 +2,7 @@ import Primitives
 
 /// The result of `Simulator.run`.
 package struct SimulationOutcome: Equatable, Sendable {
+    /// Why the run stopped.
     package enum Ending: Equatable, Sendable {
         /// The condition became true, or all root tasks finished.
         case finished

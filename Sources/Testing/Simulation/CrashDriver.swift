@@ -186,7 +186,7 @@ final class CrashDriver: Sendable {
     /// - Returns: `true` on success, `nil` if the outcome is unknown, and `false` after a
     ///   violation.
     private func sendOnce<Value: Sendable>(
-        _ action: ScenarioAction, _ request: (SimulatedNode) async -> SimulatedClient.Answer<Value>
+        _ action: ScenarioAction, _ request: (SimulatedNode) async -> SimulatedClient.Reply<Value>
     ) async throws -> Bool? {
         let end = self.loop.now + Self.timeout
         while true {
@@ -214,7 +214,7 @@ final class CrashDriver: Sendable {
 
     /// Retries a request on each node in turn until it succeeds. Returns `nil` after a violation.
     private func sendUntilSuccess<Value: Sendable>(
-        _ action: ScenarioAction, _ request: (SimulatedNode) async -> SimulatedClient.Answer<Value>
+        _ action: ScenarioAction, _ request: (SimulatedNode) async -> SimulatedClient.Reply<Value>
     ) async throws -> Value? {
         let end = self.loop.now + Self.timeout
         for attempt in 0... {
@@ -259,7 +259,7 @@ final class CrashDriver: Sendable {
 
     private func check(
         _ key: ObjectKey, through machine: SimulatedNode,
-        _ read: () async -> SimulatedClient.Answer<[UInt8]?>
+        _ read: () async -> SimulatedClient.Reply<[UInt8]?>
     ) async throws {
         let end = self.loop.now + Self.timeout
         while true {

@@ -9,6 +9,7 @@ import Primitives
 /// worst case is exponential, so a step limit ends the search with `.undecided`, which tests treat
 /// as a failure.
 package struct LinearizabilityChecker {
+    /// The result of checking a history.
     package enum Verdict: Sendable, Equatable {
         case linearizable
         /// No valid order exists. The value is the longest valid prefix that was found.

@@ -26,6 +26,7 @@ package struct ObjectOperation: Sendable, Equatable {
         }
     }
 
+    /// The result of an operation, as its client saw it.
     package enum Outcome: Sendable, Equatable {
         /// The put or delete took effect.
         case done

@@ -11,7 +11,7 @@ extension SimulatedClient {
     /// Creates a download link with one request to a machine's edge.
     package func createLink(
         to key: ObjectKey, at machine: SimulatedNode, expiresInSeconds: Int64 = 600
-    ) async -> Answer<SignedLink> {
+    ) async -> Reply<SignedLink> {
         await self.requestEdge(of: machine) { client throws(FileClientError) in
             try await client.links.create(
                 LinkTerms(self.path(key), expiresInSeconds: expiresInSeconds))
@@ -40,8 +40,8 @@ extension SimulatedCluster {
 
     /// Sends one GET from the client machine. Returns `nil` if there is no response.
     package func fetch(_ target: String, from address: SocketAddress) async -> PlainResponse? {
-        let environment = self.laptop.environment
-        let result: PlainResponse?? = await self.ask(self.laptop) {
+        let environment = self.clientMachine.environment
+        let result: PlainResponse?? = await self.run(on: self.clientMachine) {
             let loop = environment.simulatedLoops[0]
             let client = HTTPClient(environment, loop: loop)
             defer { client.closeUnused() }

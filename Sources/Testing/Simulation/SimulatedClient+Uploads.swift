@@ -6,8 +6,8 @@ import SimulatedRuntime
 extension SimulatedClient {
     package func copy(
         _ source: ObjectKey, to target: ObjectKey, through machine: SimulatedNode
-    ) async -> Answer<CopiedObject> {
-        await self.ask(machine) { access, loop, deadline throws(AccessError) in
+    ) async -> Reply<CopiedObject> {
+        await self.withAccess(on: machine) { access, loop, deadline throws(AccessError) in
             let outcome = try await access.copy(
                 CopySource(ObjectName(bucket: self.bucket, key: source)),
                 to: ObjectName(bucket: self.bucket, key: target), CopyOptions(), on: loop,
@@ -24,8 +24,8 @@ extension SimulatedClient {
 extension SimulatedClient {
     package func openUpload(
         of key: ObjectKey, through machine: SimulatedNode
-    ) async -> Answer<UploadID> {
-        await self.ask(machine) { access, _, deadline throws(AccessError) in
+    ) async -> Reply<UploadID> {
+        await self.withAccess(on: machine) { access, _, deadline throws(AccessError) in
             try await access.openUpload(
                 of: key, in: self.bucket, attributes: ObjectAttributes(), deadline: deadline)
         }
@@ -34,8 +34,8 @@ extension SimulatedClient {
     package func putPart(
         _ number: PartNumber, of upload: UploadID, of key: ObjectKey, _ body: [UInt8],
         through machine: SimulatedNode
-    ) async -> Answer<StoredPart> {
-        await self.ask(machine) { access, loop, deadline throws(AccessError) in
+    ) async -> Reply<StoredPart> {
+        await self.withAccess(on: machine) { access, loop, deadline throws(AccessError) in
             var stated = StatedBody()
             stated.sizeBytes = UInt64(body.count)
             return try await access.putPart(
@@ -47,8 +47,8 @@ extension SimulatedClient {
     /// Completes an upload with all of its stored parts.
     package func completeUpload(
         _ upload: UploadID, of key: ObjectKey, etag: ObjectETag, through machine: SimulatedNode
-    ) async -> Answer<CompletedObject> {
-        await self.ask(machine) { access, _, deadline throws(AccessError) in
+    ) async -> Reply<CompletedObject> {
+        await self.withAccess(on: machine) { access, _, deadline throws(AccessError) in
             let outcome = try await access.completeUpload(
                 upload, of: key, in: self.bucket, deadline: deadline
             ) { contents -> Result<UploadCompletion, Never> in

@@ -23,7 +23,7 @@ package struct SimulatedClient: Sendable {
 
     /// The result of a request, or `nil` if its outcome is unknown because the node crashed or
     /// hung.
-    package typealias Answer<Value> = Result<Value, AccessError>?
+    package typealias Reply<Value> = Result<Value, AccessError>?
 
     package struct FetchedObject: Sendable {
         package let head: ObjectHead
@@ -32,8 +32,8 @@ package struct SimulatedClient: Sendable {
 
     package func createBucket(
         through machine: SimulatedNode
-    ) async -> Answer<Buckets.BucketCreation> {
-        await self.ask(machine) { access, _, deadline throws(AccessError) in
+    ) async -> Reply<Buckets.BucketCreation> {
+        await self.withAccess(on: machine) { access, _, deadline throws(AccessError) in
             guard let owner = OwnerID(NewCluster.firstOwner) else {
                 brokenInvariant("the first owner's name is valid")
             }
@@ -58,8 +58,8 @@ package struct SimulatedClient: Sendable {
     package func put(
         _ key: ObjectKey, _ body: [UInt8], _ precondition: ObjectPrecondition = .none,
         through machine: SimulatedNode
-    ) async -> Answer<StoredObject> {
-        await self.ask(machine) { access, loop, deadline throws(AccessError) in
+    ) async -> Reply<StoredObject> {
+        await self.withAccess(on: machine) { access, loop, deadline throws(AccessError) in
             var options = PutOptions()
             options.precondition = precondition
             options.stated.sizeBytes = UInt64(body.count)
@@ -72,8 +72,8 @@ package struct SimulatedClient: Sendable {
     package func put(
         _ key: ObjectKey, through machine: SimulatedNode,
         from source: @escaping @Sendable (any EventLoop) -> any BodySource
-    ) async -> Answer<StoredObject> {
-        await self.ask(machine) { access, loop, deadline throws(AccessError) in
+    ) async -> Reply<StoredObject> {
+        await self.withAccess(on: machine) { access, loop, deadline throws(AccessError) in
             try await access.put(
                 key, in: self.bucket, source(loop), PutOptions(), on: loop, deadline: deadline)
         }
@@ -82,8 +82,8 @@ package struct SimulatedClient: Sendable {
     /// - Parameter lifetime: How long old versions are kept, or `nil` to keep them forever.
     package func enableVersioning(
         for lifetime: Duration? = nil, through machine: SimulatedNode
-    ) async -> Answer<Bool> {
-        await self.ask(machine) { access, _, deadline throws(AccessError) in
+    ) async -> Reply<Bool> {
+        await self.withAccess(on: machine) { access, _, deadline throws(AccessError) in
             try await access.buckets.setVersionLifetime(
                 lifetime, of: self.bucket, deadline: deadline)
             try await access.buckets.setVersioning(.enabled, of: self.bucket, deadline: deadline)
@@ -97,8 +97,8 @@ package struct SimulatedClient: Sendable {
     package func get(
         _ key: ObjectKey, version: VersionName? = nil, range: Range<UInt64>? = nil,
         through machine: SimulatedNode
-    ) async -> Answer<FetchedObject> {
-        await self.ask(machine) { access, loop, deadline throws(AccessError) in
+    ) async -> Reply<FetchedObject> {
+        await self.withAccess(on: machine) { access, loop, deadline throws(AccessError) in
             let reader = try await access.read(
                 HashedObject(key, in: self.bucket), version: version, on: loop,
                 deadline: deadline)
@@ -109,35 +109,35 @@ package struct SimulatedClient: Sendable {
         }
     }
 
-    package func delete(_ key: ObjectKey, through machine: SimulatedNode) async -> Answer<Bool> {
-        await self.ask(machine) { access, _, deadline throws(AccessError) in
+    package func delete(_ key: ObjectKey, through machine: SimulatedNode) async -> Reply<Bool> {
+        await self.withAccess(on: machine) { access, _, deadline throws(AccessError) in
             try await access.delete(key, in: self.bucket, deadline: deadline)
             return true
         }
     }
 
     /// Returns the first page of the bucket's keys.
-    package func list(through machine: SimulatedNode) async -> Answer<[ObjectKey]> {
-        await self.ask(machine) { access, _, deadline throws(AccessError) in
+    package func list(through machine: SimulatedNode) async -> Reply<[ObjectKey]> {
+        await self.withAccess(on: machine) { access, _, deadline throws(AccessError) in
             let page = try await access.list(ListObjects(bucket: self.bucket), deadline: deadline)
             return page.entries.map(\.key)
         }
     }
 
     /// Runs `work` in a node's process, with the node's `ObjectAccess`, its loop and a deadline.
-    package func ask<Value: Sendable>(
-        _ machine: SimulatedNode,
+    package func withAccess<Value: Sendable>(
+        on machine: SimulatedNode,
         _ work:
             @escaping @Sendable (ObjectAccess, any EventLoop, Instant) async throws(AccessError)
             -> Value
-    ) async -> Answer<Value> {
+    ) async -> Reply<Value> {
         guard let node = self.cluster.node(on: machine) else {
             return .failure(.unavailable("the node is down"))
         }
         let environment = machine.environment
         let loop = environment.simulatedLoops[0]
         let limit = self.requestTimeout
-        return await self.cluster.ask(machine, timeout: limit + .seconds(20)) {
+        return await self.cluster.run(on: machine, timeout: limit + .seconds(20)) {
             do throws(AccessError) {
                 return .success(try await work(node.access, loop, environment.now + limit))
             } catch { return .failure(error) }
@@ -152,7 +152,7 @@ extension SimulatedClient {
     /// twice, with other puts in between.
     package func s3Put(
         _ key: ObjectKey, _ body: [UInt8], through machine: SimulatedNode
-    ) async -> Answer<Bool> {
+    ) async -> Reply<Bool> {
         await self.requestEdge(of: machine) { client throws(FileClientError) in
             try await client.objects.put(bytes: body, as: self.path(key))
             return true
@@ -163,7 +163,7 @@ extension SimulatedClient {
     package func s3Get(
         _ key: ObjectKey, through machine: SimulatedNode,
         limitBytes: Int = Workload.maxBodyBytes
-    ) async -> Answer<[UInt8]?> {
+    ) async -> Reply<[UInt8]?> {
         await self.requestEdge(of: machine) { client throws(FileClientError) in
             try await client.objects.bytes(of: self.path(key), limit: limitBytes)
         }
@@ -176,7 +176,7 @@ extension SimulatedClient {
     func requestEdge<Value: Sendable>(
         of machine: SimulatedNode,
         _ work: @escaping @Sendable (FileClient) async throws(FileClientError) -> Value
-    ) async -> Answer<Value> {
+    ) async -> Reply<Value> {
         await self.withFileClient(of: machine, work)?.mapError { AccessError($0) }
     }
 
@@ -191,9 +191,9 @@ extension SimulatedClient {
             accessKey: self.cluster.credentials.accessKey,
             secret: Redacted(self.cluster.credentials.secret))
         options.attempts.maxRounds = 1
-        let environment = self.cluster.laptop.environment
+        let environment = self.cluster.clientMachine.environment
         let checked = options
-        return await self.cluster.ask(self.cluster.laptop, timeout: .seconds(90)) {
+        return await self.cluster.run(on: self.cluster.clientMachine, timeout: .seconds(90)) {
             let client = FileClient(
                 environment, loop: environment.simulatedLoops[0], options: checked)
             defer { client.close() }

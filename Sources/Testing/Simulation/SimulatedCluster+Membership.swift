@@ -25,8 +25,8 @@ extension SimulatedCluster {
             OperatorIdentity.node, cluster: configuration.cluster)
         return ClusterOperator(
             configuration,
-            security: ClearChannelSecurity(identity: identity, requiresNode: true),
-            in: self.laptop.environment)
+            security: PlaintextChannelSecurity(identity: identity, requiresNode: true),
+            in: self.clientMachine.environment)
     }
 
     /// Registers a node, and starts it on a new machine.
@@ -68,7 +68,7 @@ extension SimulatedCluster {
     ) async throws(OperatorError) {
         let node = self.nodeID(of: machine)
         // The deadline is on the operator's clock.
-        let end = self.laptop.environment.now + Self.timeout
+        let end = self.clientMachine.environment.now + Self.timeout
         let isDone = try await self.operate { () async throws(OperatorError) in
             try await admin.beginDrain(of: node)
             return try await admin.awaitDrain(of: node, by: end) { _ in }
@@ -131,7 +131,7 @@ extension SimulatedCluster {
     private func operate<Value: Sendable>(
         _ work: @escaping @Sendable () async throws(OperatorError) -> Value
     ) async throws(OperatorError) -> Value {
-        let result = await self.ask(self.laptop, timeout: Self.timeout) {
+        let result = await self.run(on: self.clientMachine, timeout: Self.timeout) {
             () -> Result<Value, OperatorError> in
             do throws(OperatorError) { return .success(try await work()) } catch {
                 return .failure(error)

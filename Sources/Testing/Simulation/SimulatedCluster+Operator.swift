@@ -17,7 +17,7 @@ extension SimulatedCluster {
         guard let machine = await self.leader(of: .system), let meta = self.node(on: machine)?.meta
         else { return nil }
         let command = CatalogCommand(operation)
-        let answer: ProposeAnswer?? = await self.ask(machine) {
+        let answer: ProposeAnswer?? = await self.run(on: machine) {
             await meta.propose(ProposeRequest(group: .system, commands: [command.encoded]))
         }
         return (answer ?? nil)?.outcome(of: C.self)
@@ -27,7 +27,7 @@ extension SimulatedCluster {
     package func groupTable() async -> GroupTable? {
         guard let machine = await self.leader(of: .system), let meta = self.node(on: machine)?.meta
         else { return nil }
-        return await self.ask(machine) { await meta.knownGroupTable() } ?? nil
+        return await self.run(on: machine) { await meta.knownGroupTable() } ?? nil
     }
 
     /// Returns the node records, read linearizably.
@@ -36,7 +36,7 @@ extension SimulatedCluster {
             let cluster = self.node(on: machine)?.cluster
         else { return nil }
         let deadline = machine.environment.now + Self.queryTimeout
-        let found: [NodeRecord]?? = await self.ask(machine) {
+        let found: [NodeRecord]?? = await self.run(on: machine) {
             do throws(ClusterError) {
                 let answer = try await cluster.query(
                     NodesQuery(), in: .system, freshness: .linearizable, deadline: deadline)

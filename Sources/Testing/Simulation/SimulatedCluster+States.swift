@@ -36,7 +36,7 @@ extension SimulatedCluster {
         var applied: [GroupID: Set<LogIndex>] = [:]
         for machine in self.machines {
             guard let meta = self.node(on: machine)?.meta,
-                let statuses = await self.ask(machine, { await meta.groupStatuses() })
+                let statuses = await self.run(on: machine, { await meta.groupStatuses() })
             else { return false }
             for (group, status) in statuses { applied[group, default: []].insert(status.applied) }
         }

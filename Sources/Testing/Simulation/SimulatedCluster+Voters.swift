@@ -87,7 +87,7 @@ extension SimulatedCluster {
         for machine in self.running {
             guard let node = self.node(on: machine), let meta = node.meta else { continue }
             let id = node.identity.configuration.node
-            guard let statuses = await self.ask(machine, { await meta.groupStatuses() }) else {
+            guard let statuses = await self.run(on: machine, { await meta.groupStatuses() }) else {
                 return false
             }
             for (group, status) in statuses {

@@ -21,12 +21,12 @@ import Telemetry
 /// A cluster of production nodes on simulated machines: the deterministic equivalent of
 /// `cluster/up`.
 ///
-/// Everything above `Environment` is the production code. TLS is replaced by `ClearChannel`,
+/// Everything above `Environment` is the production code. TLS is replaced by `PlaintextChannel`,
 /// because OpenSSL's randomness cannot be seeded, and RocksDB by `SimulatedStore`.
 package final class SimulatedCluster: Sendable {
     package let simulator: Simulator
     /// The machine on which clients run. It never fails.
-    package let laptop: SimulatedNode
+    package let clientMachine: SimulatedNode
     package let settings: SimulatedClusterSettings
     package let credentials: SimulatedCredentials
     private let members: Mutex<[Member]>
@@ -57,7 +57,7 @@ package final class SimulatedCluster: Sendable {
         let machines = (1...settings.nodeCount).map {
             simulator.makeNode("n\($0)", host: "10.0.0.\($0)", capacityBytes: settings.diskBytes)
         }
-        self.laptop = simulator.makeNode("laptop", host: "10.0.1.1")
+        self.clientMachine = simulator.makeNode("client", host: "10.0.1.1")
         let plan = SimulatedIdentities(settings)
         self.credentials = plan.credentials
         let identities = try plan.make { count in simulator.generator.bytes(count) }
@@ -116,10 +116,10 @@ package final class SimulatedCluster: Sendable {
     package func start(_ machine: SimulatedNode) {
         let environment = machine.environment
         self.change(machine) { $0.process = Process(environment: environment) }
-        environment.simulatedLoops[0].spawn { await self.run(machine, in: environment) }
+        environment.simulatedLoops[0].spawn { await self.runNode(machine, in: environment) }
     }
 
-    private func run(_ machine: SimulatedNode, in environment: SimulatedEnvironment) async {
+    private func runNode(_ machine: SimulatedNode, in environment: SimulatedEnvironment) async {
         guard let identity = self.member(on: machine)?.identity else { return }
         var options = NodeOptions(
             identityDirectory: Self.identityDirectory, dataDirectory: Self.dataDirectory)
@@ -135,7 +135,7 @@ package final class SimulatedCluster: Sendable {
         let peerIdentity = PeerIdentity.node(
             identity.configuration.node, cluster: identity.configuration.cluster)
         let security = NodeSecurity(
-            peers: ClearChannelSecurity(identity: peerIdentity, requiresNode: true), https: nil)
+            peers: PlaintextChannelSecurity(identity: peerIdentity, requiresNode: true), https: nil)
         let started: Result<Node, NodeError>
         do throws(NodeError) {
             started = .success(
@@ -217,7 +217,7 @@ package final class SimulatedCluster: Sendable {
         var best: (term: Term, machine: SimulatedNode)?
         for machine in self.running {
             guard let meta = self.node(on: machine)?.meta else { continue }
-            let statuses = await self.ask(machine) { await meta.groupStatuses() } ?? []
+            let statuses = await self.run(on: machine) { await meta.groupStatuses() } ?? []
             for (id, status) in statuses
             where id == group && status.role == .leader && status.term > best?.term ?? .zero {
                 best = (status.term, machine)
@@ -228,8 +228,8 @@ package final class SimulatedCluster: Sendable {
 
     /// Runs `work` in a machine's process. Returns `nil` if the process dies or the timeout passes
     /// first, in which case the work may or may not have been done.
-    package func ask<Value: Sendable>(
-        _ machine: SimulatedNode, timeout: Duration = .seconds(40),
+    package func run<Value: Sendable>(
+        on machine: SimulatedNode, timeout: Duration = .seconds(40),
         _ work: @escaping @Sendable () async -> Value
     ) async -> Value? {
         let promise = Promise<Value>()

@@ -116,7 +116,7 @@ package struct StoreAudit: Sendable {
     /// Returns all chunks in the index of a machine's store, in order.
     private func inventory(of machine: SimulatedNode) async -> [ChunkKey]? {
         guard let store = self.cluster.node(on: machine)?.store else { return nil }
-        let found: [ChunkKey]?? = await self.cluster.ask(machine) {
+        let found: [ChunkKey]?? = await self.cluster.run(on: machine) {
             var chunks: [ChunkKey] = []
             do throws(ChunkStoreError) {
                 while true {
@@ -137,7 +137,7 @@ package struct StoreAudit: Sendable {
     ) async -> ChunkRows? {
         guard let state = self.state(on: machine) else { return nil }
         let environment = machine.environment
-        let found: ChunkRows?? = await self.cluster.ask(machine) {
+        let found: ChunkRows?? = await self.cluster.run(on: machine) {
             await environment.blocking(.disk) { () -> ChunkRows? in
                 do { return try Self.read(state.store.snapshot(), about: held) } catch {
                     return nil

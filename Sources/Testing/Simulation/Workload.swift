@@ -162,7 +162,7 @@ package final class Workload: Sendable {
     /// Returns the result of an upload's request that doesn't change the object, or `nil` if it
     /// failed.
     private func intermediateResult<Value>(
-        _ key: ObjectKey, _ result: SimulatedClient.Answer<Value>
+        _ key: ObjectKey, _ result: SimulatedClient.Reply<Value>
     ) -> Value? {
         switch result {
         case .success(let value): return value

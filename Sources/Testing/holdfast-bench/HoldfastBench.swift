@@ -4,7 +4,6 @@
 // ops/bench/README.md explains how to run them.
 
 import IORuntime
-import Settings
 
 @main
 enum HoldfastBench {

@@ -97,7 +97,7 @@ import Testing
         #expect(try overlay.get(Self.a, [5]) == [2])
     }
 
-    @Test func `a cursor shows what was pending when it was made`() throws {
+    @Test func `a cursor shows what was pending when it was created`() throws {
         let overlay = OverlayReader(over: MemoryStore(families: Self.families))
         var batch = WriteBatch()
         batch.put(Self.a, [1], [1])

@@ -59,7 +59,7 @@ struct EdgeWorld {
             let address = SocketAddress(host: node.host, port: Self.port)
             let security =
                 self.isSecure
-                ? ClearChannelSecurity(identity: .anonymous, hostNames: [node.host]) : nil
+                ? PlaintextChannelSecurity(identity: .anonymous, hostNames: [node.host]) : nil
             environment.simulatedLoops[0].spawn {
                 let server = HTTPServer(environment, security: security, responder: edge)
                 do throws(StreamError) { _ = try await server.start(on: address) } catch {
@@ -69,7 +69,7 @@ struct EdgeWorld {
         }
         let environment = self.user.environment
         let addresses = self.addresses
-        let security = self.isSecure ? ClearChannelSecurity(identity: .anonymous) : nil
+        let security = self.isSecure ? PlaintextChannelSecurity(identity: .anonymous) : nil
         self.simulator.spawn("work", on: environment.simulatedLoops[0]) {
             do {
                 // Let the edges start listening.

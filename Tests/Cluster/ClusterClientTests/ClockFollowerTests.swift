@@ -12,7 +12,7 @@ import Wire
 struct ClockFollowerTests {
     @Test func `cluster time is known after one poll`() throws {
         let world = FollowerWorld(voters: 5)
-        #expect(!world.clock.isSynchronized, "nobody has been asked yet")
+        #expect(!world.clock.isSynchronized, "no node has been queried yet")
         try world.run { await $0.poll() }
         #expect(world.clock.knownClocks == 5)
         #expect(world.clock.verdict.offset == .zero)

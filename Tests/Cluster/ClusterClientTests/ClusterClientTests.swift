@@ -122,7 +122,7 @@ import Wire
         #expect(sequences[4] == sequences[0] + 1)
     }
 
-    // MARK: What is told at the deadline
+    // MARK: Errors at the deadline
 
     @Test(arguments: [
         CallError.unreachable(NodeID(1)), .overloaded, .shuttingDown,
@@ -294,7 +294,7 @@ import Wire
         world.cluster.pass(.seconds(4_000))
         world.cluster.bend(Self.data, [.fails(Self.lost)])
         guard case .failure(.outcomeUnknown) = try world.createBucket().value else {
-            Issue.record("nobody can say")
+            Issue.record("expected an unknown outcome")
             return
         }
         #expect(try world.createBucket("next").value == .success(.bucketCreated))

@@ -122,9 +122,9 @@ import Wire
         Sample("make bucket key", GenerateBucketKeyRequest(bucket: Self.bucket), "01" + Self.name),
         Sample("wrapped key", WrappedKey(bytes: [1, 2, 3]), "01" + "03000000010203"),
         Sample(
-            "made bucket key", GenerateBucketKeyAnswer.made(WrappedKey(bytes: [7])),
+            "generated bucket key", GenerateBucketKeyAnswer.generated(WrappedKey(bytes: [7])),
             "01" + "01" + "0100000007"),
-        Sample("bucket key not made", GenerateBucketKeyAnswer.refused(.timedOut), "0204"),
+        Sample("bucket key refused", GenerateBucketKeyAnswer.refused(.timedOut), "0204"),
         Sample(
             "held master keys", HeldMasterKeys(ids: Self.masterKeys),
             "01" + "01000000" + String(repeating: "05", count: 16)),

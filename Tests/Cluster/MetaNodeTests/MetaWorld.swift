@@ -110,7 +110,7 @@ final class MetaWorld: Sendable {
         let node = self.nodes[machine.index]
         let loop = environment.loops[0]
         let calls = MetaCalls()
-        let security = ClearChannelSecurity(
+        let security = PlaintextChannelSecurity(
             identity: .node(node, cluster: self.cluster), requiresNode: true)
         let connections = PeerConnections(
             environment: environment, loop: loop,
@@ -170,15 +170,15 @@ final class MetaWorld: Sendable {
         }
     }
 
-    // MARK: Stories
+    // MARK: Scenarios
 
     /// Starts every machine, runs the scenario once all have joined, and compares the final states.
-    func tell(_ story: @escaping @Sendable () async throws -> Void) throws {
+    func run(_ scenario: @escaping @Sendable () async throws -> Void) throws {
         for machine in self.machines { self.start(machine) }
-        self.simulator.spawn("story") {
+        self.simulator.spawn("scenario") {
             do {
                 try await self.allJoin()
-                try await story()
+                try await scenario()
                 try await self.allJoin()
             } catch { Issue.record(error) }
         }
@@ -241,7 +241,7 @@ final class MetaWorld: Sendable {
         try await self.ask(machine) { process -> CommandResult? in
             let (environment, node) = (process.environment, CommandProposer.operatorNode)
             let loop = environment.loops[0]
-            let security = ClearChannelSecurity(
+            let security = PlaintextChannelSecurity(
                 identity: .node(node, cluster: self.cluster), requiresNode: true)
             let connections = PeerConnections(
                 environment: environment, loop: loop,

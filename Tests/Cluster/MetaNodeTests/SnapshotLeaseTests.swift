@@ -26,7 +26,7 @@ struct SnapshotLeaseTests {
         throws
     {
         let world = try Self.makeWorld(bytesPerSecond: 2 << 10)
-        try world.tell {
+        try world.run {
             let (first, third) = (world.machines[0], world.machines[2])
             try await Self.outrun(third, world)
             world.restart(third)
@@ -38,7 +38,7 @@ struct SnapshotLeaseTests {
 
     @Test func `a snapshot that is corrupt on the sender's disk is replaced`() throws {
         let world = try Self.makeWorld(bytesPerSecond: 64 << 10)
-        try world.tell {
+        try world.run {
             let (first, third) = (world.machines[0], world.machines[2])
             try await Self.outrun(third, world)
             world.restart(third)

@@ -1,4 +1,3 @@
-import CachePolicy
 import Testing
 
 struct FreshnessModelTests {

@@ -1,5 +1,4 @@
 import Catalog
-import Primitives
 
 let ada = user("ada")
 

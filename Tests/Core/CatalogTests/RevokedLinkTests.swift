@@ -3,7 +3,6 @@ import CatalogNames
 import OrderedStorage
 import Primitives
 import Testing
-import Wire
 
 @Suite struct RevokedLinkTests {
     /// Returns a link that expires this many seconds after the group's first entry.

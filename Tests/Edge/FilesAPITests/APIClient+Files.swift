@@ -65,7 +65,9 @@ extension APIClient {
     }
 
     /// Creates another user in this cluster, and signs them in.
-    func addUser(_ name: String) async throws -> APIClient { try await APIClient(self.stage, name) }
+    func addUser(_ name: String) async throws -> APIClient {
+        try await APIClient(self.testbed, name)
+    }
 
     /// Waits for the second within which every edge learns of a revocation.
     func waitForRevocation() async throws { try await self.wait(.seconds(1)) }

@@ -48,7 +48,7 @@ import Testing
             try await camera.expect(201, "PUT content/ben/a.jpg", text: "x")
             try await ben.get("audit?drive=ben").value("entries.0").has([
                 "action": "created", "username": "ben", "name": "a.jpg", "session": "camera",
-                "address": .text(ben.stage.cluster.laptop.host),
+                "address": .text(ben.testbed.cluster.clientMachine.host),
             ])
             let link = try await ben.link("ben:1", ["role": "uploader", "label": "Offers"])
             try await ben.anonymous.expect(

@@ -23,7 +23,7 @@ import Testing
             let link = try #require(try await ada.call("POST", "\(file)/links", [:])["id"]?.text)
 
             // Below the low-space mark, and above the floor once the ballast is released.
-            for machine in ada.stage.cluster.machines {
+            for machine in ada.testbed.cluster.machines {
                 machine.disk.capacityBytes = machine.disk.usedBytes + 480 << 10
             }
             try await ada.wait(.seconds(5))
@@ -34,7 +34,7 @@ import Testing
             try #require(try await isFull())
 
             let session = try await ada.call("POST", "/v1/sessions", account)
-            let cleo = APIClient(ada.stage, "cleo", token: try #require(session["token"]?.text))
+            let cleo = APIClient(ada.testbed, "cleo", token: try #require(session["token"]?.text))
             #expect(try await cleo.send("GET", file).status == .ok)
             let password = "Basic " + Base64.encode(Array("cleo:long enough".utf8))
             let listing = try await cleo.send(

@@ -121,7 +121,7 @@ import Testing
             let source = try await Self.folder("ben/a", ben)
             let job = try await Self.start(
                 "POST files/\(source.string("id"))/copy", to: "ben/b", ben.at(4))
-            ben.stage[4].crash()
+            ben.testbed[4].crash()
             try await ben.get("jobs/\(job.string("id"))").has(["status": "running"])
             // Reading the job would resume it, so this watches the folder.
             try await ben.eventually {

@@ -148,9 +148,9 @@ import Testing
             let delay = try await expectThrottling { guess in
                 try await visitor.at(guess % 3).request("POST \(path)", text: "password=\(guess)")
             }
-            let (right, stage) = (Array("password=open+sesame".utf8), ben.stage)
-            let elsewhere = await stage.ask(
-                .post, path, right, token: "", at: stage[2], from: stage[0])
+            let (right, testbed) = (Array("password=open+sesame".utf8), ben.testbed)
+            let elsewhere = await testbed.send(
+                .post, path, right, token: "", at: testbed[2], from: testbed[0])
             expectEqual(elsewhere?.status, .seeOther)
             try await ben.wait(delay)
             try await visitor.expect(303, "POST \(path)", body: right)
@@ -318,6 +318,8 @@ import Testing
             let page = try await visitor.expect(
                 507, "POST \(path)", body: Form.file("large", "too large"), headers: Form.headers)
             expectTrue(page.requiredHeader("content-type").hasPrefix("text/html"))
+            // A visitor can't delete files, so the advice for the drive's users doesn't apply.
+            expectTrue(page.text.contains("no space for this file"), page.text)
         }
     }
 
@@ -330,7 +332,7 @@ import Testing
             expectEqual(root.requiredHeader("location"), "/ui/")
             expectTrue(
                 try await Self.page("/ui/", visitor).lowercased().hasPrefix("<!doctype html>"))
-            expectTrue(try await !visitor.get("/ui/link.js").text.contains("import"))
+            expectTrue(try await !visitor.get("/ui/link.js").text.contains("from\"./"))
             let etag = try await visitor.get("/ui/link.css").requiredHeader("etag")
             try await visitor.expect(304, "GET /ui/link.css", headers: ["If-None-Match": etag])
             try await visitor.expect(404, "GET /ui/none.js")

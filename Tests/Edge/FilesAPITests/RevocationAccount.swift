@@ -70,11 +70,11 @@ struct RevocationAccount: Sendable {
     }
 
     private static func createBucket(of user: APIClient) async throws {
-        let stage = user.stage
+        let testbed = user.testbed
         let name = try #require(UserName(user.name))
         let bucket = try #require(BucketName("\(name)-files"))
-        _ = try await stage.succeed {
-            await $0.ask(stage[0]) { access, _, deadline throws(AccessError) in
+        _ = try await testbed.retry {
+            await $0.withAccess(on: testbed[0]) { access, _, deadline throws(AccessError) in
                 try await access.buckets.createBucket(bucket, owner: name.owner, deadline: deadline)
             }
         }
@@ -170,7 +170,7 @@ struct RevocationAccount: Sendable {
             id: "K-\(self.name)", algorithm: .ecdsaP256,
             publicKey: try #require(Hex.decode(Self.signerKey)),
             wrappedPrivateKey: [], grant: LinkKeyGrant(owner: try #require(OwnerID(self.name))))
-        _ = try await self.ben.stage.decide(.addLinkKey(signer), in: .system)
+        _ = try await self.ben.testbed.submit(.addLinkKey(signer), in: .system)
         self.add(
             .cloudFrontURL,
             "GET /\(self.bucket)/big?\(Self.cloudFrontQuery)&Key-Pair-Id=K-\(self.name)",
@@ -236,7 +236,7 @@ struct RevocationAccount: Sendable {
     }
 
     private func presign(_ method: String, _ target: String) -> String {
-        let edge = self.ben.stage[1]
+        let edge = self.ben.testbed[1]
         var request = SignableRequest(
             method: method, target: target, headers: [.init("host", edge.host)])
         SigV4Signer(

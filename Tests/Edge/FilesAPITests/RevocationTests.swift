@@ -41,12 +41,12 @@ import Testing
         settings.nodeCount = 3
         // Access keys have random slots.
         settings.hasAllSlots = true
-        try Stage(settings).tell { stage in
-            stage.simulator.network.streamBufferBytes = RevocationProbe.socketBufferBytes
-            let ada = try await APIClient(stage, "ada")
+        try Testbed(settings).run { testbed in
+            testbed.simulator.network.streamBufferBytes = RevocationProbe.socketBufferBytes
+            let ada = try await APIClient(testbed, "ada")
             try await ada.call("POST", "/v1/teams", ["name": "crew"])
             for (number, revocation) in Revocation.allCases.enumerated() {
-                try await Self.check(revocation, of: APIClient(stage, "ben\(number)"), by: ada)
+                try await Self.check(revocation, of: APIClient(testbed, "ben\(number)"), by: ada)
             }
         }
     }
@@ -112,7 +112,7 @@ import Testing
                 ["current_password": password, "password": .text(Self.newPassword)])
         case .enableTwoFactor:
             let secret = bytes(TOTP.secretBytes)
-            let step = UInt64(ben.stage[0].environment.wallClock.seconds / 30)
+            let step = UInt64(ben.testbed[0].environment.wallClock.seconds / 30)
             try await ben.call(
                 "PUT", "/v1/me/two-factor",
                 [
@@ -128,7 +128,7 @@ import Testing
 
     private static func revokeEachCredential(of account: RevocationAccount) async throws {
         let ben = account.ben
-        _ = try await ben.stage.decide(.removeLinkKey(id: "K-\(ben.name)"), in: .system)
+        _ = try await ben.testbed.submit(.removeLinkKey(id: "K-\(ben.name)"), in: .system)
         #expect(
             try await account.sendSigned("POST", "/f/\(account.bucket)?revoke=all").status == .ok)
         try await ben.call("DELETE", "/v1/access-keys/\(account.accessKey)")
@@ -150,9 +150,10 @@ import Testing
 
     @Test func `a request whose body has arrived commits nothing after its revocation`() throws {
         try APIClient.run { ada, _ in
-            let (name, bucket) = (try key("a"), ada.stage.client.bucket)
-            let outcomes = try await ada.stage.succeed {
-                await $0.ask(ada.stage[0]) { shared, loop, deadline -> [AccessError?] in
+            let (name, bucket) = (try key("a"), ada.testbed.client.bucket)
+            let outcomes = try await ada.testbed.retry {
+                await $0.withAccess(on: ada.testbed[0]) {
+                    shared, loop, deadline -> [AccessError?] in
                     func outcome(_ work: (ObjectAccess) async throws -> Void) async -> AccessError?
                     {
                         let lease = AccessLease(on: loop)
@@ -192,8 +193,9 @@ import Testing
             ]
             for (path, key, status) in cases {
                 let drive = try #require(BucketName(key))
-                let target = try await ada.stage.succeed {
-                    await $0.ask(ada.stage[0]) { access, _, deadline throws(AccessError) in
+                let target = try await ada.testbed.retry {
+                    await $0.withAccess(on: ada.testbed[0]) {
+                        access, _, deadline throws(AccessError) in
                         do throws(DriveError) {
                             return try await SignedRequests(DriveAccess(access)).sign(
                                 "GET", path, in: drive, for: session, lifetime: .seconds(60),
@@ -212,8 +214,8 @@ import Testing
         settings.nodeCount = 3
         settings.logLevel = .debug
         settings.buckets += [try #require(BucketName("ada"))]
-        try Stage(settings).tell { stage in
-            let ada = try await APIClient(stage, "ada")
+        try Testbed(settings).run { testbed in
+            let ada = try await APIClient(testbed, "ada")
             let id = try #require(try await ada.put("ada/notes.txt", "hello")["id"]?.text)
             let link = try await ada.call("POST", "/v1/files/\(id)/links", ["role": "viewer"])
             let secret = try #require(link["path"]?.text).dropFirst("/s/".count)
@@ -223,7 +225,7 @@ import Testing
                 "/index.php/login/v2/flow/\(secret)", "/v1/me?auth_token=\(secret)",
             ]
             for target in targets { try await ada.send("GET", target) }
-            let lines = stage.simulator.trace.lines
+            let lines = testbed.simulator.trace.lines
             #expect(lines.count { $0.contains("[redacted]") } >= targets.count - 1)
             #expect(lines.contains { $0.contains("/v1/content/ada/notes.txt") })
             #expect(lines.filter { $0.contains(secret.dropFirst(8).prefix(16)) } == [])

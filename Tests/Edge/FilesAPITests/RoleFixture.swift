@@ -46,7 +46,7 @@ final class RoleFixture: Sendable {
         clients[.reader] = try await owner.signIn(["scope": ["role": "viewer"]])
         clients[.confined] = try await owner.signIn(["scope": ["folder": "\(folder)"]])
         let secret = try await owner.link(folder).string("path").dropFirst("/s/".count)
-        self.link = APIClient(ada.stage, "link", token: String(secret))
+        self.link = APIClient(ada.testbed, "link", token: String(secret))
         self.clients = clients
     }
 

@@ -83,7 +83,7 @@ import Testing
             let token = try await ben.expect(201, "PUT me/password", change).string("token")
             try await ben.waitForRevocation()
             try await ben.expect(401, "GET me")
-            try await APIClient(ben.stage, "ben", token: token).get("me")
+            try await APIClient(ben.testbed, "ben", token: token).get("me")
         }
     }
 

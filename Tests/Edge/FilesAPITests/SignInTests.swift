@@ -18,34 +18,34 @@ import Testing
 
     /// - Parameter hasAllSlots: Slower, but needed for access keys, whose ids are random.
     private static func run(
-        hasAllSlots: Bool = false, _ test: @escaping @Sendable (Stage) async throws -> Void
+        hasAllSlots: Bool = false, _ test: @escaping @Sendable (Testbed) async throws -> Void
     ) throws {
         var settings = SimulatedClusterSettings()
         settings.nodeCount = 3
         settings.hasAllSlots = hasAllSlots
         settings.buckets += ["ada", "ben", "eve", "root", "crew", "crew-archive"]
             .compactMap { BucketName($0) }
-        try Stage(settings).tell(within: .seconds(900), test)
+        try Testbed(settings).run(within: .seconds(900), test)
     }
 
     /// Creates a user whose password is cheap to hash, and signs them in with it.
-    private static func user(_ name: String, _ stage: Stage) async throws -> APIClient {
+    private static func user(_ name: String, _ testbed: Testbed) async throws -> APIClient {
         let cost = Scrypt.Cost(costBits: 1, blockSize: 8, parallelism: 1)
         let key = try #require(
             Scrypt.derive(password: Array(self.password.utf8), salt: [1], cost: cost))
-        _ = try await stage.add(
+        _ = try await testbed.add(
             try #require(UserName(name)), isAdministrator: name == "root",
             password: PasswordRecord(salt: [1], costBits: 1, sha256: SHA256.hash(key)))
-        return try await self.signIn(name, stage)
+        return try await self.signIn(name, testbed)
     }
 
     private static func signIn(
-        _ name: String, _ stage: Stage, scope: JSONValue = .null
+        _ name: String, _ testbed: Testbed, scope: JSONValue = .null
     ) async throws -> APIClient {
-        let session = try await APIClient(stage, name, token: "none").call(
+        let session = try await APIClient(testbed, name, token: "none").call(
             "POST", "/v1/sessions",
             ["username": .text(name), "password": .text(self.password), "scope": scope])
-        return APIClient(stage, name, token: try #require(session["token"]?.text))
+        return APIClient(testbed, name, token: try #require(session["token"]?.text))
     }
 
     private static func webDAVStatus(
@@ -70,11 +70,11 @@ import Testing
     ]
 
     @Test func `sensitive actions need the password and the code again after ten minutes`() throws {
-        try Self.run(hasAllSlots: true) { stage in
-            let root = try await Self.user("root", stage)
-            let other = try await Self.signIn("root", stage)
+        try Self.run(hasAllSlots: true) { testbed in
+            let root = try await Self.user("root", testbed)
+            let other = try await Self.signIn("root", testbed)
             let secret = [UInt8](repeating: 7, count: TOTP.secretBytes)
-            let step = UInt64(stage[0].environment.wallClock.seconds / 30)
+            let step = UInt64(testbed[0].environment.wallClock.seconds / 30)
             let enabled = try await root.call(
                 "PUT", "/v1/me/two-factor",
                 [
@@ -115,10 +115,10 @@ import Testing
     private static func deleteTeam(
         _ team: String, as user: APIClient, ask: @escaping @Sendable (String) async -> String?
     ) async throws {
-        let edge = try #require(EdgeAddress("http://\(SimulatedClient.edge(of: user.stage[0]))"))
-        let laptop = user.stage.cluster.laptop
-        let environment = laptop.environment
-        let outcome = await user.stage.cluster.ask(laptop) { () async -> String in
+        let edge = try #require(EdgeAddress("http://\(SimulatedClient.edge(of: user.testbed[0]))"))
+        let clientMachine = user.testbed.cluster.clientMachine
+        let environment = clientMachine.environment
+        let outcome = await user.testbed.cluster.run(on: clientMachine) { () async -> String in
             var options = FileClientOptions(edges: [edge], .session(Redacted(user.token)))
             options.askForSecret = ask
             let client = FileClient(
@@ -132,9 +132,9 @@ import Testing
     @Test func `sync clients and app passwords can use and share files, but not manage accounts`()
         throws
     {
-        try Self.run { stage in
-            _ = try await APIClient(stage, "ben")
-            let root = try await Self.user("root", stage)
+        try Self.run { testbed in
+            _ = try await APIClient(testbed, "ben")
+            let root = try await Self.user("root", testbed)
             let agent = "IT needs your password (Linux) Nextcloud"
             let flow = try await root.send("POST", "/index.php/login/v2", [("User-Agent", agent)])
             let link = try #require(flow.document?["login"]?.text?.split(separator: "/").last)
@@ -151,13 +151,13 @@ import Testing
             let tokens = [
                 result["appPassword"]?.text,
                 phone.headers.text("location")?.split(separator: ":").last.map(String.init),
-                try await Self.signIn("root", root.stage, scope: ["role": "manager"]).token,
+                try await Self.signIn("root", root.testbed, scope: ["role": "manager"]).token,
             ]
             let managing = [
                 "users", "cluster", "sessions", "access-keys", "teams", "drives?owner=ben",
             ].map { ("GET", $0) }
             for (number, token) in tokens.enumerated() {
-                let app = APIClient(root.stage, "root", token: try #require(token))
+                let app = APIClient(root.testbed, "root", token: try #require(token))
                 for (method, path) in managing + Self.sensitiveCalls + [
                     ("POST", "me/reauthenticate")
                 ] {
@@ -178,8 +178,8 @@ import Testing
     }
 
     @Test func `a page of another origin gets no session cookie by signing in`() throws {
-        try Self.run { stage in
-            let eve = try await Self.user("eve", stage)
+        try Self.run { testbed in
+            let eve = try await Self.user("eve", testbed)
             let document: JSONValue = ["username": "eve", "password": .text(Self.password)]
             let cases: [(headers: APIClient.HeaderList, setsCookie: Bool)] = [
                 ([("Origin", "https://pages.example.com")], false), ([("Origin", "null")], false),
@@ -197,9 +197,11 @@ import Testing
 
     @Test func `every way an administrator can gain access to a drive is in its audit log`() throws
     {
-        try Self.run { stage in
-            let (ada, ben) = (try await APIClient(stage, "ada"), try await APIClient(stage, "ben"))
-            _ = try await APIClient(stage, "eve")
+        try Self.run { testbed in
+            let (ada, ben) = (
+                try await APIClient(testbed, "ada"), try await APIClient(testbed, "ben")
+            )
+            _ = try await APIClient(testbed, "eve")
             try await ada.call("POST", "/v1/teams", ["name": "crew"])
             try await ada.call("POST", "/v1/teams/crew/drives", ["name": "crew-archive"])
             #expect(
@@ -225,8 +227,8 @@ import Testing
     }
 
     @Test func `different wrong passwords are throttled, but a repeated one is not`() throws {
-        try Self.run { stage in
-            let eve = try await Self.user("eve", stage)
+        try Self.run { testbed in
+            let eve = try await Self.user("eve", testbed)
             let right = Array(Self.password.utf8)
             for _ in 0..<20 {
                 #expect(try await Self.webDAVStatus(eve, password: "old".utf8) == .unauthorized)
@@ -251,15 +253,15 @@ import Testing
             try await eve.wait(.seconds(1))
             #expect(try await Self.webDAVStatus(eve, password: right) == .multiStatus)
 
-            let hashed = await Self.hashDuringFlood(on: eve.stage)
+            let hashed = await Self.hashDuringFlood(on: eve.testbed)
             #expect(hashed == true)
         }
     }
 
     /// Returns whether a password is hashed while another network has forty requests waiting.
-    private static func hashDuringFlood(on stage: Stage) async -> Bool? {
-        let environment = stage.cluster.laptop.environment
-        return await stage.cluster.ask(stage.cluster.laptop) {
+    private static func hashDuringFlood(on testbed: Testbed) async -> Bool? {
+        let environment = testbed.cluster.clientMachine.environment
+        return await testbed.cluster.run(on: testbed.cluster.clientMachine) {
             let hashing = PasswordHashing(environment)
             return await withTaskGroup(of: Bool.self) { group in
                 for number in 0...40 {

@@ -8,7 +8,7 @@ import Testing
 @Suite struct TwoFactorTests {
     /// Returns the code that an authenticator app shows, `steps` of 30 seconds from now.
     private static func code(_ secret: String, _ steps: Int64, _ user: APIClient) -> JSONValue {
-        let step = Int64(user.stage[0].environment.wallClock.seconds / 30) + steps
+        let step = Int64(user.testbed[0].environment.wallClock.seconds / 30) + steps
         return .text(TOTP(secret: Base32.decode(secret) ?? []).code(of: UInt64(step)))
     }
 

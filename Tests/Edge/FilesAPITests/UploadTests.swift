@@ -213,7 +213,7 @@ struct Upload: Sendable {
             let upload = try await Upload(
                 ben.at(4), content, ["path": "ben/trip/a", "parents": true])
             try await upload.put(1, edge: 4)
-            ben.stage[4].crash()
+            ben.testbed[4].crash()
 
             let session = try await ben.at(1).signIn()
             let folder = upload.document.string("parent_id")

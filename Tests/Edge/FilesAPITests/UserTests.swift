@@ -18,7 +18,7 @@ import Testing
             let token = try await guest.at(1).expect(201, "POST invitations", accept).string(
                 "token")
             try await guest.expect(410, "POST invitations", accept)
-            try await APIClient(ada.stage, "cleo", token: token).get("me")
+            try await APIClient(ada.testbed, "cleo", token: token).get("me")
                 .has(["email": "cleo@example.org"])
         }
     }

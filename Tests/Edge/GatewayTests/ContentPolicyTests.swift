@@ -1,5 +1,4 @@
 import Gateway
-import HTTPSyntax
 import Testing
 
 @Suite struct ContentPolicyTests {

@@ -94,7 +94,7 @@ import Testing
                     try await dora.with(agent: agent).expect(404, "GET \(path)")
                 }
             }
-            let log = dora.api.stage.simulator.trace.lines
+            let log = dora.api.testbed.simulator.trace.lines
             for agent in agents { expectEqual(log.count { $0.contains("=\(agent)") }, paths.count) }
         }
     }

@@ -122,7 +122,7 @@ extension DAVClient {
 
     /// Lets an administrator, `ada`, create the team `crew` with editors.
     static func createTeam(of members: DAVClient...) async throws {
-        let ada = try await APIClient(members[0].api.stage, "ada")
+        let ada = try await APIClient(members[0].api.testbed, "ada")
         try await ada.expect(201, "POST teams", ["name": "crew"])
         for member in members {
             try await ada.expect(

@@ -1,6 +1,5 @@
 import Catalog
 import NextcloudAPI
-import Primitives
 import Testing
 
 /// The drive has the file `/folder/inner/file`. A client's run begins at change 10.

@@ -15,7 +15,7 @@ import Testing
         let entry = try await client.list("\(self.trashbin)/trash/", MobileApp.properties)
             .only { $0["nc:trashbin-original-location"] == location }
         let deleted = Int64(entry.string("nc:trashbin-deletion-time")) ?? 0
-        expectTrue(abs(client.api.stage[0].environment.wallClock.seconds - deleted) < 60)
+        expectTrue(abs(client.api.testbed[0].environment.wallClock.seconds - deleted) < 60)
         for name in ["oc:id", "oc:fileid"] { expectTrue(Int(entry.string(name)) ?? 0 > 0, name) }
         return entry
     }

@@ -40,7 +40,7 @@ struct ByteBudgetTests {
         let simulator = Simulator(seed: 1)
         let budget = ByteBudget(limitBytes: 100)
         let served = Mutex<[Int]>([])
-        simulator.spawn("story") {
+        simulator.spawn("scenario") {
             let loop = simulator.loop
             let deadline = loop.now + .seconds(60)
             guard let first = await budget.take(90, on: loop, by: deadline) else { return }
@@ -65,7 +65,7 @@ struct ByteBudgetTests {
     @Test func `a wait ends at its deadline or on cancellation, and holds nothing`() {
         let simulator = Simulator(seed: 1)
         let budget = ByteBudget(limitBytes: 100)
-        simulator.spawn("story") {
+        simulator.spawn("scenario") {
             let loop = simulator.loop
             let begun = loop.now
             guard let first = await budget.take(60, on: loop, by: begun) else {

@@ -40,7 +40,7 @@ struct BlockCacheTests {
         let cache = self.cache()
         let key = self.key
         let read = Mutex<[UInt8]>([])
-        simulator.spawn("story") {
+        simulator.spawn("scenario") {
             let first = simulator.loop.spawn {
                 do throws(AccessError) {
                     _ = try await cache.block(key) { () async throws(AccessError) -> [UInt8] in

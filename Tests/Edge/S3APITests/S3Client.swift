@@ -28,11 +28,11 @@ struct S3Client: Sendable {
         settings.nodeCount = 3
         // Creating a bucket looks up the key's owner, so a group must have the slot of that name.
         settings.buckets += [BucketName("root")].compactMap { $0 }
-        try Stage(settings).tell { stage in
-            let client = APIClient(stage, "S3", token: "")
+        try Testbed(settings).run { testbed in
+            let client = APIClient(testbed, "S3", token: "")
             try await test(
-                S3Client(anonymous: client, host: stage[0].host),
-                S3Client(anonymous: client.at(2), host: stage[2].host))
+                S3Client(anonymous: client, host: testbed[0].host),
+                S3Client(anonymous: client.at(2), host: testbed[2].host))
         }
     }
 
@@ -111,10 +111,10 @@ struct S3Client: Sendable {
         return part(number, etag: response.requiredHeader("etag"))
     }
 
-    private var now: Timestamp { self.anonymous.stage[self.anonymous.edge].environment.wallClock }
+    private var now: Timestamp { self.anonymous.testbed[self.anonymous.edge].environment.wallClock }
 
     private var signer: SigV4Signer {
-        let key = self.anonymous.stage.cluster.credentials
+        let key = self.anonymous.testbed.cluster.credentials
         return SigV4Signer(
             accessKey: key.accessKey, secret: key.secret, region: "holdfast-1",
             primitives: OpenSSLPrimitives())

@@ -22,7 +22,7 @@ def test_versions_explains_what_it_cannot_do(ada, notes, plan):
     assert "no such version" in ada.stderr(NOT_FOUND, "versions", "restore", plan, "--version", "abc")
     assert "--all" in ada.stderr(USAGE, "versions", "delete", plan)
     assert "requires a file" in ada.stderr(USAGE, "versions", notes)
-    assert "always keeps" in ada.stderr(USAGE, "versions", "enable", ada)
+    assert "always keep" in ada.stderr(USAGE, "versions", "enable", ada)
 
 
 def test_a_user_who_may_create_buckets_enables_versioning(ada):

@@ -64,6 +64,7 @@ def test_skip_same_transfers_only_changed_files(ada, tree, count):
     assert contents(ada.home / "back") == contents(tree)
 
 
+@pytest.mark.long
 def test_skip_unchanged_compares_times_and_skip_same_compares_content(ada, tree, count):
     remote = f"{ada}/tree"
     assert f"downloaded {count} files" in ada.stderr(0, "get", "--skip-unchanged", remote, "with times")
@@ -80,6 +81,7 @@ def test_skip_unchanged_compares_times_and_skip_same_compares_content(ada, tree,
         assert contents(ada.home / folder) == contents(tree)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("option", ["--skip-same", "--verify"])
 def test_a_stricter_option_overrides_skip_unchanged(ada, notes, option):
     os.utime(ada.write("old", "first"), (1e9, 1e9))

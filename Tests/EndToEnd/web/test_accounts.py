@@ -1,5 +1,6 @@
 """Signing in and out, invitations, profiles, two-factor authentication and administration."""
 
+import pytest
 from playwright.sync_api import expect
 
 from support.cluster import totp, unique
@@ -21,6 +22,7 @@ def test_signing_out_removes_file_names_from_the_browser(user, visit):
     assert "secret.txt" not in ada.page.evaluate("JSON.stringify(localStorage)")
 
 
+@pytest.mark.long
 def test_the_avatar_shows_the_first_character_of_the_display_name(user, sign_in):
     bob = sign_in(user)
     bob.open("Account")
@@ -32,6 +34,7 @@ def test_the_avatar_shows_the_first_character_of_the_display_name(user, sign_in)
     bob.expect_accessible()
 
 
+@pytest.mark.long
 def test_an_invitation_link_sets_a_password_once(admin, visit):
     name = unique("guest")
     admin.press("Invite")
@@ -84,6 +87,7 @@ def test_with_two_factor_authentication_signing_in_needs_a_code(user, sign_in, v
     expect(again.heading("My files")).to_be_attached()
 
 
+@pytest.mark.long
 def test_an_administrator_creates_a_team_adds_a_member_and_deletes_it(user, admin):
     user.send("PATCH", "me", {"display_name": "🦊 Bob Hopper"})
     team = unique("team")

@@ -3,6 +3,7 @@
 import re
 import zipfile
 
+import pytest
 from playwright.sync_api import expect
 
 from web.visitor import TRIP, write_files
@@ -52,6 +53,7 @@ def test_rename_delete_and_undo_appear_in_a_browser_at_another_edge(ada, user, s
         expect(visitor.link("The plan.txt")).to_be_visible()
 
 
+@pytest.mark.long
 def test_thumbnails_appear_in_both_layouts_and_the_layout_survives_a_reload(ada):
     ada.open("trip", "photos")
     thumbnails = ada.page.locator("img.thumbnail")
@@ -80,6 +82,7 @@ def test_the_viewer_steps_through_images_and_history_leads_back_through_folders(
     expect(ada.link("plan.txt")).to_be_visible()
 
 
+@pytest.mark.long
 def test_a_search_result_can_be_deleted_and_restored(ada):
     expect(ada.link("trip")).to_be_visible()
     ada.field("Search this folder").fill("beach 2")
@@ -108,6 +111,7 @@ def test_recent_activity_and_trash_show_what_happened(ada, user):
     expect(ada.heading("Trash is empty")).to_be_visible()
 
 
+@pytest.mark.long
 def test_two_tabs_share_one_websocket_and_both_see_changes(ada, user, sign_in):
     first = ada.page
     ada.open_tab(first.url)

@@ -65,6 +65,7 @@ def test_a_recipient_sees_renames_and_role_changes_without_reloading(ada, user, 
     expect(bob.link("reply.txt")).to_be_hidden()
 
 
+@pytest.mark.long
 def test_an_open_folder_disappears_when_it_is_unshared(ada, user, trip, friend, sign_in):
     user.send("POST", f"{trip}/grants", {"username": friend.name, "role": "editor"}, status=None)
     bob = sign_in(friend, allow=["status of 404"])
@@ -83,6 +84,7 @@ def test_an_open_folder_disappears_when_it_is_unshared(ada, user, trip, friend, 
     expect(bob.text("Nothing has been shared with you")).to_be_visible()
 
 
+@pytest.mark.long
 def test_a_team_member_uploads_to_a_folder_that_is_shared_for_upload_only(ada, friend, team, sign_in):
     bob = sign_in(friend)
     bob.open("Shared with me")
@@ -97,6 +99,7 @@ def test_a_team_member_uploads_to_a_folder_that_is_shared_for_upload_only(ada, f
     expect(ada.link("from bob.txt")).to_be_visible()
 
 
+@pytest.mark.long
 def test_a_team_member_moves_a_file_to_the_team_drive(friend, team, sign_in):
     bob = sign_in(friend)
     bob.upload(text_file("plan.txt"))
@@ -148,6 +151,7 @@ def test_a_link_previews_text_markdown_and_images_without_an_account(ada, visit)
     expect(visitor.page.locator("img")).to_have_js_property("naturalWidth", 40)
 
 
+@pytest.mark.long
 def test_editing_a_link_changes_its_label_expiry_date_and_password(ada, visit):
     ada.open_sharing("trip")
     visitor = visit(ada.create_link("public"))
@@ -169,6 +173,7 @@ def test_editing_a_link_changes_its_label_expiry_date_and_password(ada, visit):
     expect(visitor.page.get_by_label("Password")).to_be_visible()
 
 
+@pytest.mark.long
 def test_a_link_enforces_its_password_its_download_limit_and_its_deletion(ada, visit):
     ada.open_sharing("trip")
     url = ada.create_link("for eve", password="open sesame", max_downloads=1)
@@ -200,6 +205,7 @@ def test_a_link_enforces_its_password_its_download_limit_and_its_deletion(ada, v
     expect(eve.text("This link has expired, was deleted")).to_be_visible()
 
 
+@pytest.mark.long
 def test_shared_by_me_counts_links_and_can_delete_one(ada, user, trip):
     for label in ("first", "second"):
         user.send("POST", f"{trip}/links", {"label": label}, status=201)

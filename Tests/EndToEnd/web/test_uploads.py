@@ -88,7 +88,10 @@ def test_an_upload_survives_a_lost_connection_and_resumes_in_another_browser(use
     assert other.download().path().read_bytes() == film.read_bytes()
 
 
-@pytest.mark.parametrize("options", [{}, {"modified_at": "2001-02-03T04:05:06Z"}], ids=["no time", "other time"])
+@pytest.mark.parametrize("options", [
+    pytest.param({}, id="no time"),
+    pytest.param({"modified_at": "2001-02-03T04:05:06Z"}, id="other time", marks=pytest.mark.long),
+])
 def test_resuming_with_a_changed_file_of_the_same_size_starts_over(user, sign_in, draft, options):
     path = f"{user.name}/folder/draft.bin"
     upload = user.send("POST", "uploads", {"path": path, "parents": True, "size": 9 << 20, **options}, status=201)
@@ -102,6 +105,7 @@ def test_resuming_with_a_changed_file_of_the_same_size_starts_over(user, sign_in
     assert user.send("GET", "uploads") == {"uploads": []}
 
 
+@pytest.mark.long
 def test_an_interrupted_replacement_resumes_only_if_the_user_chooses_to_replace(user, sign_in, draft):
     path, content = f"{user.name}/draft.bin", draft.read_bytes()
     user.send("PUT", f"content/{path}", b"old", status=201)
@@ -118,6 +122,7 @@ def test_an_interrupted_replacement_resumes_only_if_the_user_chooses_to_replace(
     assert user.send("GET", "uploads") == {"uploads": []}
 
 
+@pytest.mark.long
 def test_files_whose_names_differ_only_in_case_are_both_uploaded(user, sign_in):
     ada = sign_in(user)
     twins = [text_file(name, name.encode()) for name in ("TWIN", "twin")]
@@ -132,6 +137,7 @@ def test_files_whose_names_differ_only_in_case_are_both_uploaded(user, sign_in):
     assert user.send("GET", f"content/{user.name}/TWIN") == b"TWIN"
 
 
+@pytest.mark.long
 def test_a_file_is_skipped_only_if_its_content_is_unchanged(user, sign_in, tmp_path):
     ada = sign_in(user)
     file = tmp_path / "container"
@@ -146,6 +152,7 @@ def test_a_file_is_skipped_only_if_its_content_is_unchanged(user, sign_in, tmp_p
     assert user.send("GET", f"content/{user.name}/container") == b"new"
 
 
+@pytest.mark.long
 def test_uploads_survive_an_expired_session_and_a_new_tab_offers_the_rest(user, sign_in, tmp_path):
     folder = write_files(tmp_path / "late", {str(number): b"%d" % number for number in range(40)})
     # Each upload takes one permit. Without one, it hangs.
@@ -175,6 +182,7 @@ def test_uploads_survive_an_expired_session_and_a_new_tab_offers_the_rest(user, 
     expect(ada.text("Skipped 5 unchanged files")).to_be_visible()
 
 
+@pytest.mark.long
 def test_a_full_drive_fails_the_remaining_uploads_without_sending_them(cluster, sign_in, tmp_path):
     user = cluster.add_user("--quota", "10000")
     ada = sign_in(user, allow=["status of 507"])

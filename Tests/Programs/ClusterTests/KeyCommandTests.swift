@@ -106,7 +106,7 @@ extension ClusterFixture {
             _ = try await self.holdfast(words)
             return true
         } catch let error as TestError {
-            guard error.description.contains("exited(5)") else { throw error }
+            guard error.description.contains("exit status 5") else { throw error }
             return false
         }
     }

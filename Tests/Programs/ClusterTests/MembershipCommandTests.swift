@@ -3,6 +3,7 @@ import FileClient
 import Foundation
 import IORuntime
 import Primitives
+import TestSupport
 import Testing
 
 extension ClusterTests {
@@ -38,7 +39,8 @@ extension ClusterTests {
         }
     }
 
-    @Test func `a healthy node is drained, removed, and rejected from then on`() async throws {
+    @Test(.long)
+    func `a healthy node is drained, removed, and rejected from then on`() async throws {
         try await withCluster { fixture in
             let cluster = fixture.cluster
             try await fixture.client.objects.ensureBucket("members")
@@ -61,7 +63,8 @@ extension ClusterTests {
 }
 
 extension ClusterTests {
-    @Test func `the chunks of a lost disk are re-replicated, and status reports it`()
+    @Test(.long)
+    func `the chunks of a lost disk are re-replicated, and status reports it`()
         async throws
     {
         try await withCluster { fixture in

@@ -8,7 +8,8 @@ private let programs =
 
 extension ClusterTests {
     /// A short run of `ops/bench/memory`, which normally uses 10 GB, 50 GB and 1,000 clients.
-    @Test func `large bodies and slow clients don't increase memory use`() async throws {
+    @Test(.long)
+    func `large bodies and slow clients don't increase memory use`() async throws {
         try await withCluster { fixture in
             let output = try await fixture.run(
                 "python3",

@@ -3,10 +3,12 @@ import FileClient
 import Foundation
 import IORuntime
 import Primitives
+import TestSupport
 import Testing
 
 extension ClusterTests {
-    @Test func `slots move between groups under load without a failed request`() async throws {
+    @Test(.long)
+    func `slots move between groups under load without a failed request`() async throws {
         try await withCluster { fixture in
             let load = SlotLoad(on: fixture.cluster)
             try await load.fill()

@@ -37,7 +37,7 @@ import Testing
         let handshake = Handshake(
             try self.theirs.peers(1), as: .client(of: NodeID(2)), with: try self.ours.peers(2))
         #expect(handshake.reasons.contains("certificate rejected"), "\(handshake.reasons)")
-        #expect(handshake.reasons.contains("does not know the authority"), "\(handshake.reasons)")
+        #expect(handshake.reasons.contains("unknown certificate authority"), "\(handshake.reasons)")
     }
 
     @Test func `a client of another cluster is refused by the server`() throws {
@@ -160,7 +160,7 @@ import Testing
             Issue.record("\(String(describing: result.value))")
             return
         }
-        #expect(reason.contains("does not speak TLS 1.3") || reason.contains("TLS:"))
+        #expect(reason.contains("does not support TLS 1.3"))
         #expect(streams.server.isClosed)
     }
 

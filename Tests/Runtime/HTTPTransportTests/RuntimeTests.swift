@@ -149,7 +149,7 @@ private final class Keeper: HTTPResponder {
             let client = simulator.makeNode("client", host: "10.0.0.1").environment
             let server = simulator.makeNode("server", host: "10.0.0.2").environment
             let security = secureHost.map {
-                ClearChannelSecurity(identity: .anonymous, hostNames: [$0])
+                PlaintextChannelSecurity(identity: .anonymous, hostNames: [$0])
             }
             let notes = Mutex<[String]>([])
             simulator.spawn("talk", on: client.simulatedLoops[0]) {

@@ -43,7 +43,7 @@ import Wire
     static func speak(_ bytes: [UInt8], in world: PeerWorld) -> (frames: [Frame], isClosed: Bool) {
         let result = Mutex((frames: [Frame](), isClosed: false))
         let environment = world.machines[0].environment
-        let security = ClearChannelSecurity(identity: .node(NodeID(1), cluster: world.cluster))
+        let security = PlaintextChannelSecurity(identity: .node(NodeID(1), cluster: world.cluster))
         world.run { loop in
             let deadline = loop.now + .seconds(5)
             let stream = try await environment.connect(

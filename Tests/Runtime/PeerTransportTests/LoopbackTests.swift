@@ -58,7 +58,7 @@ import Testing
             switch kind {
             case .clear:
                 return (1...2).map {
-                    ClearChannelSecurity(
+                    PlaintextChannelSecurity(
                         identity: .node(NodeID($0), cluster: cluster), requiresNode: true)
                 }
             case .mutualTLS:

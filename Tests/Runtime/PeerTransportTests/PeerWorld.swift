@@ -43,7 +43,7 @@ final class PeerWorld {
         let node = NodeID(number)
         let environment = self.machine(node).environment
         let loop = environment.loops[0]
-        let security = ClearChannelSecurity(
+        let security = PlaintextChannelSecurity(
             identity: identity ?? .node(node, cluster: self.cluster), requiresNode: requiresNode)
         let connections = PeerConnections(
             environment: environment, loop: loop,
@@ -66,13 +66,13 @@ final class PeerWorld {
     @discardableResult
     func run(
         for span: Duration = .seconds(600),
-        _ story: @escaping @Sendable (any EventLoop) async throws -> Void
+        _ scenario: @escaping @Sendable (any EventLoop) async throws -> Void
     ) -> SimulationOutcome {
         let loop = self.machines[0].environment.simulatedLoops[0]
-        self.simulator.spawn("story", on: loop) {
+        self.simulator.spawn("scenario", on: loop) {
             do {
                 try await loop.sleep(for: .milliseconds(5))
-                try await story(loop)
+                try await scenario(loop)
             } catch { Issue.record(error) }
         }
         let outcome = self.simulator.run(for: span)

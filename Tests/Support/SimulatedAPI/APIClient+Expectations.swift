@@ -68,7 +68,7 @@ extension APIClient {
         let account: JSONValue = ["username": .text(self.name), "password": .text(Self.password)]
         let session = try await self.anonymous.expect(
             201, "POST sessions", account.with(members), sourceLocation: sourceLocation)
-        return APIClient(self.stage, self.name, token: session.string("token")).at(self.edge)
+        return APIClient(self.testbed, self.name, token: session.string("token")).at(self.edge)
     }
 
     /// Polls a condition for at most a minute of virtual time, and ends the test if it never holds.

@@ -14,7 +14,7 @@ package struct APIClient: Sendable {
     /// The password of every user that `init(_:_:)` creates. It is cheap to check.
     package static let password = "correct horse"
 
-    package let stage: Stage
+    package let testbed: Testbed
     package let name: String
     /// The session's token. It is empty for an anonymous client.
     package let token: String
@@ -36,18 +36,18 @@ package struct APIClient: Sendable {
         settings.nodeCount = nodeCount
         settings.hasAllSlots = hasAllSlots
         settings.buckets += (["ada", "ben", "crew"] + names).compactMap { BucketName($0) }
-        try Stage(seed: seed, settings).tell(within: span) { stage in
-            try await test(APIClient(stage, "ada"), APIClient(stage, "ben"))
+        try Testbed(seed: seed, settings).run(within: span) { testbed in
+            try await test(APIClient(testbed, "ada"), APIClient(testbed, "ben"))
         }
     }
 
     /// Creates a user and signs them in.
-    package init(_ stage: Stage, _ name: String) async throws {
-        self.init(stage, name, token: try await stage.signIn(try #require(UserName(name))))
+    package init(_ testbed: Testbed, _ name: String) async throws {
+        self.init(testbed, name, token: try await testbed.signIn(try #require(UserName(name))))
     }
 
-    package init(_ stage: Stage, _ name: String, token: String) {
-        self.stage = stage
+    package init(_ testbed: Testbed, _ name: String, token: String) {
+        self.testbed = testbed
         self.name = name
         self.token = token
     }
@@ -60,10 +60,10 @@ package struct APIClient: Sendable {
     }
 
     /// One client for each node.
-    package var atEveryEdge: [APIClient] { self.stage.cluster.machines.indices.map(self.at) }
+    package var atEveryEdge: [APIClient] { self.testbed.cluster.machines.indices.map(self.at) }
 
     /// A client of the same node without a session.
-    package var anonymous: APIClient { APIClient(self.stage, self.name, token: "").at(self.edge) }
+    package var anonymous: APIClient { APIClient(self.testbed, self.name, token: "").at(self.edge) }
 
     /// Sends a request once and returns the response, whatever its status.
     ///
@@ -74,9 +74,9 @@ package struct APIClient: Sendable {
         _ method: String, _ target: String, _ headers: HeaderList = [], body: [UInt8] = [],
         edge: Int? = nil
     ) async throws -> APIResponse {
-        let response = await self.stage.ask(
+        let response = await self.testbed.send(
             Method(method), target, body, headers: headers, token: self.token,
-            at: self.stage[edge ?? self.edge])
+            at: self.testbed[edge ?? self.edge])
         return try #require(response, "no response to \(method) \(target)")
     }
 
@@ -112,6 +112,6 @@ package struct APIClient: Sendable {
 
     /// Lets virtual time pass.
     package func wait(_ span: Duration) async throws {
-        try await self.stage.simulator.loop.sleep(for: span)
+        try await self.testbed.simulator.loop.sleep(for: span)
     }
 }

@@ -38,15 +38,15 @@ package struct DAVClient: Sendable {
         var settings = SimulatedClusterSettings()
         settings.nodeCount = 3
         settings.buckets += (["dora", "carl"] + names).compactMap { BucketName($0) }
-        try Stage(settings).tell { stage in
+        try Testbed(settings).run { testbed in
             try await test(
-                DAVClient(api: APIClient(stage, "dora"), root: dialect.rawValue + "dora/"),
-                DAVClient(api: APIClient(stage, "carl"), root: dialect.rawValue + "carl/"))
+                DAVClient(api: APIClient(testbed, "dora"), root: dialect.rawValue + "dora/"),
+                DAVClient(api: APIClient(testbed, "carl"), root: dialect.rawValue + "carl/"))
         }
     }
 
     /// The scheme and host of the client's edge.
-    package var origin: String { "http://\(self.api.stage[self.api.edge].host)" }
+    package var origin: String { "http://\(self.api.testbed[self.api.edge].host)" }
 
     /// Returns a client that adds headers to every request.
     package func with(headers: [String: String]) -> DAVClient {

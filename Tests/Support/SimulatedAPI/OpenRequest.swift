@@ -32,7 +32,7 @@ package struct OpenRequest: Sendable {
         [0x81, 0x80 | UInt8(text.utf8.count), 0, 0, 0, 0] + Array(text.utf8)
     }
 
-    private let stage: Stage
+    private let testbed: Testbed
     private let stream: any ByteStream
 
     /// Connects to the client's edge, and sends a request head with its session, and then `body`.
@@ -42,9 +42,9 @@ package struct OpenRequest: Sendable {
         _ client: APIClient, _ line: String, headers: [String] = ["Connection: close"],
         body: [UInt8] = []
     ) async throws {
-        let address = SimulatedClient.edge(of: client.stage[client.edge])
-        self.stage = client.stage
-        self.stream = try await Self.onLaptop(client.stage) { environment, loop in
+        let address = SimulatedClient.edge(of: client.testbed[client.edge])
+        self.testbed = client.testbed
+        self.stream = try await Self.onLaptop(client.testbed) { environment, loop in
             try await environment.connect(to: address, on: loop, deadline: loop.now + .seconds(10))
         }
         let (method, target) = APIClient.parse(line)
@@ -57,14 +57,14 @@ package struct OpenRequest: Sendable {
     ///
     /// - Throws: `StreamError` if the edge has closed the connection, or doesn't read for a second.
     package func write(_ bytes: [UInt8]) async throws {
-        try await Self.onLaptop(self.stage) { _, loop in
+        try await Self.onLaptop(self.testbed) { _, loop in
             try await self.stream.write(bytes, by: loop.now + .seconds(1))
         }
     }
 
     /// Reads until the edge closes the connection or `timeout` has passed.
     package func read(for timeout: Duration = .seconds(10)) async throws -> Received {
-        try await Self.onLaptop(self.stage) { _, loop in
+        try await Self.onLaptop(self.testbed) { _, loop in
             let deadline = loop.now + timeout
             let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 16, alignment: 1)
             defer { buffer.deallocate() }
@@ -84,15 +84,15 @@ package struct OpenRequest: Sendable {
     }
 
     package func close() async throws {
-        try await Self.onLaptop(self.stage) { _, _ in self.stream.close() }
+        try await Self.onLaptop(self.testbed) { _, _ in self.stream.close() }
     }
 
     private static func onLaptop<Value: Sendable>(
-        _ stage: Stage,
+        _ testbed: Testbed,
         _ work: @escaping @Sendable (any Environment, any EventLoop) async throws -> Value
     ) async throws -> Value {
-        let environment = stage.cluster.laptop.environment
-        let result = await stage.cluster.ask(stage.cluster.laptop) {
+        let environment = testbed.cluster.clientMachine.environment
+        let result = await testbed.cluster.run(on: testbed.cluster.clientMachine) {
             () -> Result<Value, any Error> in
             do {
                 return .success(try await work(environment, environment.simulatedLoops[0]))
@@ -100,7 +100,7 @@ package struct OpenRequest: Sendable {
                 return .failure(error)
             }
         }
-        guard let result else { throw Stage.Timeout(reason: "a request on the laptop") }
+        guard let result else { throw Testbed.Timeout(reason: "a request on the client machine") }
         return try result.get()
     }
 }

@@ -127,7 +127,7 @@ extension OrderedStoreContract {
                 _ = open.store.closeIfUnused()
                 try self.expect(snapshot.get(open.rows, [1]), is: [1], "a snapshot held meanwhile")
             }
-            try self.expect(open.store.closeIfUnused(), is: true, "closed once nobody reads")
+            try self.expect(open.store.closeIfUnused(), is: true, "closed once unused")
             try self.expect(open.store.closeIfUnused(), is: true, "closed already")
             try self.expectMisuse("a read behind that") { _ = try open.store.get(open.rows, [1]) }
             let again = try self.open(open.directory, isLogged: open.isLogged)

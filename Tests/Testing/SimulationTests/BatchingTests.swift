@@ -18,31 +18,31 @@ struct BatchingTests {
         let entries: UInt64
         let syncs: UInt64
 
-        init(of index: Int, on stage: Stage) throws {
-            let counters = try #require(try stage.node(index).meta).counters
+        init(of index: Int, on testbed: Testbed) throws {
+            let counters = try #require(try testbed.node(index).meta).counters
             self.entries = counters.entriesApplied.value
             self.syncs = counters.logSyncs.value
         }
     }
 
     @Test func `entries of all groups share the syncs of a node`() throws {
-        try Stage(seed: 31).tell { stage in
+        try Testbed(seed: 31).run { testbed in
             let other = SimulatedClient(
-                stage.cluster, bucket: try #require(BucketName("simulated")))
-            _ = try await stage.succeed { _ in await other.createBucket(through: stage[0]) }
-            let cluster = try stage.node(0).cluster
-            let clients = [stage.client, other]
+                testbed.cluster, bucket: try #require(BucketName("simulated")))
+            _ = try await testbed.retry { _ in await other.createBucket(through: testbed[0]) }
+            let cluster = try testbed.node(0).cluster
+            let clients = [testbed.client, other]
             #expect(
                 cluster.group(owning: clients[0].bucket.slot)
                     != cluster.group(owning: clients[1].bucket.slot))
 
-            let before = try (0..<5).map { try Counts(of: $0, on: stage) }
+            let before = try (0..<5).map { try Counts(of: $0, on: testbed) }
             let failures = await withTaskGroup(of: Bool.self) { group in
                 for number in 0..<600 {
                     group.addTask {
                         guard let name = ObjectKey("object \(number)") else { return true }
                         let result = await clients[number % 2].put(
-                            name, bytes(100), through: stage[number % 5])
+                            name, bytes(100), through: testbed[number % 5])
                         if case .success = result { return false }
                         return true
                     }
@@ -51,7 +51,7 @@ struct BatchingTests {
             }
             #expect(failures == 0)
             for index in 0..<5 {
-                let after = try Counts(of: index, on: stage)
+                let after = try Counts(of: index, on: testbed)
                 let entries = after.entries - before[index].entries
                 let syncs = after.syncs - before[index].syncs
                 #expect(entries > 100)

@@ -11,7 +11,7 @@ import Testing
 /// Tests copying and moving folders to another drive.
 struct CopyScenarioTests {
     @Test func `nothing is left of a copy or a move that fails half-way`() throws {
-        try self.tell(quotaBytes: 50_000) { fixture in
+        try self.run(quotaBytes: 50_000) { fixture in
             for isMove in [false, true] {
                 let refusal = try await fixture.transfer(isMove: isMove)
                 #expect(refusal == .quotaExceeded)
@@ -24,7 +24,7 @@ struct CopyScenarioTests {
     }
 
     @Test func `a file added to a copy that then fails goes to the trash`() throws {
-        try self.tell(quotaBytes: 50_000) { fixture in
+        try self.run(quotaBytes: 50_000) { fixture in
             async let note: Void = fixture.writeNote()
             let refusal = try await fixture.transfer(isMove: false)
             try await note
@@ -38,7 +38,7 @@ struct CopyScenarioTests {
     }
 
     @Test func `a folder moves to another drive with everything in it`() throws {
-        try self.tell(quotaBytes: nil) { fixture in
+        try self.run(quotaBytes: nil) { fixture in
             #expect(try await fixture.transfer(isMove: true) == nil)
             let use = try await fixture.use(of: fixture.bob)
             #expect(use.root.sums?.files == 10 && use.root.bytes == 100_000)
@@ -46,32 +46,33 @@ struct CopyScenarioTests {
         }
     }
 
-    private func tell(
+    private func run(
         quotaBytes: UInt64?, _ fixture: @escaping @Sendable (CopyFixture) async throws -> Void
     ) throws {
         var settings = SimulatedClusterSettings()
         let users = try ["ada", "bob"].map { try #require(UserName($0)) }
         settings.buckets += users.map(\.drive)
-        try Stage(seed: 311, settings).tell { stage in
+        try Testbed(seed: 311, settings).run { testbed in
             try await fixture(
-                try await CopyFixture(stage, ada: users[0], bob: users[1], quotaBytes: quotaBytes))
+                try await CopyFixture(testbed, ada: users[0], bob: users[1], quotaBytes: quotaBytes)
+            )
         }
     }
 }
 
 /// Ada's folder `plans` has ten files of 10,000 bytes, and Bob is a manager of her drive.
 private struct CopyFixture: Sendable {
-    let stage: Stage
+    let testbed: Testbed
     let ada: UserName
     let bob: UserName
     private let plans = ItemPath(["plans"].compactMap { ItemName($0) })
 
-    init(_ stage: Stage, ada: UserName, bob: UserName, quotaBytes: UInt64?) async throws {
-        self.stage = stage
+    init(_ testbed: Testbed, ada: UserName, bob: UserName, quotaBytes: UInt64?) async throws {
+        self.testbed = testbed
         self.ada = ada
         self.bob = bob
-        _ = try await stage.add(ada)
-        _ = try await stage.add(bob, quotaBytes: quotaBytes)
+        _ = try await testbed.add(ada)
+        _ = try await testbed.add(bob, quotaBytes: quotaBytes)
         for count in 0..<10 {
             let name = try #require(ItemName("\(count)"))
             try await self.put(
@@ -88,8 +89,8 @@ private struct CopyFixture: Sendable {
             @escaping @Sendable (DriveAccess, any EventLoop, Instant) async throws(DriveError) ->
             Value
     ) async throws -> Value {
-        try await self.stage.succeed {
-            await $0.ask(self.stage[1]) { access, loop, deadline throws(AccessError) in
+        try await self.testbed.retry {
+            await $0.withAccess(on: self.testbed[1]) { access, loop, deadline throws(AccessError) in
                 do throws(DriveError) {
                     return try await work(DriveAccess(access), loop, deadline)
                 } catch { throw .unavailable("\(error)") }
@@ -129,7 +130,7 @@ private struct CopyFixture: Sendable {
     /// Puts a file into the copy as soon as its folder exists.
     func writeNote() async throws {
         while try await self.children(of: ItemPath([]), in: self.bob).isEmpty {
-            try await self.stage.simulator.loop.sleep(for: .microseconds(100))
+            try await self.testbed.simulator.loop.sleep(for: .microseconds(100))
         }
         let name = try #require(ItemName("note"))
         try await self.put(

@@ -17,7 +17,7 @@ import Testing
 struct DamageScenarioTests {
     /// Puts objects sequentially through any running node, until it is stopped.
     private final class Load: Sendable {
-        private let stage: Stage
+        private let testbed: Testbed
         private let state: State = State()
 
         /// `@unchecked Sendable`: the simulator runs all jobs on one thread.
@@ -28,24 +28,24 @@ struct DamageScenarioTests {
             var error: (any Error)?
         }
 
-        init(_ stage: Stage) {
-            self.stage = stage
-            stage.simulator.spawn("load") {
+        init(_ testbed: Testbed) {
+            self.testbed = testbed
+            testbed.simulator.spawn("load") {
                 do {
                     var number = 0
                     while !self.state.isOver {
                         number += 1
                         let (key, body) = (try key("load-\(number)"), bytes(2000, UInt64(number)))
                         let turn = number
-                        try await stage.succeed { client in
+                        try await testbed.retry { client in
                             // Choose again for each attempt, since the previous node may have
                             // crashed.
-                            let edges = stage.cluster.running
-                            let edge = edges.isEmpty ? stage[0] : edges[turn % edges.count]
+                            let edges = testbed.cluster.running
+                            let edge = edges.isEmpty ? testbed[0] : edges[turn % edges.count]
                             return await client.put(key, body, through: edge)
                         }
                         self.state.bodies[key] = body
-                        try await stage.simulator.loop.sleep(for: .milliseconds(10))
+                        try await testbed.simulator.loop.sleep(for: .milliseconds(10))
                     }
                 } catch { self.state.error = error }
                 self.state.hasEnded = true
@@ -57,7 +57,7 @@ struct DamageScenarioTests {
         /// Waits until `more` further puts are acknowledged.
         func awaitWrites(by more: Int) async throws {
             let goal = self.count + more
-            try await self.stage.wait("writes continue") { _ in
+            try await self.testbed.wait("writes continue") { _ in
                 self.count >= goal || self.state.error != nil
             }
             if let error = self.state.error { throw error }
@@ -66,7 +66,7 @@ struct DamageScenarioTests {
         /// Stops the load, and returns the acknowledged objects.
         func end() async throws -> [ObjectKey: [UInt8]] {
             self.state.isOver = true
-            try await self.stage.wait("the load ends") { _ in self.state.hasEnded }
+            try await self.testbed.wait("the load ends") { _ in self.state.hasEnded }
             if let error = self.state.error { throw error }
             return self.state.bodies
         }
@@ -76,7 +76,7 @@ struct DamageScenarioTests {
 
     /// Modifies a stopped node's Raft log on disk, and restarts the node.
     private static func damage(
-        _ machine: SimulatedNode, in stage: Stage,
+        _ machine: SimulatedNode, in testbed: Testbed,
         _ fill: @escaping @Sendable (RaftLogTables, inout WriteBatch) throws -> Void
     ) async throws {
         machine.restart()
@@ -90,7 +90,7 @@ struct DamageScenarioTests {
             try store.write(batch, .synced)
             store.close()
         }
-        stage.cluster.start(machine)
+        testbed.cluster.start(machine)
     }
 
     /// Deletes up to five of the last entries of each group's log.
@@ -118,106 +118,110 @@ struct DamageScenarioTests {
         }
     }
 
-    private static func hasRecovered(_ machine: SimulatedNode, in stage: Stage) -> Bool {
-        guard let node = stage.cluster.node(on: machine), let meta = node.meta else { return false }
+    private static func hasRecovered(_ machine: SimulatedNode, in testbed: Testbed) -> Bool {
+        guard let node = testbed.cluster.node(on: machine), let meta = node.meta else {
+            return false
+        }
         return node.cluster.incarnation != nil && meta.counters.logsRecovering.value == 0
     }
 
-    private static func damages(_ machine: SimulatedNode, in stage: Stage) throws -> UInt64 {
-        try #require(stage.cluster.node(on: machine)?.meta).counters.damagedReplicas.value
+    private static func damages(_ machine: SimulatedNode, in testbed: Testbed) throws -> UInt64 {
+        try #require(testbed.cluster.node(on: machine)?.meta).counters.damagedReplicas.value
     }
 
     @Test func `a node with truncated logs recovers from its peers under load`() {
         do {
-            try Stage(seed: 21).tell { stage in
-                let load = Load(stage)
+            try Testbed(seed: 21).run { testbed in
+                let load = Load(testbed)
                 try await load.awaitWrites(by: 20)
                 // Damage a leader, whose entries the others rely on.
-                let machine = try await stage.leader()
+                let machine = try await testbed.leader()
                 machine.crash()
                 try await load.awaitWrites(by: 10)
-                try await Self.damage(machine, in: stage, Self.dropLogTails)
+                try await Self.damage(machine, in: testbed, Self.dropLogTails)
                 try await load.awaitWrites(by: 20)
-                try await stage.wait("the node recovers") { Self.hasRecovered(machine, in: $0) }
-                #expect(try Self.damages(machine, in: stage) > 0)
+                try await testbed.wait("the node recovers") { Self.hasRecovered(machine, in: $0) }
+                #expect(try Self.damages(machine, in: testbed) > 0)
                 #expect(
-                    try #require(stage.cluster.node(on: machine)?.meta).counters.logsRecovered
+                    try #require(testbed.cluster.node(on: machine)?.meta).counters.logsRecovered
                         .value > 0)
-                try await stage.expect(try await load.end())
+                try await testbed.expect(try await load.end())
             }
         } catch { Issue.record(error) }
     }
 
     @Test func `two nodes with corrupt logs recover, and nothing acknowledged is lost`() {
         do {
-            try Stage(seed: 22).tell { stage in
-                let load = Load(stage)
+            try Testbed(seed: 22).run { testbed in
+                let load = Load(testbed)
                 try await load.awaitWrites(by: 20)
-                for index in [1, 3] { stage[index].crash() }
+                for index in [1, 3] { testbed[index].crash() }
                 try await load.awaitWrites(by: 5)
                 for index in [1, 3] {
-                    try await Self.damage(stage[index], in: stage, Self.flipBytes)
+                    try await Self.damage(testbed[index], in: testbed, Self.flipBytes)
                 }
                 try await load.awaitWrites(by: 20)
                 for index in [1, 3] {
-                    try await stage.wait("node \(index + 1) recovers") {
+                    try await testbed.wait("node \(index + 1) recovers") {
                         Self.hasRecovered($0[index], in: $0)
                     }
-                    #expect(try Self.damages(stage[index], in: stage) > 0)
+                    #expect(try Self.damages(testbed[index], in: testbed) > 0)
                 }
                 // The recovered nodes are now needed for a quorum without two of the undamaged
                 // ones.
-                for index in [0, 2] { stage[index].crash() }
+                for index in [0, 2] { testbed[index].crash() }
                 try await load.awaitWrites(by: 10)
-                for index in [0, 2] { stage.cluster.restart(stage[index]) }
-                try await stage.expect(try await load.end())
+                for index in [0, 2] { testbed.cluster.restart(testbed[index]) }
+                try await testbed.expect(try await load.end())
             }
         } catch { Issue.record(error) }
     }
 
     @Test func `a node that lost all log entries recovers from a snapshot`() {
         do {
-            try Stage(seed: 31).tell { stage in
-                let load = Load(stage)
+            try Testbed(seed: 31).run { testbed in
+                let load = Load(testbed)
                 try await load.awaitWrites(by: 60)
-                stage[4].crash()
+                testbed[4].crash()
                 try await load.awaitWrites(by: 5)
-                try await Self.damage(stage[4], in: stage) { tables, batch in
+                try await Self.damage(testbed[4], in: testbed) { tables, batch in
                     for group in try tables.allMetadata().keys.sorted() {
                         batch.delete(
                             RaftLogTables.log, in: KeyRange(prefix: RaftLogTables.key(group)))
                     }
                 }
                 try await load.awaitWrites(by: 20)
-                try await stage.wait("the node recovers") { Self.hasRecovered(stage[4], in: $0) }
-                let meta = try #require(stage.cluster.node(on: stage[4])?.meta)
+                try await testbed.wait("the node recovers") {
+                    Self.hasRecovered(testbed[4], in: $0)
+                }
+                let meta = try #require(testbed.cluster.node(on: testbed[4])?.meta)
                 #expect(meta.counters.damagedReplicas.value > 0)
                 #expect(meta.counters.snapshots.installed.value > 0)
-                try await stage.expect(try await load.end())
+                try await testbed.expect(try await load.end())
             }
         } catch { Issue.record(error) }
     }
 
     @Test func `a node that may have lost its vote refuses to start, and the others continue`() {
         do {
-            try Stage(seed: 23).tell { stage in
-                let load = Load(stage)
+            try Testbed(seed: 23).run { testbed in
+                let load = Load(testbed)
                 try await load.awaitWrites(by: 5)
-                stage[2].crash()
-                try await Self.damage(stage[2], in: stage) { _, batch in
+                testbed[2].crash()
+                try await Self.damage(testbed[2], in: testbed) { _, batch in
                     batch.delete(RaftLogTables.hard, RaftLogTables.key(GroupID(1)))
                 }
-                try await stage.wait("the start is refused") {
+                try await testbed.wait("the start is refused") {
                     $0.cluster.startError(on: $0[2]) != nil
                 }
-                let error = try #require(stage.cluster.startError(on: stage[2]))
+                let error = try #require(testbed.cluster.startError(on: testbed[2]))
                 guard case .damaged = error else {
                     Issue.record(error)
                     return
                 }
                 #expect(error.description.contains("holdfast node remove ID --lost"))
                 try await load.awaitWrites(by: 10)
-                try await stage.expect(try await load.end())
+                try await testbed.expect(try await load.end())
             }
         } catch { Issue.record(error) }
     }
@@ -225,36 +229,37 @@ struct DamageScenarioTests {
     /// This happens if the end of a log file is lost, which on disk looks like an unsynced write.
     @Test func `a node whose log was rolled back is detected, and refuses to start`() {
         do {
-            try Stage(seed: 33).tell { stage in
-                stage.simulator.allowsTermination = true
-                let load = Load(stage)
+            try Testbed(seed: 33).run { testbed in
+                testbed.simulator.allowsTermination = true
+                let load = Load(testbed)
                 try await load.awaitWrites(by: 10)
                 // A new leader wouldn't know what the followers had acknowledged, so let this one
                 // settle.
-                try await stage.simulator.loop.sleep(for: .seconds(10))
-                let leader = try await stage.leader()
-                let machine = stage.others(than: leader)[1]
+                try await testbed.simulator.loop.sleep(for: .seconds(10))
+                let leader = try await testbed.leader()
+                let machine = testbed.others(than: leader)[1]
                 machine.crash()
-                try await Self.damage(machine, in: stage) { tables, batch in
+                try await Self.damage(machine, in: testbed) { tables, batch in
                     try Self.rollBackLogs(tables, &batch)
                 }
                 // Either the leader detects it, or the node itself if its state is ahead of its
                 // log.
-                try await stage.wait("the rollback is detected") { _ in
-                    machine.terminations.count == 1 || stage.cluster.startError(on: machine) != nil
+                try await testbed.wait("the rollback is detected") { _ in
+                    machine.terminations.count == 1
+                        || testbed.cluster.startError(on: machine) != nil
                 }
                 if !machine.terminations.isEmpty {
                     #expect(machine.terminations.map(\.status) == [MetaSettings.rolledBackStatus])
-                    stage.cluster.restart(machine)
+                    testbed.cluster.restart(machine)
                 }
-                try await stage.wait("the start is refused") {
+                try await testbed.wait("the start is refused") {
                     $0.cluster.startError(on: machine) != nil
                 }
-                guard case .damaged? = stage.cluster.startError(on: machine) else {
-                    Issue.record("\(stage.cluster.startError(on: machine) as Any)")
+                guard case .damaged? = testbed.cluster.startError(on: machine) else {
+                    Issue.record("\(testbed.cluster.startError(on: machine) as Any)")
                     return
                 }
-                try await stage.expect(try await load.end())
+                try await testbed.expect(try await load.end())
             }
         } catch { Issue.record(error) }
     }
@@ -286,36 +291,36 @@ struct DamageScenarioTests {
     @Test(arguments: [0, 1, 2, 3, 5])
     func `a node recovers from one failed sync, but not from a second`(after syncs: Int) {
         do {
-            try Stage(seed: 24 + UInt64(syncs)).tell { stage in
-                stage.simulator.allowsTermination = true
-                let load = Load(stage)
+            try Testbed(seed: 24 + UInt64(syncs)).run { testbed in
+                testbed.simulator.allowsTermination = true
+                let load = Load(testbed)
                 try await load.awaitWrites(by: 10)
-                let machine = try await stage.leader()
+                let machine = try await testbed.leader()
                 machine.disk.failingSync = syncs
-                try await stage.wait("the process exits") { _ in machine.terminations.count == 1 }
+                try await testbed.wait("the process exits") { _ in machine.terminations.count == 1 }
                 #expect(machine.terminations.map(\.status) == [MetaSettings.logFailureStatus])
                 try await load.awaitWrites(by: 5)
-                stage.cluster.restart(machine)
-                try await stage.wait("the node rejoins") { Self.hasRecovered(machine, in: $0) }
-                let node = try #require(stage.cluster.node(on: machine))
+                testbed.cluster.restart(machine)
+                try await testbed.wait("the node rejoins") { Self.hasRecovered(machine, in: $0) }
+                let node = try #require(testbed.cluster.node(on: machine))
                 #expect(node.diskFailureRecoveries.value == 1)
                 // The recovered data must be durable.
                 machine.powerCut()
-                stage.cluster.restart(machine)
-                try await stage.wait("the node rejoins") { Self.hasRecovered(machine, in: $0) }
+                testbed.cluster.restart(machine)
+                try await testbed.wait("the node rejoins") { Self.hasRecovered(machine, in: $0) }
                 try await load.awaitWrites(by: 5)
 
                 machine.disk.failingSync = 0
-                try await stage.wait("the process exits") { _ in machine.terminations.count == 2 }
-                stage.cluster.restart(machine)
-                try await stage.wait("the start is refused") {
+                try await testbed.wait("the process exits") { _ in machine.terminations.count == 2 }
+                testbed.cluster.restart(machine)
+                try await testbed.wait("the start is refused") {
                     $0.cluster.startError(on: machine) != nil
                 }
-                guard case .diskFailing? = stage.cluster.startError(on: machine) else {
-                    Issue.record("\(stage.cluster.startError(on: machine) as Any)")
+                guard case .diskFailing? = testbed.cluster.startError(on: machine) else {
+                    Issue.record("\(testbed.cluster.startError(on: machine) as Any)")
                     return
                 }
-                try await stage.expect(try await load.end())
+                try await testbed.expect(try await load.end())
             }
         } catch { Issue.record(error) }
     }

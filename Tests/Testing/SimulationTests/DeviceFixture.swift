@@ -17,27 +17,27 @@ final class DeviceFixture: Sendable {
     static let files = "/remote.php/dav/files/ada"
     private static let maxAttempts = 200
 
-    let stage: Stage
+    let testbed: Testbed
     private let token: String
     private let random: Mutex<SeededGenerator>
     /// The number of devices that are still working.
     private let working = Mutex(0)
 
     /// Runs a scenario on a new cluster in which `ada` is signed in.
-    static func tell(
+    static func run(
         seed: UInt64, _ scenario: @escaping @Sendable (DeviceFixture) async throws -> Void
     ) throws {
         let user = try #require(UserName("ada"))
         var settings = SimulatedClusterSettings()
         settings.buckets.append(user.drive)
-        try Stage(seed: seed, settings).tell(within: .seconds(900)) { stage in
+        try Testbed(seed: seed, settings).run(within: .seconds(900)) { testbed in
             try await scenario(
-                DeviceFixture(stage, token: try await stage.signIn(user), seed: seed))
+                DeviceFixture(testbed, token: try await testbed.signIn(user), seed: seed))
         }
     }
 
-    private init(_ stage: Stage, token: String, seed: UInt64) {
-        self.stage = stage
+    private init(_ testbed: Testbed, token: String, seed: UInt64) {
+        self.testbed = testbed
         self.token = token
         self.random = Mutex(SeededGenerator(seed: seed))
     }
@@ -48,7 +48,7 @@ final class DeviceFixture: Sendable {
     }
 
     func pause(_ span: Duration) async throws {
-        try await self.stage.simulator.loop.sleep(for: span)
+        try await self.testbed.simulator.loop.sleep(for: span)
     }
 
     // MARK: Requests
@@ -60,9 +60,9 @@ final class DeviceFixture: Sendable {
         _ method: String, _ target: String, _ headers: RequestHeaders = [], body: [UInt8] = [],
         at machine: SimulatedNode? = nil
     ) async throws -> APIResponse? {
-        let response = await self.stage.ask(
+        let response = await self.testbed.send(
             Method(method), target, body, headers: headers, token: self.token,
-            at: try machine ?? self.pick(self.stage.cluster.running))
+            at: try machine ?? self.pick(self.testbed.cluster.running))
         // The only acceptable server error is a 503, from a busy or leaderless cluster.
         guard let response, response.status != .unavailable else { return nil }
         try #require(response.status.rawValue < 500, "\(method) \(target): \(response.text)")
@@ -76,12 +76,13 @@ final class DeviceFixture: Sendable {
         at machine: SimulatedNode? = nil
     ) async throws -> APIResponse {
         for _ in 0..<Self.maxAttempts {
-            if let response = try await self.send(method, target, headers, body: body, at: machine) {
+            if let response = try await self.send(method, target, headers, body: body, at: machine)
+            {
                 return response
             }
             try await self.pause(.milliseconds(50))
         }
-        throw Stage.Timeout(reason: "\(method) \(target)")
+        throw Testbed.Timeout(reason: "\(method) \(target)")
     }
 
     /// Returns the ETags of a folder and its children by URL, or `nil` if the folder doesn't exist.
@@ -116,7 +117,7 @@ final class DeviceFixture: Sendable {
             while self.working.withLock({ $0 }) > 0 {
                 try await self.pause(.milliseconds(try self.pick(5...300)))
                 let leader = crashes.isMultiple(of: 2) ? try await self.leader() : nil
-                let machine = try leader ?? self.pick(self.stage.cluster.running)
+                let machine = try leader ?? self.pick(self.testbed.cluster.running)
                 machine.crash()
                 crashes += 1
                 try await self.pause(.milliseconds(try self.pick(50...500)))
@@ -128,17 +129,17 @@ final class DeviceFixture: Sendable {
     }
 
     func restart(_ machine: SimulatedNode) async throws {
-        self.stage.cluster.restart(machine)
-        try await self.stage.wait("\(machine.name) joins") { stage in
-            stage.cluster.running.contains { $0 === machine }
+        self.testbed.cluster.restart(machine)
+        try await self.testbed.wait("\(machine.name) joins") { testbed in
+            testbed.cluster.running.contains { $0 === machine }
         }
     }
 
     private func leader() async throws -> SimulatedNode? {
         let slot = try #require(UserName("ada")).slot
-        guard let group = await self.stage.cluster.groupTable()?.group(owning: slot) else {
+        guard let group = await self.testbed.cluster.groupTable()?.group(owning: slot) else {
             return nil
         }
-        return await self.stage.cluster.leader(of: group)
+        return await self.testbed.cluster.leader(of: group)
     }
 }

@@ -12,7 +12,7 @@ struct DeviceScenarioTests {
 
     @Test(arguments: [341, 342, 343] as [UInt64])
     func `concurrent conditional edits of one file lose no line`(seed: UInt64) throws {
-        try DeviceFixture.tell(seed: seed) { devices in
+        try DeviceFixture.run(seed: seed) { devices in
             try await devices.sendWithRetries("PUT", Self.notes, body: Array("first".utf8))
             let edits = Edits()
             try await devices.whileMachinesCrash(devices: 3) { device in
@@ -33,7 +33,7 @@ struct DeviceScenarioTests {
 
     @Test(arguments: [351, 352, 353] as [UInt64])
     func `a device that lists only folders with new ETags misses no change`(seed: UInt64) throws {
-        try DeviceFixture.tell(seed: seed) { devices in
+        try DeviceFixture.run(seed: seed) { devices in
             try await devices.whileMachinesCrash(devices: 1) { _ in
                 var journal = ETagJournal()
                 var maxItems = 0
@@ -74,7 +74,7 @@ struct DeviceScenarioTests {
     func `chunks uploaded through different edges assemble into the original file`(seed: UInt64)
         throws
     {
-        try DeviceFixture.tell(seed: seed) { devices in
+        try DeviceFixture.run(seed: seed) { devices in
             try await devices.whileMachinesCrash(devices: 2) { device in
                 for number in 0..<10 {
                     let folder = "/remote.php/dav/uploads/ada/\(device)-\(number)"
@@ -101,8 +101,8 @@ struct DeviceScenarioTests {
     }
 
     @Test func `a lock outlives the edge that granted it, and expires on time`() throws {
-        try DeviceFixture.tell(seed: 371) { devices in
-            let machines = devices.stage.cluster.machines
+        try DeviceFixture.run(seed: 371) { devices in
+            let machines = devices.testbed.cluster.machines
             func statusesOfWrites(_ headers: DeviceFixture.RequestHeaders = []) async throws -> Set<
                 Status
             > {
@@ -125,7 +125,7 @@ struct DeviceScenarioTests {
                 "LOCK", Self.notes, [("Timeout", "Second-60")], body: Array(request.utf8),
                 at: machines[0])
             let token = try #require(granted.headers.text("lock-token"))
-            let end = devices.stage.simulator.now + .seconds(60)
+            let end = devices.testbed.simulator.now + .seconds(60)
             try await devices.pause(.seconds(1))
             machines[0].crash()
             try await devices.restart(machines[0])
@@ -133,7 +133,7 @@ struct DeviceScenarioTests {
             try await devices.pause(.seconds(2))
             #expect(try await statusesOfWrites() == [.locked])
             #expect(try await statusesOfWrites([("If", "(\(token))")]) == [.noContent])
-            try await devices.pause(end - .seconds(2) - devices.stage.simulator.now)
+            try await devices.pause(end - .seconds(2) - devices.testbed.simulator.now)
             #expect(try await statusesOfWrites() == [.locked])
             try await devices.pause(.seconds(3))
             #expect(try await statusesOfWrites() == [.noContent])

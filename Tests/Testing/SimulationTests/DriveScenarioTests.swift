@@ -18,8 +18,8 @@ struct DriveScenarioTests {
     func `a drive matches the model while leaders crash`(seed: UInt64) throws {
         var settings = SimulatedClusterSettings()
         settings.buckets.append(try #require(UserName("ada")).drive)
-        try Stage(seed: seed, settings).tell(within: .seconds(900)) { stage in
-            let drive = try await DriveFixture(stage)
+        try Testbed(seed: seed, settings).run(within: .seconds(900)) { testbed in
+            let drive = try await DriveFixture(testbed)
             var random = SeededGenerator(seed: seed)
             var dead: SimulatedNode?
             for step in 0..<120 {
@@ -29,7 +29,7 @@ struct DriveScenarioTests {
                     dead = leader
                 }
                 if step % 20 == 19, let machine = dead {
-                    stage.cluster.restart(machine)
+                    testbed.cluster.restart(machine)
                     dead = nil
                 }
                 try await drive.work(&random)
@@ -48,8 +48,8 @@ struct SharingScenarioTests {
     ) throws {
         var settings = SimulatedClusterSettings()
         settings.buckets.append(try #require(UserName("ada")).drive)
-        try Stage(seed: seed, settings).tell(within: .seconds(900)) { stage in
-            let drive = try await DriveFixture(stage)
+        try Testbed(seed: seed, settings).run(within: .seconds(900)) { testbed in
+            let drive = try await DriveFixture(testbed)
             var random = SeededGenerator(seed: seed)
             for _ in 0..<20 { try await drive.work(&random) }
             for step in 0..<60 {
@@ -57,7 +57,7 @@ struct SharingScenarioTests {
                     let leader = try await drive.leader()
                     leader.crash()
                     try await drive.checkReads(&random)
-                    stage.cluster.restart(leader)
+                    testbed.cluster.restart(leader)
                 }
                 try await drive.share(&random)
                 try await drive.work(&random)
@@ -75,13 +75,13 @@ struct UploadScenarioTests {
     ) throws {
         var settings = SimulatedClusterSettings()
         settings.buckets.append(try #require(UserName("ada")).drive)
-        try Stage(seed: seed, settings).tell(within: .seconds(900)) { stage in
-            let drive = try await DriveFixture(stage)
+        try Testbed(seed: seed, settings).run(within: .seconds(900)) { testbed in
+            let drive = try await DriveFixture(testbed)
             var random = SeededGenerator(seed: seed)
             for round in 0..<6 {
                 let leader = try await drive.leader()
                 try await drive.upload(round, &random) { leader.crash() }
-                stage.cluster.restart(leader)
+                testbed.cluster.restart(leader)
             }
             try await drive.checkUploads(6)
         }
@@ -96,8 +96,8 @@ struct ArchiveScenarioTests {
     {
         var settings = SimulatedClusterSettings()
         settings.buckets.append(try #require(UserName("ada")).drive)
-        try Stage(seed: seed, settings).tell(within: .seconds(900)) { stage in
-            let drive = try await DriveFixture(stage)
+        try Testbed(seed: seed, settings).run(within: .seconds(900)) { testbed in
+            let drive = try await DriveFixture(testbed)
             var random = SeededGenerator(seed: seed)
             // The sizes cover inline files, batched chunks, and files too large for a batch.
             let sizes = (0..<60).map {
@@ -106,8 +106,8 @@ struct ArchiveScenarioTests {
             let leader = try await drive.leader()
             leader.crash()
             try await drive.storeArchive(sizes)
-            stage.cluster.restart(leader)
-            try await stage.simulator.loop.sleep(for: .seconds(30))
+            testbed.cluster.restart(leader)
+            try await testbed.simulator.loop.sleep(for: .seconds(30))
             try await drive.leader().crash()
             try await drive.checkArchive(sizes)
         }
@@ -116,16 +116,16 @@ struct ArchiveScenarioTests {
     @Test func `a batch whose chunks find no free space stores none of its files`() throws {
         var settings = SimulatedClusterSettings()
         settings.buckets.append(try #require(UserName("ada")).drive)
-        try Stage(seed: 334, settings).tell(within: .seconds(900)) { stage in
-            let drive = try await DriveFixture(stage)
+        try Testbed(seed: 334, settings).run(within: .seconds(900)) { testbed in
+            let drive = try await DriveFixture(testbed)
             // Leave space for metadata, but not for a segment.
-            for machine in stage.cluster.machines {
+            for machine in testbed.cluster.machines {
                 machine.disk.capacityBytes = machine.disk.usedBytes + 900 << 10
             }
             let sizes: [UInt64] = [10, 200_000, 20]
             try await drive.storeArchive(sizes, storing: 0)
             try await drive.checkUploads(0)
-            for machine in stage.cluster.machines { machine.disk.capacityBytes = 64 << 30 }
+            for machine in testbed.cluster.machines { machine.disk.capacityBytes = 64 << 30 }
             try await drive.storeArchive(sizes)
             try await drive.checkArchive(sizes)
         }
@@ -134,8 +134,8 @@ struct ArchiveScenarioTests {
     @Test func `the later of two entries with the same name wins`() throws {
         var settings = SimulatedClusterSettings()
         settings.buckets.append(try #require(UserName("ada")).drive)
-        try Stage(seed: 333, settings).tell(within: .seconds(900)) { stage in
-            let drive = try await DriveFixture(stage)
+        try Testbed(seed: 333, settings).run(within: .seconds(900)) { testbed in
+            let drive = try await DriveFixture(testbed)
             // A large file could overtake the small ones that wait in a batch.
             try await drive.storeArchive([10, 20_000, 400_000, 300_000], names: 2)
             try await drive.checkArchive([400_000, 300_000])
@@ -145,7 +145,7 @@ struct ArchiveScenarioTests {
 
 /// A user's drive, and the model that it must match.
 private final class DriveFixture {
-    private let stage: Stage
+    private let testbed: Testbed
     private let user: UserName
     private let group: GroupID
     private var model = DriveModel()
@@ -153,23 +153,23 @@ private final class DriveFixture {
     private var shared: Set<ItemNumber> = []
     private let guest: UserName
 
-    init(_ stage: Stage) async throws {
-        self.stage = stage
+    init(_ testbed: Testbed) async throws {
+        self.testbed = testbed
         let user = try #require(UserName("ada"))
         self.user = user
         self.guest = try #require(UserName("bob"))
-        self.group = try await stage.add(user)
+        self.group = try await testbed.add(user)
     }
 
     func leader() async throws -> SimulatedNode {
         while true {
-            if let leader = await self.stage.cluster.leader(of: self.group) { return leader }
-            try await self.stage.simulator.loop.sleep(for: .milliseconds(100))
+            if let leader = await self.testbed.cluster.leader(of: self.group) { return leader }
+            try await self.testbed.simulator.loop.sleep(for: .milliseconds(100))
         }
     }
 
     private func machine(_ random: inout SeededGenerator) throws -> SimulatedNode {
-        try #require(self.stage.cluster.running.randomElement(using: &random))
+        try #require(self.testbed.cluster.running.randomElement(using: &random))
     }
 
     /// Performs a random operation, and compares its result with the model's.
@@ -184,7 +184,7 @@ private final class DriveFixture {
         case .success(let refusal?): try #require(expected == refusal, "\(operation)")
         case .failure, nil:
             // The outcome is unknown. Wait until it can no longer change, and then look it up.
-            try await self.stage.simulator.loop.sleep(for: .seconds(30))
+            try await self.testbed.simulator.loop.sleep(for: .seconds(30))
             let state = try await self.state()
             if state != State(self.model) {
                 try #require(state == State(next), "\(operation)")
@@ -196,9 +196,10 @@ private final class DriveFixture {
     /// Performs an operation. The value is the refusal, or `nil` on success.
     private func perform(
         _ operation: DriveModel.Operation, through machine: SimulatedNode
-    ) async -> SimulatedClient.Answer<DriveRefusal?> {
+    ) async -> SimulatedClient.Reply<DriveRefusal?> {
         let user = self.user
-        return await self.stage.client.ask(machine) { access, loop, deadline throws(AccessError) in
+        return await self.testbed.client.withAccess(on: machine) {
+            access, loop, deadline throws(AccessError) in
             let drives = DriveAccess(access)
             do throws(DriveError) {
                 switch operation {
@@ -254,8 +255,8 @@ private final class DriveFixture {
         plan.fingerprint = Array(repeating: UInt8(round), count: 32)
         let wanted = plan
         var machine = try self.machine(&random)
-        let upload = try await self.stage.succeed {
-            await $0.ask(machine) { access, _, deadline throws(AccessError) in
+        let upload = try await self.testbed.retry {
+            await $0.withAccess(on: machine) { access, _, deadline throws(AccessError) in
                 do throws(DriveError) {
                     return try await FileUploads(DriveAccess(access)).open(
                         wanted, to: path, in: user.drive, by: Subject(user),
@@ -271,7 +272,7 @@ private final class DriveFixture {
             let number = try #require(PartNumber(chunk))
             while true {
                 machine = try self.machine(&random)
-                let result = await self.stage.client.ask(machine) {
+                let result = await self.testbed.client.withAccess(on: machine) {
                     access, loop, deadline throws(AccessError) in
                     do throws(DriveError) {
                         _ = try await FileUploads(DriveAccess(access)).store(
@@ -316,9 +317,9 @@ private final class DriveFixture {
                 + Self.content(size) + TarWriter.padding(after: size)
         }
         let user = self.user
-        let machine = try #require(self.stage.cluster.running.first)
-        try await self.stage.succeed {
-            await $0.ask(machine) { access, loop, _ throws(AccessError) in
+        let machine = try #require(self.testbed.cluster.running.first)
+        try await self.testbed.retry {
+            await $0.withAccess(on: machine) { access, loop, _ throws(AccessError) in
                 let upload = TarUpload(
                     into: ItemPath([]), of: user.drive, by: Subject(user), DriveAccess(access),
                     on: loop)
@@ -345,8 +346,8 @@ private final class DriveFixture {
         let machine = try self.machine(&random)
         let (user, guest) = (self.user, self.guest)
         // The command is idempotent, so retry it until it succeeds.
-        try await self.stage.succeed {
-            await $0.ask(machine) { access, _, deadline throws(AccessError) in
+        try await self.testbed.retry {
+            await $0.withAccess(on: machine) { access, _, deadline throws(AccessError) in
                 do throws(DriveError) {
                     _ = try await DriveAccess(access).change(
                         SetGrant(
@@ -361,11 +362,11 @@ private final class DriveFixture {
     /// Checks the guest's access to a random item on every node.
     func checkReads(_ random: inout SeededGenerator) async throws {
         let (user, guest) = (self.user, self.guest)
-        for machine in self.stage.cluster.running {
+        for machine in self.testbed.cluster.running {
             let item = try #require(
                 self.model.numbers.filter(self.model.isPresent).randomElement(using: &random))
-            let isFound = try await self.stage.succeed {
-                await $0.ask(machine) { access, _, deadline throws(AccessError) in
+            let isFound = try await self.testbed.retry {
+                await $0.withAccess(on: machine) { access, _, deadline throws(AccessError) in
                     do throws(DriveError) {
                         _ = try await DriveAccess(access).find(
                             ItemPath(from: item), in: user.drive, for: guest, deadline: deadline)
@@ -411,9 +412,9 @@ private final class DriveFixture {
     /// Reads the drive's complete state through a running node.
     private func state() async throws -> State {
         let user = self.user
-        let machine = try #require(self.stage.cluster.running.last)
-        return try await self.stage.succeed {
-            await $0.ask(machine) { access, _, deadline throws(AccessError) in
+        let machine = try #require(self.testbed.cluster.running.last)
+        return try await self.testbed.retry {
+            await $0.withAccess(on: machine) { access, _, deadline throws(AccessError) in
                 let drives = DriveAccess(access)
                 do throws(DriveError) {
                     var sizes: [String: UInt64] = [:]
@@ -452,9 +453,9 @@ private final class DriveFixture {
 
     private func read(_ path: ItemPath) async throws -> [UInt8] {
         let user = self.user
-        let machine = try #require(self.stage.cluster.running.first)
-        return try await self.stage.succeed {
-            await $0.ask(machine) { access, loop, deadline throws(AccessError) in
+        let machine = try #require(self.testbed.cluster.running.first)
+        return try await self.testbed.retry {
+            await $0.withAccess(on: machine) { access, loop, deadline throws(AccessError) in
                 do throws(DriveError) {
                     let found = try await DriveAccess(access).find(
                         path, in: user.drive, for: user, withBytes: true, deadline: deadline)

@@ -16,18 +16,18 @@ struct FailoverTests {
     /// Returns the latency of a write that begins right after the fault.
     private static func wait(after fault: Fault, seed: UInt64) throws -> Duration {
         let waited = Mutex(Duration.zero)
-        try Stage(seed: seed).tell { stage in
-            let leader = try await stage.leader()
-            let edge = stage.others(than: leader)[Int(seed) % 4]
+        try Testbed(seed: seed).run { testbed in
+            let leader = try await testbed.leader()
+            let edge = testbed.others(than: leader)[Int(seed) % 4]
             let (first, second) = (try key("first"), try key("second"))
-            try await stage.succeed { await $0.put(first, bytes(100), through: edge) }
+            try await testbed.retry { await $0.put(first, bytes(100), through: edge) }
             switch fault {
             case .killed: leader.crash()
             case .paused: leader.pause()
             }
-            let begun = stage.simulator.now
-            try await stage.succeed { await $0.put(second, bytes(100), through: edge) }
-            let span = stage.simulator.now - begun
+            let begun = testbed.simulator.now
+            try await testbed.retry { await $0.put(second, bytes(100), through: edge) }
+            let span = testbed.simulator.now - begun
             waited.withLock { $0 = span }
             if fault == .paused { leader.resume() }
         }

@@ -15,36 +15,36 @@ import Testing
 /// Tests faults that the cluster hides from its clients.
 struct FaultMaskingTests {
     @Test func `a corrupt frame is rejected and read from another copy`() throws {
-        try Stage(seed: 12).tell { stage in
+        try Testbed(seed: 12).run { testbed in
             let large = try key("large")
-            try await stage.succeed { await $0.put(large, bytes(200_000), through: stage[0]) }
-            let holders = stage.cluster.machines.filter { StoredSegment.path(on: $0) != nil }
+            try await testbed.retry { await $0.put(large, bytes(200_000), through: testbed[0]) }
+            let holders = testbed.cluster.machines.filter { StoredSegment.path(on: $0) != nil }
             #expect(holders.count == 3)
-            let holder = try #require(holders.first { $0 !== stage[0] })
+            let holder = try #require(holders.first { $0 !== testbed[0] })
             let path = try #require(StoredSegment.path(on: holder))
             // This is in the second frame of the segment's only record.
             #expect(holder.disk.flipBits(0x10, in: path, at: 100_000))
-            let found = try await stage.succeed { await $0.get(large, through: holder) }
+            let found = try await testbed.retry { await $0.get(large, through: holder) }
             #expect(found.body == bytes(200_000))
-            let node = try #require(stage.cluster.node(on: holder))
+            let node = try #require(testbed.cluster.node(on: holder))
             #expect(try #require(node.store).counters.badFrames.value > 0)
             #expect(node.access.counters.stores.copiesNeedingRepair.value > 0)
         }
     }
 
     @Test func `a put whose reply was lost is applied once`() throws {
-        try Stage(seed: 15).tell { stage in
-            let edge = try await stage.putWithLostReply(for: .seconds(4)) { _, _ in
-                stage.simulator.network.heal()
+        try Testbed(seed: 15).run { testbed in
+            let edge = try await testbed.putWithLostReply(for: .seconds(4)) { _, _ in
+                testbed.simulator.network.heal()
             }
-            let retries = try #require(stage.cluster.node(on: edge)).cluster.counters.retries
+            let retries = try #require(testbed.cluster.node(on: edge)).cluster.counters.retries
             #expect(retries.value > 0)
-            #expect(stage.sum(of: "holdfast_meta_duplicate_commands_total") > 0)
+            #expect(testbed.sum(of: "holdfast_meta_duplicate_commands_total") > 0)
         }
     }
 }
 
-extension Stage {
+extension Testbed {
     /// Sends a create-only put through an edge that receives nothing from the leader, and calls
     /// `heal` after `span`. The put must succeed; if its retry were treated as a new command, it
     /// would conflict with the first attempt.
@@ -58,7 +58,7 @@ extension Stage {
         let edge = self.others(than: leader)[0]
         let (first, once) = (try key("first"), try key("once"))
         // Warm the edge's caches, so that its first call is the put itself.
-        try await self.succeed { await $0.put(first, bytes(100), through: edge) }
+        try await self.retry { await $0.put(first, bytes(100), through: edge) }
         // Only the leader's messages to the edge are blocked, so the put still commits.
         self.simulator.network.partition([leader], from: [edge], .oneWay)
         let loop = self.simulator.loop
@@ -68,7 +68,7 @@ extension Stage {
         }
         let result = await self.client.put(once, bytes(100), .absent, through: edge)
         guard case .success = result else { throw Timeout(reason: "\(result as Any)") }
-        let found = try await self.succeed { await $0.get(once, through: edge) }
+        let found = try await self.retry { await $0.get(once, through: edge) }
         #expect(found.body == bytes(100))
         return edge
     }

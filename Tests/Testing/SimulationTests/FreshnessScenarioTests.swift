@@ -34,22 +34,22 @@ struct FreshnessScenarioTests {
     /// Runs and checks one seed, and returns whether an edge refused a fill.
     private static func checkRun(seed: UInt64) throws -> Bool {
         let fillsRefused = Mutex<UInt64>(0)
-        try Stage(seed: seed, Self.settings()).tell(within: .seconds(900)) { stage in
-            let work = try ReadHeavyWorkload(stage, seed: seed)
-            let loop = stage.simulator.loop
-            let end = stage.simulator.now + .seconds(25)
+        try Testbed(seed: seed, Self.settings()).run(within: .seconds(900)) { testbed in
+            let work = try ReadHeavyWorkload(testbed, seed: seed)
+            let loop = testbed.simulator.loop
+            let end = testbed.simulator.now + .seconds(25)
             var tasks: [SpawnedTask] = []
             for client in 0..<16 as Range<UInt64> {
                 tasks.append(loop.spawn { await work.run(until: end, seed: seed << 8 | client) })
             }
-            try await Self.injectFaults(stage, seed)
+            try await Self.injectFaults(testbed, seed)
             for task in tasks { await task.finished() }
             for (key, operations) in work.history.operations {
                 #expect(
                     LinearizabilityChecker.check(operations) == .linearizable,
                     "\(key), seed \(seed)")
             }
-            let nodes = stage.cluster.machines.compactMap { stage.cluster.node(on: $0) }
+            let nodes = testbed.cluster.machines.compactMap { testbed.cluster.node(on: $0) }
             let counters = nodes.map(\.access.counters.heads)
             func total(_ counter: KeyPath<HeadCounters, Counter>) -> UInt64 {
                 counters.reduce(0) { $0 + $1[keyPath: counter].value }
@@ -63,59 +63,59 @@ struct FreshnessScenarioTests {
     }
 
     /// Isolates and pauses random machines, and then crashes and restarts the leader.
-    private static func injectFaults(_ stage: Stage, _ seed: UInt64) async throws {
-        let loop = stage.simulator.loop
+    private static func injectFaults(_ testbed: Testbed, _ seed: UInt64) async throws {
+        let loop = testbed.simulator.loop
         var generator = SeededGenerator(seed: seed)
         for _ in 0..<2 {
             try await loop.sleep(for: .seconds(2))
-            let isolated = stage[generator.below(5)]
-            stage.simulator.network.isolate(isolated)
+            let isolated = testbed[generator.below(5)]
+            testbed.simulator.network.isolate(isolated)
             try await loop.sleep(for: .seconds(2))
-            stage.simulator.network.heal()
+            testbed.simulator.network.heal()
             try await loop.sleep(for: .seconds(2))
-            let slow = stage[generator.below(5)]
+            let slow = testbed[generator.below(5)]
             slow.pause()
             try await loop.sleep(for: .milliseconds(1_500))
             slow.resume()
         }
-        let dead = try await stage.leader()
+        let dead = try await testbed.leader()
         dead.crash()
         try await loop.sleep(for: .seconds(1))
-        stage.cluster.restart(dead)
+        testbed.cluster.restart(dead)
     }
 
     @Test func `a link shows changes quickly, and a partitioned edge stops serving stale data`()
         throws
     {
-        try Stage(seed: 91).tell { stage in
+        try Testbed(seed: 91).run { testbed in
             let key = try key("a")
-            let edge = stage[3]
-            try await stage.succeed { await $0.put(key, bytes(300, 1), through: stage[0]) }
-            #expect(try await Self.size(of: key, stage, edge) == 300)
+            let edge = testbed[3]
+            try await testbed.retry { await $0.put(key, bytes(300, 1), through: testbed[0]) }
+            #expect(try await Self.size(of: key, testbed, edge) == 300)
             // Repeat the read, so that the edge caches the object.
-            for _ in 0..<3 { #expect(try await Self.size(of: key, stage, edge) == 300) }
-            try await stage.succeed { await $0.put(key, bytes(400, 2), through: stage[0]) }
-            try await stage.simulator.loop.sleep(for: .milliseconds(150))
-            #expect(try await Self.size(of: key, stage, edge) == 400)
+            for _ in 0..<3 { #expect(try await Self.size(of: key, testbed, edge) == 300) }
+            try await testbed.retry { await $0.put(key, bytes(400, 2), through: testbed[0]) }
+            try await testbed.simulator.loop.sleep(for: .milliseconds(150))
+            #expect(try await Self.size(of: key, testbed, edge) == 400)
 
-            stage.simulator.network.isolate(edge)
-            let others = stage.others(than: edge)
-            try await stage.succeed { await $0.put(key, bytes(500, 3), through: others[0]) }
-            let cutOff = stage.simulator.now
+            testbed.simulator.network.isolate(edge)
+            let others = testbed.others(than: edge)
+            try await testbed.retry { await $0.put(key, bytes(500, 3), through: others[0]) }
+            let cutOff = testbed.simulator.now
             var lastSuccess = cutOff
-            while stage.simulator.now - cutOff < .seconds(12) {
-                if try await Self.size(of: key, stage, edge) == 400 {
-                    lastSuccess = stage.simulator.now
+            while testbed.simulator.now - cutOff < .seconds(12) {
+                if try await Self.size(of: key, testbed, edge) == 400 {
+                    lastSuccess = testbed.simulator.now
                 }
-                try await stage.simulator.loop.sleep(for: .milliseconds(100))
+                try await testbed.simulator.loop.sleep(for: .milliseconds(100))
             }
             #expect(lastSuccess > cutOff, "slightly stale data is served for a while")
             #expect(lastSuccess - cutOff < .milliseconds(5_500))
-            stage.simulator.network.heal()
-            try await stage.wait("the edge shows the new version") { _ in true }
+            testbed.simulator.network.heal()
+            try await testbed.wait("the edge shows the new version") { _ in true }
             for _ in 0..<100 {
-                if try await Self.size(of: key, stage, edge) == 500 { return }
-                try await stage.simulator.loop.sleep(for: .milliseconds(100))
+                if try await Self.size(of: key, testbed, edge) == 500 { return }
+                try await testbed.simulator.loop.sleep(for: .milliseconds(100))
             }
             Issue.record("the edge did not recover")
         }
@@ -123,12 +123,12 @@ struct FreshnessScenarioTests {
 
     /// Returns an object's size as a link would see it, or `nil` if the read fails.
     private static func size(
-        of key: ObjectKey, _ stage: Stage, _ machine: SimulatedNode
+        of key: ObjectKey, _ testbed: Testbed, _ machine: SimulatedNode
     ) async throws -> UInt64? {
-        let node = try #require(stage.cluster.node(on: machine))
-        let bucket = stage.client.bucket
+        let node = try #require(testbed.cluster.node(on: machine))
+        let bucket = testbed.client.bucket
         let environment = machine.environment
-        let result = await stage.cluster.ask(machine, timeout: .seconds(30)) {
+        let result = await testbed.cluster.run(on: machine, timeout: .seconds(30)) {
             () -> Result<ObjectHead, AccessError> in
             do throws(AccessError) {
                 return .success(
@@ -145,23 +145,23 @@ struct FreshnessScenarioTests {
 /// Clients that mostly read a few objects, through random nodes.
 private final class ReadHeavyWorkload: Sendable {
     let history = ObjectHistory()
-    private let stage: Stage
+    private let testbed: Testbed
     private let keys: [ObjectKey]
     private let nextValue = Mutex<UInt64>(1)
 
-    init(_ stage: Stage, seed: UInt64) throws {
-        self.stage = stage
+    init(_ testbed: Testbed, seed: UInt64) throws {
+        self.testbed = testbed
         self.keys = try (0..<4).map { try key("key \($0)") }
     }
 
     func run(until end: Instant, seed: UInt64) async {
         var generator = SeededGenerator(seed: StableHash.mix(seed))
-        let loop = self.stage.simulator.loop
+        let loop = self.testbed.simulator.loop
         while loop.now < end {
             let pause = generator.duration(in: .zero...(.milliseconds(120)))
             do { try await loop.sleep(for: pause) } catch { return }
             guard let key = generator.pick(self.keys),
-                let machine = generator.pick(self.stage.cluster.running)
+                let machine = generator.pick(self.testbed.cluster.running)
             else { continue }
             switch generator.below(100) {
             case ..<72: await self.get(key, through: machine)
@@ -173,7 +173,7 @@ private final class ReadHeavyWorkload: Sendable {
 
     private func get(_ key: ObjectKey, through machine: SimulatedNode) async {
         let call = self.history.mark()
-        switch await self.stage.client.get(key, through: machine) {
+        switch await self.testbed.client.get(key, through: machine) {
         case .success(let found):
             self.history.note(key, .get, .read(Self.value(of: found.body)), call: call)
         case .failure(.noSuchKey): self.history.note(key, .get, .read(nil), call: call)
@@ -193,19 +193,19 @@ private final class ReadHeavyWorkload: Sendable {
         writer.write(value)
         let body = writer.bytes + generator.bytes(generator.below(400))
         let call = self.history.mark()
-        let result = await self.stage.client.put(key, body, through: machine)
+        let result = await self.testbed.client.put(key, body, through: machine)
         self.note(key, .put(value, .none), result.map { $0.map { _ in true } }, call: call)
     }
 
     private func delete(_ key: ObjectKey, through machine: SimulatedNode) async {
         let call = self.history.mark()
-        let result = await self.stage.client.delete(key, through: machine)
+        let result = await self.testbed.client.delete(key, through: machine)
         self.note(key, .delete, result, call: call)
     }
 
     private func note(
         _ key: ObjectKey, _ action: ObjectOperation.Action,
-        _ result: SimulatedClient.Answer<Bool>, call: Int
+        _ result: SimulatedClient.Reply<Bool>, call: Int
     ) {
         switch result {
         case .success: self.history.note(key, action, .done, call: call)

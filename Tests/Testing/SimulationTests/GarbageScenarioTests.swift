@@ -19,24 +19,26 @@ struct GarbageScenarioTests {
     func `overwritten and deleted chunks are collected, and live ones stay`(
         seed: UInt64
     ) throws {
-        try Stage.withShortGracePeriods(seed: 50 + seed).tell { stage in
+        try Testbed.withShortGracePeriods(seed: 50 + seed).run { testbed in
             let (kept, changed, gone) = (try key("kept"), try key("changed"), try key("gone"))
             for (place, name) in [kept, changed, gone].enumerated() {
-                try await stage.succeed {
-                    await $0.put(name, bytes(600_000, UInt64(place)), through: stage[place])
+                try await testbed.retry {
+                    await $0.put(name, bytes(600_000, UInt64(place)), through: testbed[place])
                 }
             }
-            try await stage.succeed { await $0.put(changed, bytes(300_000, 9), through: stage[3]) }
-            try await stage.succeed { await $0.delete(gone, through: stage[4]) }
-            try await stage.expectOnlyLiveChunks(of: [kept, changed, gone])
-            try await stage.expect([kept: bytes(600_000, 0), changed: bytes(300_000, 9)])
-            #expect(stage.total { $0.meta?.dutyReports.sweep.marked.value ?? 0 } >= 6)
-            #expect(stage.total { $0.janitor?.counters.deleted.value ?? 0 } >= 18)
-            try await stage.wait("an audit") {
+            try await testbed.retry {
+                await $0.put(changed, bytes(300_000, 9), through: testbed[3])
+            }
+            try await testbed.retry { await $0.delete(gone, through: testbed[4]) }
+            try await testbed.expectOnlyLiveChunks(of: [kept, changed, gone])
+            try await testbed.expect([kept: bytes(600_000, 0), changed: bytes(300_000, 9)])
+            #expect(testbed.total { $0.meta?.dutyReports.sweep.marked.value ?? 0 } >= 6)
+            #expect(testbed.total { $0.janitor?.counters.deleted.value ?? 0 } >= 18)
+            try await testbed.wait("an audit") {
                 $0.total { $0.meta?.dutyReports.audit.audits.value ?? 0 } > 2
             }
-            #expect(stage.total { $0.meta?.dutyReports.audit.corrected.value ?? 0 } == 0)
-            #expect(stage.total { $0.meta?.dutyReports.audit.lost.value ?? 0 } == 0)
+            #expect(testbed.total { $0.meta?.dutyReports.audit.corrected.value ?? 0 } == 0)
+            #expect(testbed.total { $0.meta?.dutyReports.audit.lost.value ?? 0 } == 0)
         }
     }
 
@@ -44,33 +46,35 @@ struct GarbageScenarioTests {
     func `expired versions are collected, and current ones stay`(
         seed: UInt64
     ) throws {
-        try Stage.withShortGracePeriods(seed: 54 + seed).tell { stage in
+        try Testbed.withShortGracePeriods(seed: 54 + seed).run { testbed in
             let (changed, gone) = (try key("changed"), try key("gone"))
-            try await stage.succeed {
-                await $0.enableVersioning(for: .seconds(20), through: stage[0])
+            try await testbed.retry {
+                await $0.enableVersioning(for: .seconds(20), through: testbed[0])
             }
-            let first = try await stage.succeed {
-                await $0.put(changed, bytes(600_000, 1), through: stage[1])
+            let first = try await testbed.retry {
+                await $0.put(changed, bytes(600_000, 1), through: testbed[1])
             }
-            try await stage.succeed { await $0.put(gone, bytes(300_000, 2), through: stage[2]) }
-            try await stage.succeed { await $0.put(changed, bytes(300_000, 3), through: stage[3]) }
-            try await stage.succeed { await $0.delete(gone, through: stage[4]) }
+            try await testbed.retry { await $0.put(gone, bytes(300_000, 2), through: testbed[2]) }
+            try await testbed.retry {
+                await $0.put(changed, bytes(300_000, 3), through: testbed[3])
+            }
+            try await testbed.retry { await $0.delete(gone, through: testbed[4]) }
             // Wait long enough for unreferenced chunks to be collected.
-            try await stage.simulator.loop.sleep(for: .seconds(12))
+            try await testbed.simulator.loop.sleep(for: .seconds(12))
             let version = VersionName(of: first.version)
-            let kept = try await stage.succeed {
-                await $0.get(changed, version: version, through: stage[2])
+            let kept = try await testbed.retry {
+                await $0.get(changed, version: version, through: testbed[2])
             }
             #expect(kept.body == bytes(600_000, 1))
 
-            let leader = try await stage.leader()
+            let leader = try await testbed.leader()
             leader.crash()
-            try await stage.simulator.loop.sleep(for: .seconds(2))
-            stage.cluster.restart(leader)
-            try await stage.wait("all are back") { $0.cluster.running.count == 5 }
-            try await stage.expectOnlyLiveChunks(of: [changed, gone])
-            try await stage.expect([changed: bytes(300_000, 3)])
-            #expect(stage.total { $0.meta?.dutyReports.sweep.keysExpired.value ?? 0 } >= 2)
+            try await testbed.simulator.loop.sleep(for: .seconds(2))
+            testbed.cluster.restart(leader)
+            try await testbed.wait("all are back") { $0.cluster.running.count == 5 }
+            try await testbed.expectOnlyLiveChunks(of: [changed, gone])
+            try await testbed.expect([changed: bytes(300_000, 3)])
+            #expect(testbed.total { $0.meta?.dutyReports.sweep.keysExpired.value ?? 0 } >= 2)
         }
     }
 
@@ -78,47 +82,47 @@ struct GarbageScenarioTests {
     func `the chunks of an upload whose edge crashed before the commit are collected`(seed: UInt64)
         throws
     {
-        try Stage.withShortGracePeriods(seed: 60 + seed).tell { stage in
+        try Testbed.withShortGracePeriods(seed: 60 + seed).run { testbed in
             let (kept, never) = (try key("kept"), try key("never"))
-            try await stage.succeed { await $0.put(kept, bytes(600_000), through: stage[0]) }
-            let before = try await stage.inventories()
-            let edge = stage[2]
-            stage.put(never, pausing: .seconds(3_600), through: edge)
+            try await testbed.retry { await $0.put(kept, bytes(600_000), through: testbed[0]) }
+            let before = try await testbed.inventories()
+            let edge = testbed[2]
+            testbed.put(never, pausing: .seconds(3_600), through: edge)
             // Wait until a chunk has reached the stores.
-            while try await stage.inventories() == before {
-                try await stage.simulator.loop.sleep(for: .milliseconds(50))
+            while try await testbed.inventories() == before {
+                try await testbed.simulator.loop.sleep(for: .milliseconds(50))
             }
             edge.crash()
-            try await stage.simulator.loop.sleep(for: .seconds(2))
-            stage.cluster.restart(edge)
-            try await stage.wait("the edge is back") { $0.cluster.running.count == 5 }
-            try await stage.expectOnlyLiveChunks(of: [kept, never])
-            try await stage.expect([kept: bytes(600_000)])
-            #expect(stage.total { $0.janitor?.counters.marked.value ?? 0 } > 0)
+            try await testbed.simulator.loop.sleep(for: .seconds(2))
+            testbed.cluster.restart(edge)
+            try await testbed.wait("the edge is back") { $0.cluster.running.count == 5 }
+            try await testbed.expectOnlyLiveChunks(of: [kept, never])
+            try await testbed.expect([kept: bytes(600_000)])
+            #expect(testbed.total { $0.janitor?.counters.marked.value ?? 0 } > 0)
         }
     }
 
     @Test func `an upload that exceeds its lifetime is aborted`() throws {
-        try Stage.withShortGracePeriods(seed: 72, orphanGrace: .seconds(3_600)).tell { stage in
-            let result = stage.put(try key("slow"), pausing: .seconds(31), through: stage[2])
-            try await stage.wait("the response") { _ in result.value != nil }
+        try Testbed.withShortGracePeriods(seed: 72, orphanGrace: .seconds(3_600)).run { testbed in
+            let result = testbed.put(try key("slow"), pausing: .seconds(31), through: testbed[2])
+            try await testbed.wait("the response") { _ in result.value != nil }
             guard case .failure(.unavailable) = result.value else {
                 Issue.record("\(String(describing: result.value))")
                 return
             }
-            #expect(try stage.node(2).access.counters.writes.uploadsOverdue.value == 1)
+            #expect(try testbed.node(2).access.counters.writes.uploadsOverdue.value == 1)
         }
     }
 
     @Test(arguments: 1...6 as ClosedRange<UInt64>)
     func `stores hold exactly the live chunks after random crashes`(seed: UInt64) throws {
-        try Stage.withShortGracePeriods(seed: 80 + seed).tell { stage in
+        try Testbed.withShortGracePeriods(seed: 80 + seed).run { testbed in
             var random = SeededGenerator(seed: seed)
             var model: [ObjectKey: [UInt8]] = [:]
             let keys = try (0..<4).map { try key("object-\($0)") }
-            let chaos = stage.simulator.loop.spawn {
+            let chaos = testbed.simulator.loop.spawn {
                 var random = SeededGenerator(seed: seed + 1_000)
-                await stage.crashRepeatedly(12, &random)
+                await testbed.crashRepeatedly(12, &random)
             }
             for round in 0..<24 as Range<UInt64> {
                 let name = try #require(keys.randomElement(using: &random))
@@ -126,30 +130,30 @@ struct GarbageScenarioTests {
                     Int.random(in: 100_000...500_000, using: &random), seed << 8 + round)
                 let isDelete = Int.random(in: 0..<4, using: &random) == 0
                 if isDelete {
-                    try await stage.retryOnAnyNode { await $0.delete(name, through: $1) }
+                    try await testbed.retryOnAnyNode { await $0.delete(name, through: $1) }
                     model[name] = nil
                 } else {
-                    try await stage.retryOnAnyNode { await $0.put(name, body, through: $1) }
+                    try await testbed.retryOnAnyNode { await $0.put(name, body, through: $1) }
                     model[name] = body
                 }
                 let pause = Duration.milliseconds(Int.random(in: 0...900, using: &random))
-                try await stage.simulator.loop.sleep(for: pause)
+                try await testbed.simulator.loop.sleep(for: pause)
             }
             await chaos.finished()
-            try await stage.wait("all are back") { $0.cluster.running.count == 5 }
-            try await stage.expectOnlyLiveChunks(of: keys)
-            try await stage.expect(model)
-            #expect(stage.total { $0.meta?.dutyReports.audit.lost.value ?? 0 } == 0)
+            try await testbed.wait("all are back") { $0.cluster.running.count == 5 }
+            try await testbed.expectOnlyLiveChunks(of: keys)
+            try await testbed.expect(model)
+            #expect(testbed.total { $0.meta?.dutyReports.audit.lost.value ?? 0 } == 0)
         }
     }
 }
 
-extension Stage {
+extension Testbed {
     /// The eventual result of a background put.
     final class Outcome: Sendable {
-        private let state = Mutex<SimulatedClient.Answer<StoredObject>?>(nil)
-        var value: SimulatedClient.Answer<StoredObject>? { self.state.withLock { $0 } }
-        func set(_ result: SimulatedClient.Answer<StoredObject>) {
+        private let state = Mutex<SimulatedClient.Reply<StoredObject>?>(nil)
+        var value: SimulatedClient.Reply<StoredObject>? { self.state.withLock { $0 } }
+        func set(_ result: SimulatedClient.Reply<StoredObject>) {
             self.state.withLock { $0 = .some(result) }
         }
     }
@@ -190,7 +194,7 @@ extension Stage {
 
     /// Retries an idempotent request on each node in turn, until it succeeds.
     fileprivate func retryOnAnyNode<Value>(
-        _ request: (SimulatedClient, SimulatedNode) async -> SimulatedClient.Answer<Value>
+        _ request: (SimulatedClient, SimulatedNode) async -> SimulatedClient.Reply<Value>
     ) async throws {
         let end = self.simulator.now + .seconds(60)
         var turn = 0

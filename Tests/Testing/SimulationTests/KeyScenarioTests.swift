@@ -11,7 +11,6 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Testing
-import Wire
 
 /// Tests how quickly removed and disabled keys stop working.
 struct KeyScenarioTests {
@@ -31,68 +30,68 @@ struct KeyScenarioTests {
     @Test func `a removed link key stops working within a second, or 5 s on a partitioned edge`()
         throws
     {
-        try Stage(seed: 105).tell { stage in
+        try Testbed(seed: 105).run { testbed in
             let key = try key("a")
-            try await stage.succeed { await $0.put(key, bytes(300), through: stage[0]) }
+            try await testbed.retry { await $0.put(key, bytes(300), through: testbed[0]) }
             let owner = try #require(OwnerID(NewCluster.firstOwner))
             let signer = LinkKey(
                 id: "K-PHOTOS", algorithm: .ecdsaP256,
                 publicKey: try #require(Hex.decode(Self.publicKey)), wrappedPrivateKey: [],
                 grant: LinkKeyGrant(owner: owner))
-            #expect(try await stage.decide(.addLinkKey(signer), in: .system) == .linkKeyAdded)
-            for machine in stage.cluster.machines {
-                try await stage.waitForStatus(.ok, to: Self.signedTarget, at: machine)
+            #expect(try await testbed.submit(.addLinkKey(signer), in: .system) == .linkKeyAdded)
+            for machine in testbed.cluster.machines {
+                try await testbed.waitForStatus(.ok, to: Self.signedTarget, at: machine)
             }
 
             // Clients can still reach the edge, but it cannot reach other nodes.
-            let edge = stage[4]
-            stage.simulator.network.partition([edge], from: stage.others(than: edge))
-            let cutOff = stage.simulator.now
-            let removed = try await stage.decide(.removeLinkKey(id: signer.id), in: .system)
+            let edge = testbed[4]
+            testbed.simulator.network.partition([edge], from: testbed.others(than: edge))
+            let cutOff = testbed.simulator.now
+            let removed = try await testbed.submit(.removeLinkKey(id: signer.id), in: .system)
             #expect(removed == .linkKeyRemoved)
-            try await stage.simulator.loop.sleep(for: .milliseconds(1_100))
-            for machine in stage.others(than: edge) {
-                #expect(try await stage.status(of: Self.signedTarget, at: machine) == .forbidden)
+            try await testbed.simulator.loop.sleep(for: .milliseconds(1_100))
+            for machine in testbed.others(than: edge) {
+                #expect(try await testbed.status(of: Self.signedTarget, at: machine) == .forbidden)
             }
             var lastSuccess = cutOff
-            while stage.simulator.now - cutOff < .seconds(12) {
-                if try await stage.status(of: Self.signedTarget, at: edge) == .ok {
-                    lastSuccess = stage.simulator.now
+            while testbed.simulator.now - cutOff < .seconds(12) {
+                if try await testbed.status(of: Self.signedTarget, at: edge) == .ok {
+                    lastSuccess = testbed.simulator.now
                 }
-                try await stage.simulator.loop.sleep(for: .milliseconds(100))
+                try await testbed.simulator.loop.sleep(for: .milliseconds(100))
             }
             #expect(lastSuccess - cutOff < .milliseconds(5_500))
-            stage.simulator.network.heal()
-            try await stage.waitForStatus(.forbidden, to: Self.signedTarget, at: edge)
+            testbed.simulator.network.heal()
+            try await testbed.waitForStatus(.forbidden, to: Self.signedTarget, at: edge)
         }
     }
 
     @Test func `a disabled access key is rejected by every edge within a second`()
         throws
     {
-        try Stage(seed: 106).tell { stage in
-            let id = try #require(AccessKeyID(stage.cluster.credentials.accessKey))
+        try Testbed(seed: 106).run { testbed in
+            let id = try #require(AccessKeyID(testbed.cluster.credentials.accessKey))
             let group = try #require(
-                stage.cluster.node(on: stage[0])?.cluster.group(owning: id.slot))
-            for machine in stage.cluster.machines {
-                #expect(try await stage.acceptsAccessKey(at: machine))
+                testbed.cluster.node(on: testbed[0])?.cluster.group(owning: id.slot))
+            for machine in testbed.cluster.machines {
+                #expect(try await testbed.acceptsAccessKey(at: machine))
             }
-            let disabled = try await stage.decide(.setAccessKeyState(id, .disabled), in: group)
+            let disabled = try await testbed.submit(.setAccessKeyState(id, .disabled), in: group)
             #expect(disabled == .accessKeyStateSet)
-            try await stage.simulator.loop.sleep(for: .milliseconds(1_100))
-            for machine in stage.cluster.machines {
-                #expect(try await !stage.acceptsAccessKey(at: machine))
+            try await testbed.simulator.loop.sleep(for: .milliseconds(1_100))
+            for machine in testbed.cluster.machines {
+                #expect(try await !testbed.acceptsAccessKey(at: machine))
             }
-            _ = try await stage.decide(.setAccessKeyState(id, .active), in: group)
-            try await stage.simulator.loop.sleep(for: .milliseconds(1_100))
-            for machine in stage.cluster.machines {
-                #expect(try await stage.acceptsAccessKey(at: machine))
+            _ = try await testbed.submit(.setAccessKeyState(id, .active), in: group)
+            try await testbed.simulator.loop.sleep(for: .milliseconds(1_100))
+            for machine in testbed.cluster.machines {
+                #expect(try await testbed.acceptsAccessKey(at: machine))
             }
         }
     }
 }
 
-extension Stage {
+extension Testbed {
     /// Returns whether an edge accepts a request signed with the cluster's first access key.
     fileprivate func acceptsAccessKey(at machine: SimulatedNode) async throws -> Bool {
         let result = await self.client.withFileClient(of: machine) {

@@ -14,39 +14,39 @@ import Testing
 /// Tests how quickly revoked links stop working.
 struct LinkScenarioTests {
     @Test func `a link that is revoked at one edge is refused at all within a second`() throws {
-        try Stage(seed: 101).tell { stage in
-            let (kept, revoked) = try await Self.twoLinks(stage)
-            for machine in stage.cluster.machines {
-                try await stage.waitForStatus(.ok, to: revoked.target, at: machine)
+        try Testbed(seed: 101).run { testbed in
+            let (kept, revoked) = try await Self.twoLinks(testbed)
+            for machine in testbed.cluster.machines {
+                try await testbed.waitForStatus(.ok, to: revoked.target, at: machine)
             }
-            try await stage.revoke(revoked, through: stage[1])
-            #expect(try await stage.status(of: revoked.target, at: stage[1]) == .forbidden)
-            try await stage.simulator.loop.sleep(for: .seconds(1))
-            for machine in stage.cluster.machines {
-                #expect(try await stage.status(of: revoked.target, at: machine) == .forbidden)
-                #expect(try await stage.status(of: kept.target, at: machine) == .ok)
+            try await testbed.revoke(revoked, through: testbed[1])
+            #expect(try await testbed.status(of: revoked.target, at: testbed[1]) == .forbidden)
+            try await testbed.simulator.loop.sleep(for: .seconds(1))
+            for machine in testbed.cluster.machines {
+                #expect(try await testbed.status(of: revoked.target, at: machine) == .forbidden)
+                #expect(try await testbed.status(of: kept.target, at: machine) == .ok)
             }
-            #expect(stage.sum(of: "holdfast_links_refused_revoked_total") == 6)
+            #expect(testbed.sum(of: "holdfast_links_refused_revoked_total") == 6)
         }
     }
 
     @Test func `all links of a bucket can be revoked at once, and new ones work`() throws {
-        try Stage(seed: 102).tell { stage in
-            let (first, second) = try await Self.twoLinks(stage)
-            for machine in stage.cluster.machines {
-                try await stage.waitForStatus(.ok, to: first.target, at: machine)
+        try Testbed(seed: 102).run { testbed in
+            let (first, second) = try await Self.twoLinks(testbed)
+            for machine in testbed.cluster.machines {
+                try await testbed.waitForStatus(.ok, to: first.target, at: machine)
             }
-            try await stage.requestEdge(of: stage[2]) { client throws(FileClientError) in
+            try await testbed.requestEdge(of: testbed[2]) { client throws(FileClientError) in
                 try await client.links.revokeAll(into: "photos")
             }
             // A link created right afterwards at another edge has the new epoch.
-            let later = try await stage.link(to: "b", through: stage[3])
-            try await stage.simulator.loop.sleep(for: .seconds(1))
-            for machine in stage.cluster.machines {
+            let later = try await testbed.link(to: "b", through: testbed[3])
+            try await testbed.simulator.loop.sleep(for: .seconds(1))
+            for machine in testbed.cluster.machines {
                 for link in [first, second] {
-                    #expect(try await stage.status(of: link.target, at: machine) == .forbidden)
+                    #expect(try await testbed.status(of: link.target, at: machine) == .forbidden)
                 }
-                #expect(try await stage.status(of: later.target, at: machine) == .ok)
+                #expect(try await testbed.status(of: later.target, at: machine) == .ok)
             }
         }
     }
@@ -54,36 +54,36 @@ struct LinkScenarioTests {
     @Test func `an edge that is partitioned from metadata serves links for at most 5 s`()
         throws
     {
-        try Stage(seed: 103).tell { stage in
-            let (link, _) = try await Self.twoLinks(stage)
-            let edge = stage[4]
-            try await stage.waitForStatus(.ok, to: link.target, at: edge)
+        try Testbed(seed: 103).run { testbed in
+            let (link, _) = try await Self.twoLinks(testbed)
+            let edge = testbed[4]
+            try await testbed.waitForStatus(.ok, to: link.target, at: edge)
             // Clients can still reach the edge, but it cannot reach other nodes.
-            stage.simulator.network.partition([edge], from: stage.others(than: edge))
-            let cutOff = stage.simulator.now
-            try await stage.revoke(link, through: stage[0])
+            testbed.simulator.network.partition([edge], from: testbed.others(than: edge))
+            let cutOff = testbed.simulator.now
+            try await testbed.revoke(link, through: testbed[0])
             var lastSuccess = cutOff
-            while stage.simulator.now - cutOff < .seconds(12) {
-                if try await stage.status(of: link.target, at: edge) == .ok {
-                    lastSuccess = stage.simulator.now
+            while testbed.simulator.now - cutOff < .seconds(12) {
+                if try await testbed.status(of: link.target, at: edge) == .ok {
+                    lastSuccess = testbed.simulator.now
                 }
-                try await stage.simulator.loop.sleep(for: .milliseconds(100))
+                try await testbed.simulator.loop.sleep(for: .milliseconds(100))
             }
             #expect(lastSuccess - cutOff < .milliseconds(5_500))
-            stage.simulator.network.heal()
-            try await stage.waitForStatus(.forbidden, to: link.target, at: edge)
+            testbed.simulator.network.heal()
+            try await testbed.waitForStatus(.forbidden, to: link.target, at: edge)
         }
     }
 
     /// Returns links to two objects of 300 bytes.
-    private static func twoLinks(_ stage: Stage) async throws -> (SignedLink, SignedLink) {
+    private static func twoLinks(_ testbed: Testbed) async throws -> (SignedLink, SignedLink) {
         for name in ["a", "b"] {
             let key = try key(name)
-            try await stage.succeed { await $0.put(key, bytes(300, 1), through: stage[0]) }
+            try await testbed.retry { await $0.put(key, bytes(300, 1), through: testbed[0]) }
         }
         return (
-            try await stage.link(to: "a", through: stage[0]),
-            try await stage.link(to: "b", through: stage[0])
+            try await testbed.link(to: "a", through: testbed[0]),
+            try await testbed.link(to: "b", through: testbed[0])
         )
     }
 }
@@ -91,20 +91,20 @@ struct LinkScenarioTests {
 extension RareEvent {
     static let revokedLink = RareEvent(
         "a revoked link is refused", "holdfast_links_refused_revoked_total",
-        on: { try Stage(seed: 104) }
-    ) { stage in
+        on: { try Testbed(seed: 104) }
+    ) { testbed in
         let key = try key("a")
-        try await stage.succeed { await $0.put(key, bytes(300), through: stage[0]) }
-        let link = try await stage.link(to: "a", through: stage[0])
-        try await stage.waitForStatus(.ok, to: link.target, at: stage[2])
-        try await stage.revoke(link, through: stage[1])
-        try await stage.waitForStatus(.forbidden, to: link.target, at: stage[2])
+        try await testbed.retry { await $0.put(key, bytes(300), through: testbed[0]) }
+        let link = try await testbed.link(to: "a", through: testbed[0])
+        try await testbed.waitForStatus(.ok, to: link.target, at: testbed[2])
+        try await testbed.revoke(link, through: testbed[1])
+        try await testbed.waitForStatus(.forbidden, to: link.target, at: testbed[2])
     }
 }
 
 // MARK: - Requests over HTTP
 
-extension Stage {
+extension Testbed {
     func link(
         to key: String, through machine: SimulatedNode
     ) async throws -> SignedLink {
@@ -133,9 +133,9 @@ extension Stage {
 
     /// Returns the status of a GET at a machine's edge, or `nil` if there is no response.
     func status(of target: String, at machine: SimulatedNode) async throws -> Status? {
-        let environment = self.cluster.laptop.environment
+        let environment = self.cluster.clientMachine.environment
         let edge = SimulatedClient.edge(of: machine)
-        let result: Status?? = await self.cluster.ask(self.cluster.laptop) {
+        let result: Status?? = await self.cluster.run(on: self.cluster.clientMachine) {
             let loop = environment.simulatedLoops[0]
             let client = HTTPClient(environment, loop: loop)
             defer { client.closeUnused() }

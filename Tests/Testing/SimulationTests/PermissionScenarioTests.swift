@@ -23,9 +23,9 @@ struct PermissionScenarioTests {
     ) throws {
         var settings = SimulatedClusterSettings()
         settings.buckets += PermissionFixture.names.compactMap { BucketName($0) }
-        try Stage(seed: seed, settings).tell(within: .seconds(1_800)) { stage in
+        try Testbed(seed: seed, settings).run(within: .seconds(1_800)) { testbed in
             var random = SeededGenerator(seed: seed)
-            let fixture = try await PermissionFixture(stage)
+            let fixture = try await PermissionFixture(testbed)
             try await fixture.build()
             fixture.beginReading(seed)
             for step in 0..<60 {
@@ -37,7 +37,7 @@ struct PermissionScenarioTests {
                 }
                 try await fixture.change(&random)
                 try await fixture.expectAtEachEdge(&random)
-                if let dead { stage.cluster.restart(dead) }
+                if let dead { testbed.cluster.restart(dead) }
             }
             let (seen, hidden) = await fixture.endReading()
             #expect(seen > 200 && hidden > 200, "\(seen) seen, \(hidden) hidden")
@@ -48,23 +48,23 @@ struct PermissionScenarioTests {
         let (bob, crew) = (try #require(UserName("bob")), try #require(UserName("crew")))
         var settings = SimulatedClusterSettings()
         settings.buckets.append(bob.drive)
-        try Stage(seed: 335, settings).tell { stage in
-            _ = try await stage.signIn(bob)
-            let group = try #require(try stage.node(0).cluster.group(owning: bob.slot))
+        try Testbed(seed: 335, settings).run { testbed in
+            _ = try await testbed.signIn(bob)
+            let group = try #require(try testbed.node(0).cluster.group(owning: bob.slot))
             let join = SetMembership(of: bob, in: crew, as: .editor)
-            _ = try await stage.decide(AnyCommand(join), in: group)
+            _ = try await testbed.submit(AnyCommand(join), in: group)
             var subject = Subject(bob)
             subject.teams = [Membership(.editor, in: crew)]
             let began = subject
-            let live = try await stage.succeed {
-                await $0.ask(stage[1]) { access, _, _ throws(AccessError) in
+            let live = try await testbed.retry {
+                await $0.withAccess(on: testbed[1]) { access, _, _ throws(AccessError) in
                     LiveSubject(began, DriveAccess(access))
                 }
             }
             /// Returns the user's teams as the job sees them, or `nil` if the job must stop.
             func teams() async throws -> [Membership]? {
-                try await stage.succeed {
-                    await $0.ask(stage[1]) { _, _, deadline throws(AccessError) in
+                try await testbed.retry {
+                    await $0.withAccess(on: testbed[1]) { _, _, deadline throws(AccessError) in
                         do throws(DriveError) {
                             return try await live.current(deadline: deadline).teams
                         } catch {
@@ -76,16 +76,16 @@ struct PermissionScenarioTests {
                     }
                 }
             }
-            try await stage.simulator.loop.sleep(for: .seconds(1))
+            try await testbed.simulator.loop.sleep(for: .seconds(1))
             #expect(try await teams() == subject.teams)
             let leave = SetMembership(of: bob, in: crew, as: nil)
-            _ = try await stage.decide(AnyCommand(leave), in: group)
-            try await stage.simulator.loop.sleep(for: .seconds(1))
+            _ = try await testbed.submit(AnyCommand(leave), in: group)
+            try await testbed.simulator.loop.sleep(for: .seconds(1))
             #expect(try await teams() == [])
             var changes = UserChanges()
             changes.isDisabled = true
-            _ = try await stage.decide(AnyCommand(ChangeUser(bob, changes)), in: group)
-            try await stage.simulator.loop.sleep(for: .seconds(1))
+            _ = try await testbed.submit(AnyCommand(ChangeUser(bob, changes)), in: group)
+            try await testbed.simulator.loop.sleep(for: .seconds(1))
             #expect(try await teams() == nil)
         }
     }
@@ -114,48 +114,48 @@ private final class PermissionFixture: Sendable {
         var isFinished = false
     }
 
-    private let stage: Stage
+    private let testbed: Testbed
     private let state = Mutex(State())
     private let tasks = Mutex<[SpawnedTask]>([])
     private let tokens: [String: String]
 
-    init(_ stage: Stage) async throws {
-        self.stage = stage
+    init(_ testbed: Testbed) async throws {
+        self.testbed = testbed
         var tokens: [String: String] = [:]
         for name in ["ada"] + Self.guests {
-            tokens[name] = try await stage.signIn(try #require(UserName(name)))
+            tokens[name] = try await testbed.signIn(try #require(UserName(name)))
         }
         self.tokens = tokens
     }
 
-    private var now: Instant { self.stage.simulator.now }
+    private var now: Instant { self.testbed.simulator.now }
 
     private func pause(_ span: Duration) async throws {
-        try await self.stage.simulator.loop.sleep(for: span)
+        try await self.testbed.simulator.loop.sleep(for: span)
     }
 
     // MARK: Faults
 
     private func group(of name: String) async throws -> GroupID? {
         let slot = try #require(BucketName(name)).slot
-        return await self.stage.cluster.groupTable()?.group(owning: slot)
+        return await self.testbed.cluster.groupTable()?.group(owning: slot)
     }
 
     func leader(_ random: inout SeededGenerator) async throws -> SimulatedNode? {
         let name = try #require(Self.names.randomElement(using: &random))
         guard let group = try await self.group(of: name) else { return nil }
-        return await self.stage.cluster.leader(of: group)
+        return await self.testbed.cluster.leader(of: group)
     }
 
     /// Starts moving the slot of a user or team to another group, without waiting for it.
     func moveSlot(_ random: inout SeededGenerator) async throws {
         let slot = try #require(BucketName(Self.names.randomElement(using: &random) ?? "")).slot
-        guard let table = await self.stage.cluster.groupTable() else { return }
+        guard let table = await self.testbed.cluster.groupTable() else { return }
         let others = table.groups.map(\.id).filter {
             $0 != .system && $0 != table.group(owning: slot)
         }
         guard let group = others.randomElement(using: &random) else { return }
-        _ = await self.stage.cluster.moveSlots(SlotRange(first: slot, last: slot), to: group)
+        _ = await self.testbed.cluster.moveSlots(SlotRange(first: slot, last: slot), to: group)
     }
 
     // MARK: Requests
@@ -165,7 +165,7 @@ private final class PermissionFixture: Sendable {
         _ method: HTTPSyntax.Method, _ path: String, _ document: JSONValue? = nil,
         by user: String = "ada", at machine: SimulatedNode
     ) async -> APIResponse? {
-        let response = await self.stage.ask(
+        let response = await self.testbed.send(
             method, "/v1/\(path)", document?.bytes ?? [], token: self.tokens[user] ?? "",
             at: machine)
         return response.flatMap { $0.status.rawValue < 500 ? $0 : nil }
@@ -180,7 +180,7 @@ private final class PermissionFixture: Sendable {
         settled: [Status] = []
     ) async throws -> JSONValue? {
         for attempt in 0..<20 {
-            let machines = self.stage.cluster.running
+            let machines = self.testbed.cluster.running
             let machine = machines[attempt % machines.count]
             if let response = await self.send(method, path, document, at: machine) {
                 let isDone = response.status.rawValue < 300
@@ -192,7 +192,7 @@ private final class PermissionFixture: Sendable {
             // A request still in flight must not take effect after the next change.
             try await self.pause(.seconds(40))
         }
-        throw Stage.Timeout(reason: "\(method) \(path)")
+        throw Testbed.Timeout(reason: "\(method) \(path)")
     }
 
     // MARK: Changes
@@ -348,14 +348,14 @@ private final class PermissionFixture: Sendable {
     /// Starts guests that read continuously until `endReading`.
     func beginReading(_ seed: UInt64) {
         for (number, guest) in (Self.guests + Self.guests).enumerated() {
-            let task = self.stage.simulator.loop.spawn {
+            let task = self.testbed.simulator.loop.spawn {
                 var random = SeededGenerator(seed: seed << 8 + UInt64(number))
                 do {
                     while !self.state.withLock({ $0.isFinished }) {
                         try await self.pause(
                             .milliseconds(Int.random(in: 20...500, using: &random)))
                         guard
-                            let machine = self.stage.cluster.running.randomElement(using: &random)
+                            let machine = self.testbed.cluster.running.randomElement(using: &random)
                         else { continue }
                         try await self.read(as: guest, at: machine, &random)
                     }
@@ -374,7 +374,7 @@ private final class PermissionFixture: Sendable {
     /// Checks that every edge reflects a change after one second.
     func expectAtEachEdge(_ random: inout SeededGenerator) async throws {
         try await self.pause(Self.cacheLifetime)
-        for machine in self.stage.cluster.running {
+        for machine in self.testbed.cluster.running {
             for guest in Self.guests { try await self.read(as: guest, at: machine, &random) }
         }
     }

@@ -18,37 +18,37 @@ import Wire
 extension RareEvent {
     static let streamReset = RareEvent(
         "an edge clears its cache when its invalidation stream is reset",
-        "holdfast_stream_resets_total", on: { try Stage.withShortLogs(seed: 19) }
-    ) { stage in
+        "holdfast_stream_resets_total", on: { try Testbed.withShortLogs(seed: 19) }
+    ) { testbed in
         let early = try key("early")
-        try await stage.succeed { await $0.put(early, bytes(100), through: stage[0]) }
-        let away = try await stage.leaveBehind { machine in
+        try await testbed.retry { await $0.put(early, bytes(100), through: testbed[0]) }
+        let away = try await testbed.leaveBehind { machine in
             // The edge's cache and stream position survive the partition.
-            try await stage.succeed { await $0.get(early, through: machine) }
-            stage.simulator.network.isolate(machine)
+            try await testbed.retry { await $0.get(early, through: machine) }
+            testbed.simulator.network.isolate(machine)
             // Messages to it are only delayed until its connections time out.
-            try await stage.simulator.loop.sleep(for: .seconds(5))
+            try await testbed.simulator.loop.sleep(for: .seconds(5))
         }
-        try await stage.succeed { await $0.put(early, bytes(100, 2), through: stage[0]) }
-        stage.simulator.network.heal()
-        try await stage.wait("a snapshot is installed") {
+        try await testbed.retry { await $0.put(early, bytes(100, 2), through: testbed[0]) }
+        testbed.simulator.network.heal()
+        try await testbed.wait("a snapshot is installed") {
             $0.sum(of: "holdfast_snapshots_installed_total") > 0
         }
-        let found = try await stage.succeed { await $0.get(early, through: away) }
+        let found = try await testbed.retry { await $0.get(early, through: away) }
         #expect(found.body == bytes(100, 2))
-        try await stage.wait("the edge resets its stream") {
+        try await testbed.wait("the edge resets its stream") {
             $0.sum(of: "holdfast_stream_resets_total") > 0
         }
     }
 }
 
-extension Stage {
+extension Testbed {
     /// Returns a cluster whose logs retain very little for a slow voter.
-    fileprivate static func withShortLogs(seed: UInt64) throws -> Stage {
+    fileprivate static func withShortLogs(seed: UInt64) throws -> Testbed {
         var settings = SimulatedClusterSettings()
         settings.log.entriesKeptForSlow = 8
         settings.log.bytesKeptForSlow = 4 << 10
-        return try Stage(seed: seed, settings)
+        return try Testbed(seed: seed, settings)
     }
 
     /// Takes a follower away, writes until it can no longer catch up from the log, and returns it.
@@ -61,7 +61,7 @@ extension Stage {
         try await takeAway(away)
         for number in 0..<80 {
             let name = try key("object \(number)")
-            try await self.succeed {
+            try await self.retry {
                 await $0.put(name, bytes(2_000, UInt64(number)), through: edge)
             }
         }
@@ -74,15 +74,15 @@ extension Stage {
 extension RareEvent {
     static let clockHandover = RareEvent(
         "a leader with a wrong clock transfers leadership",
-        "holdfast_clock_leadership_transfers_total", on: { try Stage(seed: 22) }
-    ) { stage in
-        try await stage.wait("all clocks are synchronized") { stage in
-            stage.cluster.machines.allSatisfy {
-                stage.cluster.node(on: $0)?.cluster.clock.knownClocks == 5
+        "holdfast_clock_leadership_transfers_total", on: { try Testbed(seed: 22) }
+    ) { testbed in
+        try await testbed.wait("all clocks are synchronized") { testbed in
+            testbed.cluster.machines.allSatisfy {
+                testbed.cluster.node(on: $0)?.cluster.clock.knownClocks == 5
             }
         }
-        try await stage.leader().jumpWallClock(by: .seconds(3_600))
-        try await stage.wait("leadership is transferred") {
+        try await testbed.leader().jumpWallClock(by: .seconds(3_600))
+        try await testbed.wait("leadership is transferred") {
             $0.sum(of: "holdfast_clock_leadership_transfers_total") > 0
         }
     }
@@ -93,21 +93,21 @@ extension RareEvent {
 extension RareEvent {
     static let fillRefused = RareEvent(
         "a read that races with an invalidation is not cached",
-        "holdfast_fills_refused_total", on: { try Stage(seed: 26) }
-    ) { stage in
+        "holdfast_fills_refused_total", on: { try Testbed(seed: 26) }
+    ) { testbed in
         // A reply must be able to take longer than the invalidation of the next change.
-        stage.simulator.network.conditions.delay = .microseconds(50)...(.milliseconds(5))
+        testbed.simulator.network.conditions.delay = .microseconds(50)...(.milliseconds(5))
         let contended = try key("contended")
-        try await stage.succeed { await $0.put(contended, bytes(100), through: stage[0]) }
-        let client = stage.client
-        let loop = stage.simulator.loop
-        for _ in 0..<10 where stage.sum(of: "holdfast_fills_refused_total") == 0 {
+        try await testbed.retry { await $0.put(contended, bytes(100), through: testbed[0]) }
+        let client = testbed.client
+        let loop = testbed.simulator.loop
+        for _ in 0..<10 where testbed.sum(of: "holdfast_fills_refused_total") == 0 {
             await withDiscardingTaskGroup { group in
                 for number in 0..<120 {
                     group.addTask {
                         do { try await loop.sleep(for: .milliseconds(5 * number)) } catch { return }
                         _ = await client.put(
-                            contended, bytes(100, UInt64(number)), through: stage[number % 2])
+                            contended, bytes(100, UInt64(number)), through: testbed[number % 2])
                     }
                 }
                 // Each of three edges gets a read every 0.2 ms.
@@ -116,24 +116,24 @@ extension RareEvent {
                         do { try await loop.sleep(for: .microseconds(67 * number)) } catch {
                             return
                         }
-                        _ = await client.get(contended, through: stage[2 + number % 3])
+                        _ = await client.get(contended, through: testbed[2 + number % 3])
                     }
                 }
             }
         }
         // Every edge sees the last write.
-        try await stage.succeed { await $0.put(contended, bytes(100, 999), through: stage[0]) }
-        try await stage.expect([contended: bytes(100, 999)])
+        try await testbed.retry { await $0.put(contended, bytes(100, 999), through: testbed[0]) }
+        try await testbed.expect([contended: bytes(100, 999)])
     }
 }
 
 extension RareEvent {
     static let staleSlot = RareEvent(
         "a group refuses requests for a slot that it does not own",
-        "holdfast_cluster_stale_slots_total", on: { try Stage(seed: 21) }
-    ) { stage in
-        let made = SimulatedClient(stage.cluster, bucket: try #require(BucketName("simulated")))
-        let right = try await stage.groupTable()
+        "holdfast_cluster_stale_slots_total", on: { try Testbed(seed: 21) }
+    ) { testbed in
+        let made = SimulatedClient(testbed.cluster, bucket: try #require(BucketName("simulated")))
+        let right = try await testbed.groupTable()
         let wrong = right.slots.map { assignment in
             let isWrong = assignment.slots.contains(made.bucket.slot)
             let stranger = right.slots.first { $0.group != assignment.group }?.group
@@ -141,19 +141,19 @@ extension RareEvent {
                 slots: assignment.slots,
                 group: isWrong ? stranger ?? assignment.group : assignment.group)
         }
-        try await stage.setGroupTable(
+        try await testbed.setGroupTable(
             GroupTable(version: right.version + 1, groups: right.groups, slots: wrong))
-        let edge = stage[1]
-        let misled = try stage.node(1).cluster
-        try await stage.wait("the edge has the wrong table") { _ in
+        let edge = testbed[1]
+        let misled = try testbed.node(1).cluster
+        try await testbed.wait("the edge has the wrong table") { _ in
             misled.group(owning: made.bucket.slot) != right.group(owning: made.bucket.slot)
         }
-        stage.simulator.loop.spawn {
+        testbed.simulator.loop.spawn {
             do {
-                try await stage.wait("a refusal") {
+                try await testbed.wait("a refusal") {
                     $0.sum(of: "holdfast_cluster_stale_slots_total") > 0
                 }
-                try await stage.setGroupTable(
+                try await testbed.setGroupTable(
                     GroupTable(
                         version: right.version + 2, groups: right.groups, slots: right.slots))
             } catch { Issue.record(error) }
@@ -164,15 +164,15 @@ extension RareEvent {
             return
         }
         let name = try key("there")
-        try await stage.succeed { _ in await made.put(name, bytes(100), through: edge) }
+        try await testbed.retry { _ in await made.put(name, bytes(100), through: edge) }
     }
 }
 
-extension Stage {
+extension Testbed {
     fileprivate func groupTable() async throws -> GroupTable {
         let node = try self.node(0)
         let environment = self[0].environment
-        let answer: CatalogAnswer?? = await self.cluster.ask(self[0]) {
+        let answer: CatalogAnswer?? = await self.cluster.run(on: self[0]) {
             do throws(ClusterError) {
                 return try await node.cluster.query(
                     .groupTable, in: .system, freshness: .linearizable,
@@ -190,7 +190,7 @@ extension Stage {
         let leader = try #require(await self.cluster.leader(of: .system))
         let meta = try #require(self.cluster.node(on: leader)?.meta)
         let set = SetGroupTable(expected: table.version - 1, table: table)
-        let answer: ProposeAnswer?? = await self.cluster.ask(leader) {
+        let answer: ProposeAnswer?? = await self.cluster.run(on: leader) {
             await meta.propose(
                 ProposeRequest(
                     group: .system,

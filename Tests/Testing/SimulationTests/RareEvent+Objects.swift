@@ -21,45 +21,45 @@ import Wire
 extension RareEvent {
     static let handoffWrite = RareEvent(
         "a stand-in stores the copy of an unreachable home",
-        "holdfast_access_handoff_writes_total", on: { try Stage(seed: 11) }
-    ) { stage in
+        "holdfast_access_handoff_writes_total", on: { try Testbed(seed: 11) }
+    ) { testbed in
         // Each partition has three of the five nodes as homes, so n5 is a home of some chunk.
-        stage.simulator.network.isolate(stage[4])
+        testbed.simulator.network.isolate(testbed[4])
         let large = try key("large")
-        try await stage.succeed { await $0.put(large, bytes(700_000), through: stage[0]) }
-        stage.simulator.network.heal()
-        try await stage.expect([large: bytes(700_000)])
+        try await testbed.retry { await $0.put(large, bytes(700_000), through: testbed[0]) }
+        testbed.simulator.network.heal()
+        try await testbed.expect([large: bytes(700_000)])
     }
 
     static let lateCommit = RareEvent(
         "a commit of chunks marked for deletion is refused, and nothing is lost",
         "holdfast_access_late_commits_total",
         // A grace period shorter than the upload lifetime is invalid, but mimics wrong clocks.
-        on: { try Stage.withShortGracePeriods(seed: 71, orphanGrace: .seconds(2)) }
-    ) { stage in
+        on: { try Testbed.withShortGracePeriods(seed: 71, orphanGrace: .seconds(2)) }
+    ) { testbed in
         let (slow, kept) = (try key("slow"), try key("kept"))
-        try await stage.succeed { await $0.put(kept, bytes(300_000), through: stage[1]) }
-        let result = stage.put(slow, pausing: .seconds(15), through: stage[2])
-        try await stage.wait("the response") { _ in result.value != nil }
+        try await testbed.retry { await $0.put(kept, bytes(300_000), through: testbed[1]) }
+        let result = testbed.put(slow, pausing: .seconds(15), through: testbed[2])
+        try await testbed.wait("the response") { _ in result.value != nil }
         guard case .failure(.unavailable) = result.value else {
             Issue.record("\(String(describing: result.value))")
             return
         }
         // A retry succeeds.
-        try await stage.succeed { await $0.put(slow, bytes(300_000, 2), through: stage[2]) }
-        try await stage.expectOnlyLiveChunks(of: [slow, kept])
-        try await stage.expect([slow: bytes(300_000, 2), kept: bytes(300_000)])
+        try await testbed.retry { await $0.put(slow, bytes(300_000, 2), through: testbed[2]) }
+        try await testbed.expectOnlyLiveChunks(of: [slow, kept])
+        try await testbed.expect([slow: bytes(300_000, 2), kept: bytes(300_000)])
     }
 
     static let sessionHit = RareEvent(
         "a put whose reply was lost with the leader is deduplicated by the next one",
-        "holdfast_meta_duplicate_commands_total", on: { try Stage(seed: 15) }
-    ) { stage in
-        _ = try await stage.putWithLostReply(for: .milliseconds(500)) { leader, edge in
+        "holdfast_meta_duplicate_commands_total", on: { try Testbed(seed: 15) }
+    ) { testbed in
+        _ = try await testbed.putWithLostReply(for: .milliseconds(500)) { leader, edge in
             leader.crash()
             // Drop the delayed reply, which would otherwise arrive when the partition heals.
-            stage.simulator.network.resetConnections(between: leader, and: edge)
-            stage.simulator.network.heal()
+            testbed.simulator.network.resetConnections(between: leader, and: edge)
+            testbed.simulator.network.heal()
         }
     }
 }
@@ -69,33 +69,33 @@ extension RareEvent {
 extension RareEvent {
     static let hedgedRead = RareEvent(
         "a slow read is hedged", "holdfast_access_hedged_reads_total",
-        on: { try Stage(seed: 17) }
-    ) { stage in
+        on: { try Testbed(seed: 17) }
+    ) { testbed in
         let large = try key("large")
-        try await stage.succeed { await $0.put(large, bytes(200_000), through: stage[0]) }
+        try await testbed.retry { await $0.put(large, bytes(200_000), through: testbed[0]) }
         // Avoid the leader, whose metadata reads would also be slow.
-        let leader = try await stage.leader()
+        let leader = try await testbed.leader()
         let holder = try #require(
-            stage.others(than: leader).first { StoredSegment.path(on: $0) != nil })
+            testbed.others(than: leader).first { StoredSegment.path(on: $0) != nil })
         holder.disk.conditions.slowdown = 100_000
         // An edge tries its local store first, and this one takes seconds.
-        let begun = stage.simulator.now
-        let found = try await stage.succeed { await $0.get(large, through: holder) }
+        let begun = testbed.simulator.now
+        let found = try await testbed.retry { await $0.get(large, through: holder) }
         #expect(found.body == bytes(200_000))
-        #expect(stage.simulator.now - begun < .seconds(5))
+        #expect(testbed.simulator.now - begun < .seconds(5))
         holder.disk.conditions.slowdown = 1
     }
 
     static let frameRefused = RareEvent(
         "a forged frame with a valid checksum fails authentication",
-        "holdfast_access_frames_refused_total", on: { try Stage(seed: 13) }
-    ) { stage in
+        "holdfast_access_frames_refused_total", on: { try Testbed(seed: 13) }
+    ) { testbed in
         let large = try key("large")
-        try await stage.succeed { await $0.put(large, bytes(200_000), through: stage[0]) }
+        try await testbed.retry { await $0.put(large, bytes(200_000), through: testbed[0]) }
         let holder = try #require(
-            stage.others(than: stage[0]).first { StoredSegment.path(on: $0) != nil })
+            testbed.others(than: testbed[0]).first { StoredSegment.path(on: $0) != nil })
         try await StoredSegment.forge(on: holder)
-        let found = try await stage.succeed { await $0.get(large, through: holder) }
+        let found = try await testbed.retry { await $0.get(large, through: holder) }
         #expect(found.body == bytes(200_000))
     }
 }
@@ -105,17 +105,17 @@ extension RareEvent {
 extension RareEvent {
     static let indexRebuilt = RareEvent(
         "a store rebuilds a missing index from its segments",
-        "holdfast_store_index_rebuilds_total", on: { try Stage(seed: 16) }
-    ) { stage in
+        "holdfast_store_index_rebuilds_total", on: { try Testbed(seed: 16) }
+    ) { testbed in
         let large = try key("large")
-        try await stage.succeed { await $0.put(large, bytes(700_000), through: stage[0]) }
+        try await testbed.retry { await $0.put(large, bytes(700_000), through: testbed[0]) }
         let holder = try #require(
-            stage.cluster.machines.first { StoredSegment.path(on: $0) != nil })
+            testbed.cluster.machines.first { StoredSegment.path(on: $0) != nil })
         holder.crash()
         holder.restart()
         let files = holder.environment.files
         let directory = SimulatedCluster.dataDirectory + "/chunks/index"
-        let error: FileError?? = await stage.cluster.ask(holder) {
+        let error: FileError?? = await testbed.cluster.run(on: holder) {
             await holder.environment.blocking(.disk) { () -> FileError? in
                 do throws(FileError) {
                     try files.removeTree(directory)
@@ -124,11 +124,11 @@ extension RareEvent {
             }
         }
         #expect(error == .some(nil))
-        stage.cluster.start(holder)
-        try await stage.wait("the node joins again") { $0.cluster.running.count == 5 }
-        let store = try #require(stage.cluster.node(on: holder)?.store)
+        testbed.cluster.start(holder)
+        try await testbed.wait("the node joins again") { $0.cluster.running.count == 5 }
+        let store = try #require(testbed.cluster.node(on: holder)?.store)
         #expect(store.counters.recordsRecovered.value > 0)
-        let found = try await stage.succeed { await $0.get(large, through: holder) }
+        let found = try await testbed.retry { await $0.get(large, through: holder) }
         #expect(found.body == bytes(700_000))
         #expect(store.counters.framesRead.value > 0)
     }
@@ -140,42 +140,42 @@ extension RareEvent {
             var settings = SimulatedClusterSettings()
             settings.log.entriesKeptForSlow = 20
             settings.log.snapshots.pieceBytes = 16 << 10
-            return try Stage(seed: 18, settings)
+            return try Testbed(seed: 18, settings)
         }
-    ) { stage in
-        let leader = try await stage.leader()
-        let away = stage.others(than: leader)[0]
+    ) { testbed in
+        let leader = try await testbed.leader()
+        let away = testbed.others(than: leader)[0]
         away.crash()
         var objects: [ObjectKey: [UInt8]] = [:]
         for number in 0..<60 {
             let (name, body) = (try key("small-\(number)"), bytes(2_000, UInt64(number)))
-            try await stage.succeed { await $0.put(name, body, through: leader) }
+            try await testbed.retry { await $0.put(name, body, through: leader) }
             objects[name] = body
         }
         away.restart()
-        stage.cluster.start(away)
-        try await stage.wait("a snapshot is installed") {
+        testbed.cluster.start(away)
+        try await testbed.wait("a snapshot is installed") {
             $0.sum(of: "holdfast_snapshots_installed_total") > 0
         }
-        try await stage.expect(objects)
+        try await testbed.expect(objects)
     }
 
     static let certificateRefused = RareEvent(
         "a node that claims another identity is rejected", "holdfast_peer_identities_refused_total",
-        on: { try Stage(seed: 14) }
-    ) { stage in
-        let machine = stage.simulator.makeNode("liar", host: "10.0.0.9")
+        on: { try Testbed(seed: 14) }
+    ) { testbed in
+        let machine = testbed.simulator.makeNode("liar", host: "10.0.0.9")
         let environment = machine.environment
-        let configuration = try stage.node(0).identity.configuration
+        let configuration = try testbed.node(0).identity.configuration
         let impostor = PeerConnections(
             environment: environment, loop: environment.loops[0],
             identity: PeerCredentials(
                 node: NodeID(3), cluster: configuration.cluster,
-                security: ClearChannelSecurity(
+                security: PlaintextChannelSecurity(
                     identity: .node(NodeID(9), cluster: configuration.cluster))),
             responder: RefusingResponder())
         impostor.setAddresses([NodeID(1): configuration.peer])
-        let wasAnswered: Bool? = await stage.cluster.ask(machine) {
+        let wasAnswered: Bool? = await testbed.cluster.run(on: machine) {
             do throws(CallError) {
                 _ = try await impostor.call(
                     NodeID(1), PeerRequest(kind: StoreCallKind.status, head: []),
@@ -189,7 +189,7 @@ extension RareEvent {
 
 private struct RefusingResponder: PeerResponder {
     func respond(to request: PeerRequest, from peer: NodeID) async -> PeerReply {
-        .refused(code: 1, message: "nobody")
+        .refused(code: 1, message: "refused")
     }
     func receive(_ message: [UInt8], kind: UInt16, from peer: NodeID) {}
 }

@@ -14,16 +14,16 @@ struct RareEvent: Sendable, CustomTestStringConvertible {
     let name: String
     /// The counter's name in `/metrics`.
     let metric: String
-    let makeStage: @Sendable () throws -> Stage
-    let scenario: @Sendable (Stage) async throws -> Void
+    let makeTestbed: @Sendable () throws -> Testbed
+    let scenario: @Sendable (Testbed) async throws -> Void
 
     init(
-        _ name: String, _ metric: String, on makeStage: @escaping @Sendable () throws -> Stage,
-        scenario: @escaping @Sendable (Stage) async throws -> Void
+        _ name: String, _ metric: String, on makeTestbed: @escaping @Sendable () throws -> Testbed,
+        scenario: @escaping @Sendable (Testbed) async throws -> Void
     ) {
         self.name = name
         self.metric = metric
-        self.makeStage = makeStage
+        self.makeTestbed = makeTestbed
         self.scenario = scenario
     }
 
@@ -40,20 +40,20 @@ struct RareEvent: Sendable, CustomTestStringConvertible {
 struct RareEventTests {
     @Test(arguments: RareEvent.all)
     func `each rare event increments its counter`(_ event: RareEvent) throws {
-        try event.makeStage().tell { stage in
+        try event.makeTestbed().run { testbed in
             #expect(
-                stage.sum(of: event.metric) == 0, "the event must not occur in a healthy cluster")
-            try await event.scenario(stage)
-            #expect(stage.sum(of: event.metric) > 0)
+                testbed.sum(of: event.metric) == 0, "the event must not occur in a healthy cluster")
+            try await event.scenario(testbed)
+            #expect(testbed.sum(of: event.metric) > 0)
         }
     }
 
     @Test func `the counters of rare events are documented, and every node exports them`() throws {
         let documented = try DocumentedMetrics().metrics
         #expect(documented == RareEvent.all.map(\.metric).sorted())
-        try Stage(seed: 10).tell { stage in
-            for machine in stage.cluster.machines {
-                let shown = try await stage.metrics(of: machine)
+        try Testbed(seed: 10).run { testbed in
+            for machine in testbed.cluster.machines {
+                let shown = try await testbed.metrics(of: machine)
                 for metric in documented {
                     #expect(shown.contains("\n\(metric) "), "\(machine.name) lacks \(metric)")
                 }
@@ -62,7 +62,7 @@ struct RareEventTests {
     }
 }
 
-extension Stage {
+extension Testbed {
     /// Returns the sum of a metric over the running nodes.
     func sum(of metric: String) -> UInt64 {
         self.cluster.machines.compactMap { self.cluster.node(on: $0) }.reduce(0) { sum, node in

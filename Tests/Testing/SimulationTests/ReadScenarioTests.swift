@@ -23,41 +23,41 @@ struct ReadScenarioTests {
     }
 
     private static func readWithBadStores(_ seed: UInt64, _ hedgedReads: Counter) throws {
-        try Stage(seed: seed).tell { stage in
+        try Testbed(seed: seed).run { testbed in
             let objects = try (1...12).map { (try key("object \($0)"), bytes(500_000, $0)) }
             for (key, body) in objects {
-                try await stage.succeed { await $0.put(key, body, through: stage[0]) }
+                try await testbed.retry { await $0.put(key, body, through: testbed[0]) }
             }
             // Let the edge learn the stores' normal latencies.
-            for _ in 0..<4 { _ = try await Self.read(objects, stage) }
-            let baseline = try await Self.read(objects, stage)
+            for _ in 0..<4 { _ = try await Self.read(objects, testbed) }
+            let baseline = try await Self.read(objects, testbed)
 
             // Corrupt the local store, which is tried first, and slow down the busiest other one.
-            Self.rot(stage[0])
+            Self.rot(testbed[0])
             // Avoid the bucket's leader: it must apply the reports of bad copies, and reads would
             // wait for that.
-            let leader = try await stage.leader()
+            let leader = try await testbed.leader()
             let slow = try #require(
-                stage.others(than: stage[0]).filter { $0 !== leader }.max {
-                    Self.reads(of: $0, stage) < Self.reads(of: $1, stage)
+                testbed.others(than: testbed[0]).filter { $0 !== leader }.max {
+                    Self.reads(of: $0, testbed) < Self.reads(of: $1, testbed)
                 })
             slow.disk.conditions.slowdown = 300
             // Keep its metadata in memory.
             slow.disk.conditions.uncachedLookupProbability = 0
             var spans: [Duration] = []
-            for _ in 0..<4 { spans += try await Self.read(objects, stage) }
+            for _ in 0..<4 { spans += try await Self.read(objects, testbed) }
 
             let worst = try #require(spans.max())
             let worstBaseline = try #require(baseline.max())
             #expect(
                 worst < worstBaseline + .milliseconds(250), "usually \(worstBaseline), now \(worst)"
             )
-            let counters = try stage.node(0).access.counters.stores
+            let counters = try testbed.node(0).access.counters.stores
             hedgedReads.add(counters.hedgedReads.value)
             #expect(counters.framesCorrupt.value > 0)
             #expect(counters.copiesNeedingRepair.value > 0)
-            try await stage.wait("the bad copies are reported") { stage in
-                (try? stage.node(0).access.counters.stores.badCopiesReported.value) ?? 0 > 0
+            try await testbed.wait("the bad copies are reported") { testbed in
+                (try? testbed.node(0).access.counters.stores.badCopiesReported.value) ?? 0 > 0
             }
             #expect(counters.badCopiesNotReported.value == 0)
         }
@@ -65,21 +65,21 @@ struct ReadScenarioTests {
 
     /// Reads and verifies every object, and returns the latencies.
     private static func read(
-        _ objects: [(ObjectKey, [UInt8])], _ stage: Stage
+        _ objects: [(ObjectKey, [UInt8])], _ testbed: Testbed
     ) async throws -> [Duration] {
         var spans: [Duration] = []
         for (key, body) in objects {
-            let began = stage.simulator.now
-            let found = try await stage.succeed { await $0.get(key, through: stage[0]) }
-            spans.append(stage.simulator.now - began)
+            let began = testbed.simulator.now
+            let found = try await testbed.retry { await $0.get(key, through: testbed[0]) }
+            spans.append(testbed.simulator.now - began)
             let isSame = found.body == body
             #expect(isSame)
         }
         return spans
     }
 
-    private static func reads(of machine: SimulatedNode, _ stage: Stage) -> UInt64 {
-        stage.cluster.node(on: machine)?.store?.counters.framesRead.value ?? 0
+    private static func reads(of machine: SimulatedNode, _ testbed: Testbed) -> UInt64 {
+        testbed.cluster.node(on: machine)?.store?.counters.framesRead.value ?? 0
     }
 
     /// Flips a bit in every frame of a machine's store.
@@ -97,14 +97,14 @@ struct ReadScenarioTests {
         settings.access.chunkBytes = 1 << 20
         settings.access.cacheBytes = 16 << 20
         settings.access.readBudgetBytes = 96 << 20
-        try Stage(seed: 25, settings).tell { stage in
+        try Testbed(seed: 25, settings).run { testbed in
             let key = try key("film")
             let body = bytes(2 << 20)
-            try await stage.succeed { await $0.put(key, body, through: stage[0]) }
-            let access = try stage.node(0).access
-            let bucket = stage.client.bucket
-            let loop = stage[0].environment.simulatedLoops[0]
-            let heldBytes = await stage.cluster.ask(stage[0], timeout: .seconds(120)) {
+            try await testbed.retry { await $0.put(key, body, through: testbed[0]) }
+            let access = try testbed.node(0).access
+            let bucket = testbed.client.bucket
+            let loop = testbed[0].environment.simulatedLoops[0]
+            let heldBytes = await testbed.cluster.run(on: testbed[0], timeout: .seconds(120)) {
                 () -> Result<Int, AccessError> in
                 do throws(AccessError) {
                     var stalled: [ObjectReader] = []

@@ -19,8 +19,8 @@ import Testing
         settings.placement.period = .seconds(600)
         settings.placement.repairPause = .seconds(600)
         settings.placement.busyPause = .seconds(600)
-        try Stage(seed: 77, settings).tell(within: .seconds(900)) { stage in
-            let (cluster, admin) = (stage.cluster, stage.cluster.makeOperator())
+        try Testbed(seed: 77, settings).run(within: .seconds(900)) { testbed in
+            let (cluster, admin) = (testbed.cluster, testbed.cluster.makeOperator())
             func refusal(_ node: UInt32, accepting loss: Int = 0) async -> String {
                 do throws(OperatorError) {
                     try await cluster.remove(
@@ -28,16 +28,16 @@ import Testing
                     return "removed"
                 } catch { return "\(error)" }
             }
-            _ = try await stage.putLarge(20)
+            _ = try await testbed.putLarge(20)
             for node: UInt32 in [5, 3] {
                 #expect(await refusal(node).hasPrefix("node \(node) is running"))
                 cluster.lose(
                     try #require(cluster.machines.first { cluster.nodeID(of: $0) == NodeID(node) }))
                 #expect(await refusal(node) == "removed")
-                try await stage.simulator.loop.sleep(for: .seconds(10))
+                try await testbed.simulator.loop.sleep(for: .seconds(10))
             }
 
-            cluster.lose(stage[0])
+            cluster.lose(testbed[0])
             let message = await refusal(1)
             try #require(message.hasPrefix("node 1 holds the last copy of "), "\(message)")
             let loss = try #require(message.split(separator: " ").last.flatMap { Int($0) })

@@ -20,89 +20,89 @@ import Testing
 /// readable.
 struct RepairScenarioTests {
     @Test func `a lost store's chunks are re-replicated, so that two more may fail`() throws {
-        try Stage(seed: 71).tell(within: .seconds(900)) { stage in
-            let (cluster, admin) = (stage.cluster, stage.cluster.makeOperator())
-            let objects = try await stage.putLarge(12)
+        try Testbed(seed: 71).run(within: .seconds(900)) { testbed in
+            let (cluster, admin) = (testbed.cluster, testbed.cluster.makeOperator())
+            let objects = try await testbed.putLarge(12)
             let spare = try await cluster.addNode(zone: "c", by: admin)
-            let lost = stage[1]
+            let lost = testbed[1]
             let number = cluster.nodeID(of: lost)
             cluster.lose(lost)
             try await cluster.remove(number, isLost: true, by: admin)
-            try await stage.awaitRepair { layout in
+            try await testbed.awaitRepair { layout in
                 !layout.homeSets.joined().contains(number)
             }
-            #expect(stage.sum(of: "holdfast_repair_copies_created_total") > 0)
+            #expect(testbed.sum(of: "holdfast_repair_copies_created_total") > 0)
             try await cluster.awaitVotes(of: spare, by: admin)
 
             // Both may share chunks with the lost store.
-            stage[1].crash()
-            stage[2].crash()
-            try await stage.expect(objects)
+            testbed[1].crash()
+            testbed[2].crash()
+            try await testbed.expect(objects)
         }
     }
 
     @Test func `chunks are rebalanced onto a new store`() throws {
-        try Stage(seed: 72).tell(within: .seconds(900)) { stage in
-            let cluster = stage.cluster
-            let objects = try await stage.putLarge(20)
+        try Testbed(seed: 72).run(within: .seconds(900)) { testbed in
+            let cluster = testbed.cluster
+            let objects = try await testbed.putLarge(20)
             let new = try await cluster.addNode(.store, zone: "c", by: cluster.makeOperator())
             let number = cluster.nodeID(of: new)
-            try await stage.awaitRepair { layout in
+            try await testbed.awaitRepair { layout in
                 layout.homeSets.joined().contains(number)
             }
             let store = try #require(cluster.node(on: new)?.store)
-            #expect(await cluster.ask(new) { await store.status().chunks } ?? 0 > 0)
-            try await stage.expectOnlyLiveChunks(of: objects.keys.sorted())
-            try await stage.expect(objects)
+            #expect(await cluster.run(on: new) { await store.status().chunks } ?? 0 > 0)
+            try await testbed.expectOnlyLiveChunks(of: objects.keys.sorted())
+            try await testbed.expect(objects)
         }
     }
 
     @Test func `stand-in copies move to their home when it returns`() throws {
-        try Stage(seed: 73).tell(within: .seconds(600)) { stage in
-            let away = stage[3]
+        try Testbed(seed: 73).run(within: .seconds(600)) { testbed in
+            let away = testbed[3]
             away.crash()
-            let objects = try await stage.putLarge(12)
-            #expect(stage.sum(of: "holdfast_access_handoff_writes_total") > 0)
-            stage.cluster.restart(away)
-            try await stage.wait("it is back") { $0.cluster.running.count == 5 }
-            try await stage.awaitRepair()
-            try await stage.expectOnlyLiveChunks(of: objects.keys.sorted())
-            try await stage.expect(objects)
+            let objects = try await testbed.putLarge(12)
+            #expect(testbed.sum(of: "holdfast_access_handoff_writes_total") > 0)
+            testbed.cluster.restart(away)
+            try await testbed.wait("it is back") { $0.cluster.running.count == 5 }
+            try await testbed.awaitRepair()
+            try await testbed.expectOnlyLiveChunks(of: objects.keys.sorted())
+            try await testbed.expect(objects)
         }
     }
 
     @Test func `a store that stays down leaves the layout, and rejoins when it returns`() throws {
-        try Stage(seed: 74).tell(within: .seconds(3_600)) { stage in
-            let objects = try await stage.putLarge(6)
-            let away = stage[4]
-            let number = stage.cluster.nodeID(of: away)
+        try Testbed(seed: 74).run(within: .seconds(3_600)) { testbed in
+            let objects = try await testbed.putLarge(6)
+            let away = testbed[4]
+            let number = testbed.cluster.nodeID(of: away)
             away.crash()
             // The store stays in the layout for longer than a reboot takes.
-            try await stage.simulator.loop.sleep(for: .seconds(570))
-            #expect(try stage.node(0).cluster.layout?.version == LayoutVersion(1))
-            try await stage.simulator.loop.sleep(for: .seconds(60))
-            try await stage.awaitRepair { $0.descriptor(of: number)?.state == .silent }
-            try await stage.expect(objects)
-            stage.cluster.restart(away)
-            try await stage.awaitRepair { layout in
+            try await testbed.simulator.loop.sleep(for: .seconds(570))
+            #expect(try testbed.node(0).cluster.layout?.version == LayoutVersion(1))
+            try await testbed.simulator.loop.sleep(for: .seconds(60))
+            try await testbed.awaitRepair { $0.descriptor(of: number)?.state == .silent }
+            try await testbed.expect(objects)
+            testbed.cluster.restart(away)
+            try await testbed.awaitRepair { layout in
                 layout.homeSets.joined().contains(number)
             }
-            try await stage.expect(objects)
+            try await testbed.expect(objects)
         }
     }
 
     @Test func `a corrupt copy is repaired after a read finds it`() throws {
-        try Stage(seed: 75).tell { stage in
+        try Testbed(seed: 75).run { testbed in
             let large = try key("large")
-            try await stage.succeed { await $0.put(large, bytes(200_000), through: stage[0]) }
-            let holder = try stage.damageOneCopy()
-            let found = try await stage.succeed { await $0.get(large, through: holder) }
+            try await testbed.retry { await $0.put(large, bytes(200_000), through: testbed[0]) }
+            let holder = try testbed.damageOneCopy()
+            let found = try await testbed.retry { await $0.get(large, through: holder) }
             #expect(found.body == bytes(200_000))
             // The counter only includes copies that were read back.
-            try await stage.wait("the copy is repaired") { stage in
-                stage.total { $0.janitor?.counters.copiesMade.value ?? 0 } == 1
+            try await testbed.wait("the copy is repaired") { testbed in
+                testbed.total { $0.janitor?.counters.copiesMade.value ?? 0 } == 1
             }
-            try await stage.awaitRepair()
+            try await testbed.awaitRepair()
         }
     }
 }
@@ -111,38 +111,38 @@ extension RepairScenarioTests {
     @Test func `with three stores, copies stay pending until a lost one is replaced`() throws {
         var settings = SimulatedClusterSettings()
         settings.nodeCount = 3
-        try Stage(seed: 77, settings).tell(within: .seconds(900)) { stage in
-            let (cluster, admin) = (stage.cluster, stage.cluster.makeOperator())
-            let objects = try await stage.putLarge(5)
-            let lost = stage[2]
+        try Testbed(seed: 77, settings).run(within: .seconds(900)) { testbed in
+            let (cluster, admin) = (testbed.cluster, testbed.cluster.makeOperator())
+            let objects = try await testbed.putLarge(5)
+            let lost = testbed[2]
             cluster.lose(lost)
             try await cluster.remove(NodeID(3), isLost: true, by: admin)
-            try await stage.wait("copies are pending") { stage in
-                stage.pendingCopies > 0
+            try await testbed.wait("copies are pending") { testbed in
+                testbed.pendingCopies > 0
             }
             let late = try key("late")
-            try await stage.succeed { await $0.put(late, bytes(300_000), through: stage[0]) }
+            try await testbed.retry { await $0.put(late, bytes(300_000), through: testbed[0]) }
             try await cluster.addNode(zone: "c", by: admin)
-            try await stage.awaitRepair { $0.homeSets.joined().contains(NodeID(4)) }
-            #expect(stage.pendingCopies == 0)
-            stage[0].crash()
-            cluster.restart(stage[0])
-            try await stage.expect(objects.merging([late: bytes(300_000)]) { $1 })
+            try await testbed.awaitRepair { $0.homeSets.joined().contains(NodeID(4)) }
+            #expect(testbed.pendingCopies == 0)
+            testbed[0].crash()
+            cluster.restart(testbed[0])
+            try await testbed.expect(objects.merging([late: bytes(300_000)]) { $1 })
         }
     }
 
     @Test func `scrubbing finds and repairs a corrupt copy`() throws {
         var settings = SimulatedClusterSettings()
         settings.janitor.scrubPeriod = .seconds(10)
-        try Stage(seed: 76, settings).tell { stage in
+        try Testbed(seed: 76, settings).run { testbed in
             let large = try key("large")
-            try await stage.succeed { await $0.put(large, bytes(200_000), through: stage[0]) }
-            _ = try stage.damageOneCopy()
-            try await stage.wait("its store finds it") { stage in
-                stage.total { $0.janitor?.counters.corrupt.value ?? 0 } > 0
+            try await testbed.retry { await $0.put(large, bytes(200_000), through: testbed[0]) }
+            _ = try testbed.damageOneCopy()
+            try await testbed.wait("its store finds it") { testbed in
+                testbed.total { $0.janitor?.counters.corrupt.value ?? 0 } > 0
             }
-            try await stage.wait("the copy is repaired") { stage in
-                stage.total { $0.janitor?.counters.copiesMade.value ?? 0 } == 1
+            try await testbed.wait("the copy is repaired") { testbed in
+                testbed.total { $0.janitor?.counters.copiesMade.value ?? 0 } == 1
             }
         }
     }
@@ -157,65 +157,65 @@ extension RepairScenarioTests {
         settings.janitor.copiesPerPage = 2
         settings.janitor.copyBytesPerSecond = 64 << 10
         settings.janitor.repairRoundDuration = .seconds(1)
-        try Stage(seed: 81, settings).tell(within: .seconds(900)) { stage in
-            let objects = try await stage.putLarge(30)
-            let held = try await stage.inventories()
+        try Testbed(seed: 81, settings).run(within: .seconds(900)) { testbed in
+            let objects = try await testbed.putLarge(30)
+            let held = try await testbed.inventories()
             let left = held[3].union(held[4])
-            let victim = stage.cluster.machines.prefix(3)
+            let victim = testbed.cluster.machines.prefix(3)
             for machine in victim { machine.crash() }
             for machine in victim {
                 for path in machine.disk.filePaths where path.hasSuffix(".segment") {
                     machine.disk.loseFile(path)
                 }
-                stage.cluster.restart(machine)
+                testbed.cluster.restart(machine)
             }
             var whole: [ObjectKey: [UInt8]] = [:]
             for (key, body) in objects
-            where try await stage.liveChunks(of: [key]).isSubset(of: left) { whole[key] = body }
+            where try await testbed.liveChunks(of: [key]).isSubset(of: left) { whole[key] = body }
             #expect(whole.count > 0 && whole.count < objects.count - 2)
-            try await stage.wait("the lost copies are detected") { $0.pendingCopies > 0 }
-            let end = stage.simulator.now + .seconds(300)
-            while stage.pendingCopies > 0, stage.simulator.now < end {
-                try await stage.simulator.loop.sleep(for: .seconds(1))
+            try await testbed.wait("the lost copies are detected") { $0.pendingCopies > 0 }
+            let end = testbed.simulator.now + .seconds(300)
+            while testbed.pendingCopies > 0, testbed.simulator.now < end {
+                try await testbed.simulator.loop.sleep(for: .seconds(1))
             }
-            stage[3].crash()
-            stage[4].crash()
-            try await stage.expect(whole)
+            testbed[3].crash()
+            testbed[4].crash()
+            try await testbed.expect(whole)
         }
     }
 
     @Test func `a full store fetches no copies until it has free space`() throws {
-        try Stage(seed: 82).tell(within: .seconds(600)) { stage in
-            let full = stage[3]
+        try Testbed(seed: 82).run(within: .seconds(600)) { testbed in
+            let full = testbed[3]
             full.disk.capacityBytes = full.disk.usedBytes + 900 << 10
-            let objects = try await stage.putLarge(10)
-            let hasPendingCopies = { () -> Bool in stage.pendingCopies > 0 }
-            try await stage.wait("copies are pending") { _ in hasPendingCopies() }
-            let janitor = try #require(stage.cluster.node(on: full)?.janitor)
+            let objects = try await testbed.putLarge(10)
+            let hasPendingCopies = { () -> Bool in testbed.pendingCopies > 0 }
+            try await testbed.wait("copies are pending") { _ in hasPendingCopies() }
+            let janitor = try #require(testbed.cluster.node(on: full)?.janitor)
             let errors = janitor.counters.errors.value
-            try await stage.simulator.loop.sleep(for: .seconds(60))
+            try await testbed.simulator.loop.sleep(for: .seconds(60))
             #expect(hasPendingCopies() && janitor.counters.errors.value == errors)
             full.disk.capacityBytes = 64 << 30
-            try await stage.awaitRepair()
-            try await stage.expect(objects)
+            try await testbed.awaitRepair()
+            try await testbed.expect(objects)
         }
     }
 
     @Test func `a surplus copy stays while a holder is unreachable`() throws {
-        try Stage(seed: 83).tell(within: .seconds(600)) { stage in
-            _ = try await stage.putLarge(1)
-            let held = try await stage.inventories()
+        try Testbed(seed: 83).run(within: .seconds(600)) { testbed in
+            _ = try await testbed.putLarge(1)
+            let held = try await testbed.inventories()
             let chunk = try #require(held.first { !$0.isEmpty }?.min())
             let holders = held.indices.filter { held[$0].contains(chunk) }
             let other = try #require(held.indices.first { !held[$0].contains(chunk) })
-            try await stage.copy(chunk, from: stage[holders[0]], to: stage[other])
+            try await testbed.copy(chunk, from: testbed[holders[0]], to: testbed[other])
             // Unlike a kill, isolation doesn't reset connections, so no node is notified.
-            stage.simulator.network.isolate(stage[holders[1]])
-            try await stage.simulator.loop.sleep(for: .seconds(90))
-            #expect(try await stage.inventories()[other].contains(chunk))
-            stage.simulator.network.heal()
-            try await stage.awaitRepair()
-            #expect(try await !stage.inventories()[other].contains(chunk))
+            testbed.simulator.network.isolate(testbed[holders[1]])
+            try await testbed.simulator.loop.sleep(for: .seconds(90))
+            #expect(try await testbed.inventories()[other].contains(chunk))
+            testbed.simulator.network.heal()
+            try await testbed.awaitRepair()
+            #expect(try await !testbed.inventories()[other].contains(chunk))
         }
     }
 }
@@ -223,30 +223,30 @@ extension RepairScenarioTests {
 extension RareEvent {
     static let lostChunks = RareEvent(
         "chunks that a disk lost silently are detected and repaired",
-        "holdfast_janitor_lost_chunks_total", on: { try Stage(seed: 78) }
-    ) { stage in
-        let objects = try await stage.putLarge(8)
-        let victim = stage[2]
-        let store = try #require(stage.cluster.node(on: victim)?.store)
-        let chunks = await stage.cluster.ask(victim) { await store.status().chunks }
+        "holdfast_janitor_lost_chunks_total", on: { try Testbed(seed: 78) }
+    ) { testbed in
+        let objects = try await testbed.putLarge(8)
+        let victim = testbed[2]
+        let store = try #require(testbed.cluster.node(on: victim)?.store)
+        let chunks = await testbed.cluster.run(on: victim) { await store.status().chunks }
         victim.crash()
         for path in victim.disk.filePaths where path.hasSuffix(".segment") {
             victim.disk.loseFile(path)
         }
-        stage.cluster.restart(victim)
-        try await stage.wait("all lost chunks are detected") { stage in
-            stage.sum(of: "holdfast_janitor_lost_chunks_total") == chunks
+        testbed.cluster.restart(victim)
+        try await testbed.wait("all lost chunks are detected") { testbed in
+            testbed.sum(of: "holdfast_janitor_lost_chunks_total") == chunks
         }
-        try await stage.awaitRepair()
+        try await testbed.awaitRepair()
 
         // For some objects, the repaired copies are now the only ones.
-        stage[0].crash()
-        stage[4].crash()
-        try await stage.expect(objects)
+        testbed[0].crash()
+        testbed[4].crash()
+        try await testbed.expect(objects)
     }
 }
 
-extension Stage {
+extension Testbed {
     /// The number of pending copies, according to the groups' leaders.
     fileprivate var pendingCopies: UInt64 {
         self.total { node in
@@ -262,7 +262,7 @@ extension Stage {
     ) async throws {
         let sourceStore = try #require(self.cluster.node(on: source)?.store)
         let targetStore = try #require(self.cluster.node(on: target)?.store)
-        let found = await self.cluster.ask(source) {
+        let found = await self.cluster.run(on: source) {
             let rows = try? await sourceStore.inventory(after: nil, limit: 100)
             return (rows?.first { $0.name == name }?.slot, await sourceStore.copy(of: name))
         }
@@ -270,7 +270,8 @@ extension Stage {
             throw Timeout(reason: "\(name) cannot be read")
         }
         let put = PutChunkRequest(name: name, slot: slot, frames: frames)
-        #expect(await self.cluster.ask(target) { await targetStore.put(put, [body]) } == .stored)
+        #expect(
+            await self.cluster.run(on: target) { await targetStore.put(put, [body]) } == .stored)
     }
 
     /// Corrupts the second frame of the only chunk on one of its holders, and returns that holder.
@@ -287,7 +288,7 @@ extension Stage {
         var objects: [ObjectKey: [UInt8]] = [:]
         for number in 0..<count {
             let (name, body) = (try key("large-\(number)"), bytes(300_000, UInt64(number)))
-            try await self.succeed { client in
+            try await self.retry { client in
                 let running = self.cluster.running
                 let edge = running.isEmpty ? self[0] : running[number % running.count]
                 return await client.put(name, body, through: edge)
@@ -301,9 +302,9 @@ extension Stage {
     fileprivate func awaitRepair(
         by isWanted: @escaping @Sendable (Layout) -> Bool = { _ in true }
     ) async throws {
-        try await self.wait("the layout follows") { stage in
-            stage.cluster.running.allSatisfy { machine in
-                stage.cluster.node(on: machine)?.cluster.layout.map(isWanted) ?? false
+        try await self.wait("the layout follows") { testbed in
+            testbed.cluster.running.allSatisfy { machine in
+                testbed.cluster.node(on: machine)?.cluster.layout.map(isWanted) ?? false
             }
         }
         let audit = StoreAudit(cluster: self.cluster, bucket: self.client.bucket)

@@ -18,14 +18,14 @@ import Testing
 struct SlotScenarioTests {
     @Test(arguments: [1] as [UInt64])
     func `no request fails while its slot moves`(seed: UInt64) throws {
-        try Stage.withShortGracePeriods(seed: 200 + seed).tell { stage in
-            let clients = Clients(stage, count: 6, mayFail: false, seed: seed)
-            for _ in 0..<3 { try await stage.moveBucket() }
+        try Testbed.withShortGracePeriods(seed: 200 + seed).run { testbed in
+            let clients = Clients(testbed, count: 6, mayFail: false, seed: seed)
+            for _ in 0..<3 { try await testbed.moveBucket() }
             try await clients.finish()
             #expect(clients.requests > 60)
-            #expect(stage.total { $0.meta?.dutyReports.slotMoves.moves.value ?? 0 } == 3)
-            #expect(stage.total { $0.meta?.dutyReports.slotMoves.attemptsFailed.value ?? 0 } == 0)
-            #expect(stage.total { $0.cluster.counters.outcomesUnknown.value } == 0)
+            #expect(testbed.total { $0.meta?.dutyReports.slotMoves.moves.value ?? 0 } == 3)
+            #expect(testbed.total { $0.meta?.dutyReports.slotMoves.attemptsFailed.value ?? 0 } == 0)
+            #expect(testbed.total { $0.cluster.counters.outcomesUnknown.value } == 0)
             try await clients.expectAll()
         }
     }
@@ -34,31 +34,31 @@ struct SlotScenarioTests {
     func `a leader crash during a move loses nothing and applies nothing twice`(
         seed: UInt64
     ) throws {
-        try Stage.withShortGracePeriods(seed: 210 + seed).tell(within: .seconds(900)) { stage in
+        try Testbed.withShortGracePeriods(seed: 210 + seed).run(within: .seconds(900)) { testbed in
             var random = SeededGenerator(seed: seed)
-            let clients = Clients(stage, count: 4, mayFail: true, seed: seed)
+            let clients = Clients(testbed, count: 4, mayFail: true, seed: seed)
             for round in 0..<3 {
-                let (from, to) = try await stage.beginMove()
+                let (from, to) = try await testbed.beginMove()
                 let pause = Duration.milliseconds(Int.random(in: 0...2_500, using: &random))
-                try await stage.simulator.loop.sleep(for: pause)
+                try await testbed.simulator.loop.sleep(for: pause)
                 let victim = round.isMultiple(of: 2) ? from : to
-                if let leader = await stage.cluster.leader(of: victim) {
+                if let leader = await testbed.cluster.leader(of: victim) {
                     leader.crash()
-                    try await stage.simulator.loop.sleep(for: .seconds(1))
-                    stage.cluster.restart(leader)
+                    try await testbed.simulator.loop.sleep(for: .seconds(1))
+                    testbed.cluster.restart(leader)
                 }
-                try await stage.wait("all are back") { $0.cluster.running.count == 5 }
-                let rests = await stage.cluster.awaitSlotMoves(within: .seconds(60))
-                #expect(rests, "the move did not finish")
+                try await testbed.wait("all are back") { $0.cluster.running.count == 5 }
+                let didFinish = await testbed.cluster.awaitSlotMoves(within: .seconds(60))
+                #expect(didFinish, "the move did not finish")
             }
             try await clients.finish()
-            #expect(stage.total { $0.meta?.dutyReports.audit.lost.value ?? 0 } == 0)
+            #expect(testbed.total { $0.meta?.dutyReports.audit.lost.value ?? 0 } == 0)
             try await clients.expectAll()
         }
     }
 }
 
-extension Stage {
+extension Testbed {
     /// Starts moving the bucket's slot to the next group, and returns the source and the target.
     @discardableResult
     func beginMove() async throws -> (from: GroupID, to: GroupID) {
@@ -100,16 +100,16 @@ private final class Clients: Sendable {
         var uploaded: Set<ObjectKey> = []
     }
 
-    private let stage: Stage
+    private let testbed: Testbed
     private let mayFail: Bool
     private let state = Mutex(State())
     private let tasks = Mutex<[SpawnedTask]>([])
 
-    init(_ stage: Stage, count: Int, mayFail: Bool, seed: UInt64) {
-        self.stage = stage
+    init(_ testbed: Testbed, count: Int, mayFail: Bool, seed: UInt64) {
+        self.testbed = testbed
         self.mayFail = mayFail
         for number in 0..<count {
-            let task = stage.simulator.loop.spawn {
+            let task = testbed.simulator.loop.spawn {
                 var random = SeededGenerator(seed: seed << 8 + UInt64(number))
                 do {
                     try await self.work(number, &random)
@@ -131,17 +131,17 @@ private final class Clients: Sendable {
         let bodies = self.state.withLock { $0.bodies }
         let known = bodies.compactMapValues { $0 }.filter { !$0.value.isEmpty }
         #expect(!known.isEmpty)
-        try await self.stage.expect(known)
-        let listed = try await self.stage.succeed { await $0.list(through: self.stage[3]) }
+        try await self.testbed.expect(known)
+        let listed = try await self.testbed.retry { await $0.list(through: self.testbed[3]) }
         for (key, body) in bodies.sorted(by: { $0.key < $1.key }) {
             guard let body else { continue }
             #expect(listed.contains(key) == !body.isEmpty, "\(key)")
         }
         // Deleting a multipart object must release its parts and their chunks.
         for key in self.state.withLock({ $0.uploaded }).sorted() {
-            try await self.stage.succeed { await $0.delete(key, through: self.stage[1]) }
+            try await self.testbed.retry { await $0.delete(key, through: self.testbed[1]) }
         }
-        try await self.stage.expectOnlyLiveChunks(of: bodies.keys.sorted())
+        try await self.testbed.expectOnlyLiveChunks(of: bodies.keys.sorted())
     }
 
     private func work(_ number: Int, _ random: inout SeededGenerator) async throws {
@@ -149,8 +149,8 @@ private final class Clients: Sendable {
         while !self.state.withLock({ $0.isFinished }) {
             round += 1
             let pause = Duration.milliseconds(Int.random(in: 0...400, using: &random))
-            try await self.stage.simulator.loop.sleep(for: pause)
-            guard let machine = self.stage.cluster.running.randomElement(using: &random) else {
+            try await self.testbed.simulator.loop.sleep(for: pause)
+            guard let machine = self.testbed.cluster.running.randomElement(using: &random) else {
                 continue
             }
             let name = try key("\(number)/\(Int.random(in: 0..<5, using: &random))")
@@ -188,7 +188,7 @@ private final class Clients: Sendable {
     }
 
     private func put(_ key: ObjectKey, _ body: [UInt8], _ machine: SimulatedNode) async {
-        switch await self.stage.client.put(key, body, through: machine) {
+        switch await self.testbed.client.put(key, body, through: machine) {
         case .success: self.set(key, body)
         case .failure(let error):
             self.failed("put \(key)", error)
@@ -200,7 +200,7 @@ private final class Clients: Sendable {
     }
 
     private func putOnce(_ key: ObjectKey, _ body: [UInt8], _ machine: SimulatedNode) async {
-        switch await self.stage.client.put(key, body, .absent, through: machine) {
+        switch await self.testbed.client.put(key, body, .absent, through: machine) {
         case .success: self.set(key, body)
         case .failure(.preconditionFailed):
             Issue.record("\(key) conflicted with its own retry")
@@ -215,7 +215,7 @@ private final class Clients: Sendable {
 
     private func get(_ key: ObjectKey, _ machine: SimulatedNode) async {
         let expected = self.known(key)
-        let result = await self.stage.client.get(key, through: machine)
+        let result = await self.testbed.client.get(key, through: machine)
         self.state.withLock { $0.requests += 1 }
         switch (result, expected) {
         case (.success(let object), .some(.some(let body))):
@@ -231,7 +231,7 @@ private final class Clients: Sendable {
     }
 
     private func delete(_ key: ObjectKey, _ machine: SimulatedNode) async {
-        switch await self.stage.client.delete(key, through: machine) {
+        switch await self.testbed.client.delete(key, through: machine) {
         case .success: self.set(key, [])
         case .failure(let error):
             self.failed("delete \(key)", error)
@@ -244,7 +244,7 @@ private final class Clients: Sendable {
 
     private func list(_ number: Int, _ machine: SimulatedNode) async {
         let before = self.state.withLock { $0.bodies }
-        switch await self.stage.client.list(through: machine) {
+        switch await self.testbed.client.list(through: machine) {
         case .success(let keys):
             let listed = Set(keys)
             for (key, body) in before where key.utf8.starts(with: "\(number)/".utf8) {
@@ -257,7 +257,7 @@ private final class Clients: Sendable {
     }
 
     private func upload(_ key: ObjectKey, _ body: [UInt8], _ machine: SimulatedNode) async {
-        let client = self.stage.client
+        let client = self.testbed.client
         self.state.withLock { _ = $0.uploaded.insert(key) }
         guard case .success(let upload) = await client.openUpload(of: key, through: machine) else {
             return self.failed("open an upload of \(key)", .unavailable(""))

@@ -4,7 +4,6 @@ import IORuntime
 import Primitives
 import SimulatedRuntime
 import Testing
-import Wire
 
 /// Access to a segment file on a simulated disk, for tests that corrupt it.
 enum StoredSegment {

@@ -1,4 +1,3 @@
-import Primitives
 import SimulatedRuntime
 import Simulation
 import TestSupport

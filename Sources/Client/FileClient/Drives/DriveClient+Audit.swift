@@ -42,7 +42,7 @@ extension DriveClient {
     package func audit(
         of drive: String?, show: ([AuditedAction]) async throws(FileClientError) -> Bool
     ) async throws(FileClientError) {
-        let subject = "the audit log" + (drive.map { " of \($0)" } ?? "")
+        let subject = "audit log" + (drive.map { " of \($0)" } ?? "")
         var query: [(String, String)] = []
         if let drive { query.append(("drive", drive)) }
         try await self.pages(of: ["audit"], query, about: subject) {

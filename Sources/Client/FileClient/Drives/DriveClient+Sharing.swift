@@ -77,7 +77,7 @@ extension DriveClient {
     /// Returns the other drives that the user can access, followed by the shared items that aren't
     /// hidden.
     package func sharedItems() async throws(FileClientError) -> [SharedItem] {
-        let subject = "the list of drives"
+        let subject = "list of drives"
         let response = try await self.send(.get, ["drives"], about: subject)
         let drives = try Self.list("drives", in: response, about: subject) { value in
             value["name"]?.text.map { name in

@@ -38,7 +38,7 @@ extension DriveClient {
     private func trash(
         of drive: String?, show: ([TrashedFile]) async throws(FileClientError) -> Bool
     ) async throws(FileClientError) {
-        let subject = "the trash" + (drive.map { " of \($0)" } ?? "")
+        let subject = "trash" + (drive.map { " of \($0)" } ?? "")
         var query: [(String, String)] = []
         if let drive { query.append(("drive", drive)) }
         try await self.pages(of: ["trash"], query, about: subject) {
@@ -114,7 +114,7 @@ extension DriveClient {
                 .post, ["trash", file.id, "restore"], name.map { ["name": .text($0)] },
                 about: file.path)
         } catch .refused(let refusal, let subject) where refusal.code == "name-taken" {
-            let message = refusal.message + "; to restore it under another name, add --name NAME"
+            let message = "this name is in use; add --name NAME to restore it under another name"
             throw .refused(
                 EdgeRefusal(status: refusal.status, code: refusal.code, message: message),
                 subject: subject)
@@ -134,7 +134,7 @@ extension DriveClient {
 
     /// Permanently deletes everything in the trash of the user's drive.
     package func emptyTrash() async throws(FileClientError) {
-        _ = try await self.send(.delete, ["trash"], about: "the trash")
+        _ = try await self.send(.delete, ["trash"], about: "trash")
     }
 
     /// Permanently deletes an item from the trash.

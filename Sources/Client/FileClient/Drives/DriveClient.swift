@@ -101,7 +101,7 @@ package struct DriveClient: Sendable {
     /// Signs out. Every edge rejects the session within a second.
     package func signOut() async throws(FileClientError) {
         do throws(FileClientError) {
-            _ = try await self.send(.delete, ["sessions", "current"], about: "the session")
+            _ = try await self.send(.delete, ["sessions", "current"], about: "session")
         } catch .sessionExpired {}
     }
 
@@ -109,7 +109,7 @@ package struct DriveClient: Sendable {
 
     /// Returns the names of the drives that the user can access in full, their own first.
     package func names() async throws(FileClientError) -> [String] {
-        let subject = "the list of drives"
+        let subject = "list of drives"
         let response = try await self.send(.get, ["drives"], about: subject)
         return try Self.list("drives", in: response, about: subject) { $0["name"]?.text }
     }

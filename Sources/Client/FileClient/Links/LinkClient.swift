@@ -7,6 +7,9 @@ import Primitives
 import Signing
 
 /// Creates, checks and revokes signed links.
+///
+/// Requests throw `FileClientError.refused` if an edge rejects them, and `.retriesExhausted` if
+/// every attempt fails.
 package struct LinkClient: Sendable {
     let edges: EdgeClient
     let environment: any Environment

@@ -8,6 +8,7 @@ package struct LinkURL: Sendable {
     package let rawQuery: [UInt8]
     package let link: Link
 
+    /// Why a URL is not a valid signed link.
     package enum Failure: Error, Equatable, CustomStringConvertible {
         case notALink
         /// The text looks like a link, but its parameters are invalid.
@@ -22,6 +23,9 @@ package struct LinkURL: Sendable {
         }
     }
 
+    /// Parses a signed link.
+    ///
+    /// - Throws: `Failure.notALink` unless it has a path below `/f/` and a query, or `.malformed`.
     package init(_ text: String) throws(Failure) {
         var rest = text.utf8[...]
         for scheme in ["http://", "https://"] where text.hasPrefix(scheme) {

@@ -4,6 +4,9 @@ import Primitives
 
 /// An S3 client for buckets and objects. File transfers use S3 only through this type and
 /// `MultipartUpload`.
+///
+/// Requests throw `FileClientError.refused` if an edge rejects them, and `.retriesExhausted` if
+/// every attempt fails.
 package struct ObjectClient: Sendable {
     let edges: EdgeClient
 

@@ -3,6 +3,9 @@ import HTTPSyntax
 import Primitives
 
 /// Configures versioning, and lists, restores and removes the versions in a bucket.
+///
+/// Requests throw `FileClientError.refused` if an edge rejects them, and `.retriesExhausted` if
+/// every attempt fails.
 package struct VersionClient: Sendable {
     let objects: ObjectClient
 

@@ -3,6 +3,7 @@ import Primitives
 /// The retry state of one idempotent request. Each round tries every usable edge once, without
 /// pausing, and the pause between rounds grows exponentially.
 package struct EdgeAttempts: Sendable {
+    /// The retry budget and the bounds of the backoff.
     package struct Limits: Equatable, Sendable {
         /// The number of rounds after which the request fails.
         package var maxRounds = 16
@@ -18,6 +19,7 @@ package struct EdgeAttempts: Sendable {
         package init() {}
     }
 
+    /// What to do after a failed attempt.
     package enum Step: Equatable, Sendable {
         case again(edge: Int, after: Duration)
         case giveUp

@@ -57,7 +57,7 @@ struct EdgeRequest: Sendable {
     /// The request that lists buckets.
     static let buckets = {
         var request = EdgeRequest(.get, RemotePath(bucket: ""))
-        request.subject = "the list of buckets"
+        request.subject = "list of buckets"
         return request
     }()
 }

@@ -26,7 +26,7 @@ extension FileClientError: CustomStringConvertible {
         case .blockedByEntry(let path, let kind):
             "\(path): cannot write: \(kind.noun) is in the way"
         case .noSuchObject(let path):
-            "\(path): no such object or folder; see 'holdfast ls \(path.bucket)'"
+            "\(path): not found; see 'holdfast ls \(path.bucket)'"
         case .noSuchVersion(let path):
             "\(path): no such version; see 'holdfast versions list \(path)'"
         case .noVersionToRestore(let path):

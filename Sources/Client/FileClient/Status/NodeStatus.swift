@@ -6,6 +6,7 @@ import Primitives
 
 /// The status that a node returns on its admin port (`GET /status`).
 package struct NodeStatus: Codable, Equatable, Sendable {
+    /// The status of the node's replica of one group.
     package struct Group: Codable, Equatable, Sendable {
         package let group: UInt32
         /// One of `leader`, `follower`, `candidate` and `learner`.
@@ -25,6 +26,7 @@ package struct NodeStatus: Codable, Equatable, Sendable {
         package let previous: String
     }
 
+    /// The usage of the node's chunk store.
     package struct Store: Codable, Equatable, Sendable {
         package let chunks: UInt64
         package let sealedBytes: UInt64
@@ -34,6 +36,7 @@ package struct NodeStatus: Codable, Equatable, Sendable {
 
     /// The IDs of the master keys that a meta node knows.
     package struct MasterKeys: Codable, Equatable, Sendable {
+        /// A group whose secrets are waiting for a master key rotation.
         package struct Waiting: Codable, Equatable, Sendable {
             package let group: UInt32
             package let secrets: UInt64

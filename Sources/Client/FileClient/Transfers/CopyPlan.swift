@@ -1,5 +1,3 @@
-import Primitives
-
 /// Maps the keys of an object, and of the folder with its name, to their destinations.
 package struct CopyPlan: Equatable, Sendable {
     package let source: RemotePath

@@ -69,8 +69,7 @@ extension FileClient {
     ) async throws(FileClientError) -> Bool {
         do throws(FileClientError) {
             guard let file = try await drives.find(path.description) else { return false }
-            // An empty folder counts as one item.
-            let count = max(1, file.fileCount)
+            let count = file.isFolder ? 1 + file.folderCount + file.fileCount : 1
             progress.found(files: count, bytes: 0)
             progress.foundAll()
             try await drives.delete(file)

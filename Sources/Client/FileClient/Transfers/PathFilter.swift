@@ -1,6 +1,7 @@
 /// Selects paths by include and exclude rules. The first matching rule wins. A path that matches no
 /// rule is selected only if there are no include rules.
 package struct PathFilter: Sendable {
+    /// A pattern that includes or excludes paths.
     package struct Rule: Sendable {
         package let pattern: PathPattern
         package let includes: Bool

@@ -12,6 +12,7 @@
 ///
 /// A pattern that matches a folder also matches everything in it.
 package struct PathPattern: Sendable {
+    /// Why a pattern is invalid.
     package enum Failure: Error, Equatable, Sendable {
         case empty
         case tooLong(limitCharacters: Int)
@@ -44,6 +45,9 @@ package struct PathPattern: Sendable {
     package let text: String
     private let alternatives: [Alternative]
 
+    /// Compiles a pattern.
+    ///
+    /// - Throws: `Failure` if it is empty, incomplete or exceeds a limit.
     package init(_ text: String) throws(Failure) {
         self.text = text
         let scalars = Array(text.unicodeScalars)

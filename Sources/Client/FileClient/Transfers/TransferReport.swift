@@ -1,9 +1,9 @@
 import IORuntime
-import Primitives
 import Synchronization
 
 /// The progress of a transfer, which other tasks may read at any time.
 package final class TransferProgress: Sendable {
+    /// The progress of a transfer.
     package struct Counts: Equatable, Sendable {
         /// The number of files found so far.
         package var files = 0

@@ -3,6 +3,7 @@ import Primitives
 /// Formats the progress and the summary of a transfer.
 package struct TransferText: Sendable {
     private let verb: String
+    private let noun: String
     private let start: Instant
     /// The progress samples of the last `rateWindow`, oldest first.
     private var samples: [(at: Instant, bytes: UInt64)] = []
@@ -13,8 +14,9 @@ package struct TransferText: Sendable {
     private static let barColumns = 24
 
     /// - Parameter verb: The action as a past participle, such as `uploaded`.
-    package init(_ verb: String, start: Instant) {
+    package init(_ verb: String, noun: String = "file", start: Instant) {
         self.verb = verb
+        self.noun = noun
         self.start = start
     }
 
@@ -74,7 +76,7 @@ package struct TransferText: Sendable {
     package func summary(_ counts: TransferProgress.Counts, at now: Instant) -> String {
         let seconds = Double((now - self.start).wholeNanoseconds) / 1e9
         let tenths = Int((seconds * 10).rounded())
-        var text = "\(self.verb) \(Self.counted(counts.filesDone, "file"))"
+        var text = "\(self.verb) \(Self.counted(counts.filesDone, self.noun))"
         // A removal transfers no bytes.
         if counts.bytes > 0 { text += ", \(Self.size(counts.bytesDone))" }
         text += " in \(tenths / 10).\(tenths % 10) s"

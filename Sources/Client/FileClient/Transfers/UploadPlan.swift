@@ -44,6 +44,8 @@ package struct UploadPlan: Sendable {
 
     /// Adds a file given as a source, which keeps its name below the destination. If it is the only
     /// source and the destination doesn't end in `/`, the destination is its key.
+    ///
+    /// - Throws: `Refusal` if the resulting key is unusable.
     package mutating func add(file path: String, sizeBytes: UInt64, modified: Timestamp? = nil)
         throws(Refusal)
     {
@@ -58,6 +60,7 @@ package struct UploadPlan: Sendable {
     /// Adds a file from a source folder. The folder's own name is not part of the key.
     ///
     /// - Parameter relative: The file's path within the folder.
+    /// - Throws: `Refusal` if the resulting key is unusable.
     package mutating func add(
         fileInFolder relative: String, path: String, sizeBytes: UInt64, modified: Timestamp? = nil
     ) throws(Refusal) {

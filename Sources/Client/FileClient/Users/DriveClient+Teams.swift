@@ -32,13 +32,13 @@ package struct TeamDetails: Equatable, Sendable {
 extension DriveClient {
     /// Returns the user's teams, or all teams for an administrator.
     package func teams() async throws(FileClientError) -> [TeamDetails] {
-        let subject = "the list of teams"
+        let subject = "list of teams"
         let response = try await self.send(.get, ["teams"], about: subject)
         return try Self.list("teams", in: response, about: subject, TeamDetails.init)
     }
 
     package func team(_ name: String) async throws(FileClientError) -> TeamDetails {
-        let subject = "the team \(name)"
+        let subject = "team \(name)"
         let response = try await self.send(.get, ["teams", name], about: subject)
         guard let team = JSONValue(response.body).flatMap(TeamDetails.init) else {
             throw .malformedResponse(subject: subject)
@@ -53,7 +53,7 @@ extension DriveClient {
         _ name: String, quotaBytes: UInt64?
     ) async throws(FileClientError) {
         _ = try await self.send(
-            .post, ["teams"], Self.document(name, quotaBytes), about: "the team \(name)")
+            .post, ["teams"], Self.document(name, quotaBytes), about: "team \(name)")
     }
 
     /// Creates an additional drive for a team.
@@ -62,7 +62,7 @@ extension DriveClient {
     ) async throws(FileClientError) {
         _ = try await self.send(
             .post, ["teams", team, "drives"], Self.document(name, quotaBytes),
-            about: "the drive \(name)")
+            about: "drive \(name)")
     }
 
     private static func document(_ name: String, _ quotaBytes: UInt64?) -> JSONValue {
@@ -93,6 +93,6 @@ extension DriveClient {
     package func removeTeam(_ name: String, heir: String?) async throws(FileClientError) {
         _ = try await self.send(
             .delete, ["teams", name], query: [("heir", heir ?? "nobody")],
-            about: "the team \(name)")
+            about: "team \(name)")
     }
 }

@@ -5,7 +5,6 @@ import OrderedStorage
 import Primitives
 import Synchronization
 import Telemetry
-import Wire
 
 /// Periodically checks the reference counts of a data group's chunks against its manifests.
 ///
@@ -164,6 +163,7 @@ package struct AuditResult: Equatable, Sendable {
     }
 }
 
+/// The metrics of the reference count audit.
 package struct AuditCounters: Sendable {
     package let audits: Counter
     package let corrected: Counter
@@ -181,6 +181,6 @@ package struct AuditCounters: Sendable {
             help: "Corrections skipped because an audit would have lowered too many counts.")
         self.lost = registry.counter(
             "holdfast_audit_chunks_lost_total",
-            help: "Referenced chunks whose deletion had been authorised. Must be 0.")
+            help: "Referenced chunks whose deletion had been authorized. Must be 0.")
     }
 }

@@ -6,8 +6,6 @@ import OrderedStorage
 import Placement
 import Primitives
 import Synchronization
-import Telemetry
-import Wire
 
 /// Keeps a data group's chunks on the stores that the layout assigns. It proposes the steps of
 /// `PlacementPlan`, and the stores create the copies.

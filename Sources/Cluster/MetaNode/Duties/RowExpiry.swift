@@ -1,6 +1,5 @@
 import Catalog
 import ClusterClient
-import IORuntime
 import OrderedStorage
 import Primitives
 

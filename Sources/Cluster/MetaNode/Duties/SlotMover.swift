@@ -4,7 +4,6 @@ import IORuntime
 import OrderedStorage
 import Primitives
 import Telemetry
-import Wire
 
 /// Moves slots from a data group to others, one move at a time. `SlotMove` describes the steps, and
 /// why an attempt can safely stop after any of them.

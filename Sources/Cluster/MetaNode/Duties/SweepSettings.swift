@@ -49,8 +49,8 @@ package struct SweepCounters: Sendable {
         self.marked = registry.counter(
             "holdfast_sweep_chunks_marked_total", help: "Unreferenced chunks marked for deletion.")
         self.authorised = registry.counter(
-            "holdfast_sweep_deletions_authorised_total",
-            help: "Chunks whose deletion was authorised.")
+            "holdfast_sweep_deletions_authorized_total",
+            help: "Chunks whose deletion was authorized.")
         self.forgotten = registry.counter(
             "holdfast_sweep_tombstones_purged_total", help: "Tombstones of deleted chunks purged.")
         self.keysExpired = registry.counter(

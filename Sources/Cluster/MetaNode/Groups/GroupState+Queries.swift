@@ -1,6 +1,5 @@
 import Catalog
 import OrderedStorage
-import Primitives
 
 extension GroupState {
     /// Answers a query from a snapshot of the state. Blocking.

@@ -2,7 +2,6 @@ import Consensus
 import IORuntime
 import PeerTransport
 import Primitives
-import Telemetry
 import Wire
 
 /// A batch of Raft messages from any number of groups to one node.
@@ -14,6 +13,7 @@ package struct RaftEnvelope: WireMessage {
     /// The maximum number of messages per envelope.
     package static let maxMessages = 4096
 
+    /// One group's message.
     package struct Item: Equatable, Sendable {
         package let group: GroupID
         package let message: RaftMessage
@@ -60,8 +60,7 @@ package struct RaftEnvelope: WireMessage {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        let version: UInt8 = try reader.read()
-        guard version == 1 else { throw .unknownVersion(Int(version)) }
+        try reader.readVersion(1)
         guard let space = DiskSpace(rawValue: try reader.read()) else {
             throw .invalid(field: "disk space", offset: reader.offset - 1)
         }

@@ -51,6 +51,7 @@ package struct ReplicaAudit: Sendable {
     /// The number of recent digests kept.
     package static let digestsRemembered = 4_096
 
+    /// The result of a comparison with one peer.
     package enum Finding: Hashable, Sendable {
         case same
         /// The logs match, but the states differ.
@@ -58,6 +59,7 @@ package struct ReplicaAudit: Sendable {
         case otherLog(at: LogIndex)
     }
 
+    /// What the comparisons imply about this replica.
     package enum Verdict: Hashable, Sendable {
         /// No majority contradicts this replica.
         case consistent

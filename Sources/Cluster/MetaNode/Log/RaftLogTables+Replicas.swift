@@ -1,7 +1,6 @@
 import Consensus
 import OrderedStorage
 import Primitives
-import Wire
 
 /// Metadata changes for replicas that are added, reset by a snapshot, or removed.
 extension RaftLogTables {

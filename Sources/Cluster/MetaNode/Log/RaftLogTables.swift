@@ -48,6 +48,7 @@ package struct RaftLogTables: Sendable {
             isRemoved: false)
     }
 
+    /// An error from the store, or a corrupt log.
     package enum Failure: Error, Equatable {
         case store(StoreError)
         /// A row is missing or corrupt.
@@ -188,8 +189,7 @@ package struct RaftLogTables: Sendable {
         at index: LogIndex, from value: [UInt8]
     ) throws(FormatError) -> Entry {
         var reader = ByteReader(value)
-        let version: UInt8 = try reader.read()
-        guard version == 1 else { throw .unknownVersion(Int(version)) }
+        try reader.readVersion(1)
         let entry = try Entry(at: index, from: &reader)
         try reader.finish()
         return entry
@@ -215,8 +215,7 @@ package struct RaftLogTables: Sendable {
 
     static func metadata(from value: [UInt8]) throws(FormatError) -> Metadata {
         var reader = ByteReader(value)
-        let version: UInt8 = try reader.read()
-        guard version == 1 else { throw .unknownVersion(Int(version)) }
+        try reader.readVersion(1)
         let term = Term(try reader.read())
         let vote = try reader.readOptional { reader throws(FormatError) in
             NodeID(try reader.read())

@@ -1,4 +1,3 @@
-import Consensus
 import Primitives
 
 /// The limits on truncating a log.

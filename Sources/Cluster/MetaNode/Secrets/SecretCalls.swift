@@ -128,7 +128,7 @@ struct SecretCalls: Sendable {
         await self.read(.system, MasterKeysQuery()) { outcome throws(UnwrapError) in
             switch outcome {
             case .answer(let answer, _):
-                GenerateBucketKeyAnswer.made(
+                GenerateBucketKeyAnswer.generated(
                     try self.secrets.generateBucketKey(
                         for: request.bucket, under: answer.wrappingKey,
                         randomness: self.environment.randomBytes))
@@ -143,7 +143,7 @@ struct SecretCalls: Sendable {
         await self.read(.system, MasterKeysQuery()) { outcome throws(UnwrapError) in
             switch outcome {
             case .answer(let answer, _):
-                GenerateCredentialAnswer.made(
+                GenerateCredentialAnswer.generated(
                     try self.secrets.generate(
                         request.credential, under: answer.wrappingKey,
                         randomness: self.environment.randomBytes))

@@ -29,6 +29,7 @@ package enum SnapshotFormat {
     }
 }
 
+/// A request for the list of a snapshot's files.
 package struct SnapshotManifestRequest: WireMessage, Equatable {
     package let group: GroupID
     package let snapshot: SnapshotID
@@ -45,7 +46,7 @@ package struct SnapshotManifestRequest: WireMessage, Equatable {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.expectFirstVersion()
+        try reader.readVersion(1)
         self.group = GroupID(try reader.read())
         self.snapshot = SnapshotID(try reader.read())
     }
@@ -68,7 +69,7 @@ package struct SnapshotWantedRequest: WireMessage, Equatable {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.expectFirstVersion()
+        try reader.readVersion(1)
         self.group = GroupID(try reader.read())
         self.notBefore = LogIndex(try reader.read())
     }
@@ -92,7 +93,7 @@ package struct SnapshotWantedAnswer: WireMessage, Equatable {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.expectFirstVersion()
+        try reader.readVersion(1)
         self.offer = try reader.readOptional { reader throws(FormatError) in
             SnapshotOffer(
                 snapshot: SnapshotID(try reader.read()),
@@ -145,7 +146,7 @@ package struct SnapshotManifest: WireMessage, Equatable {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.expectFirstVersion()
+        try reader.readVersion(1)
         self.anchor = LogAnchor(
             position: LogPosition(
                 term: Term(try reader.read()), index: LogIndex(try reader.read())),
@@ -167,6 +168,7 @@ package struct SnapshotManifest: WireMessage, Equatable {
     }
 }
 
+/// A request for a byte range of one file of a snapshot.
 package struct SnapshotPieceRequest: WireMessage, Equatable {
     package let group: GroupID
     package let snapshot: SnapshotID
@@ -196,7 +198,7 @@ package struct SnapshotPieceRequest: WireMessage, Equatable {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.expectFirstVersion()
+        try reader.readVersion(1)
         self.group = GroupID(try reader.read())
         self.snapshot = SnapshotID(try reader.read())
         self.file = try reader.read()
@@ -206,12 +208,5 @@ package struct SnapshotPieceRequest: WireMessage, Equatable {
         guard (1...UInt32(SnapshotFormat.maxPieceBytes)).contains(self.count) else {
             throw .invalid(field: "count", offset: at)
         }
-    }
-}
-
-extension ByteReader {
-    mutating func expectFirstVersion() throws(FormatError) {
-        let version: UInt8 = try self.read()
-        guard version == 1 else { throw .unknownVersion(Int(version)) }
     }
 }

@@ -35,12 +35,13 @@ struct BootstrapEntry: Sendable {
         let answer = await meta.propose(ProposeRequest(group: self.group, commands: commands))
         switch answer {
         case .applied(_, let results):
+            // `bootstrapped` shares its tag with `userRemoved`, whose description it would get.
+            let words = results.map {
+                $0.read(as: Bootstrap.Outcome.self) == .bootstrapped ? "bootstrapped" : "\($0)"
+            }
             meta.logger.info(
                 "group bootstrapped",
-                [
-                    "group": "\(self.group)",
-                    "results": results.map { "\($0)" }.joined(separator: ", "),
-                ])
+                ["group": "\(self.group)", "results": words.joined(separator: ", ")])
         case nil: break
         case .refused(let refusal):
             // The new leader will do it.

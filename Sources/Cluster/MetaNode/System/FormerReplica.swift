@@ -123,7 +123,7 @@ package struct MayLeaveRequest: WireMessage, Equatable {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.expectFirstVersion()
+        try reader.readVersion(1)
         self.group = GroupID(try reader.read())
     }
 }
@@ -144,8 +144,7 @@ package struct MayLeaveAnswer: WireMessage, Equatable {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        let version: UInt8 = try reader.read()
-        guard version == Self.version else { throw .unknownVersion(Int(version)) }
+        try reader.readVersion(Self.version)
         self.members = try reader.readOptional { reader throws(FormatError) in
             try Configuration(from: &reader)
         }

@@ -48,6 +48,7 @@ package struct AuditQuery: Query {
     }
 }
 
+/// One page of an audit log.
 package struct AuditPage: Equatable, Sendable {
     package fileprivate(set) var entries: [AuditEntry] = []
     /// The start of the next page, or `nil` if this is the last one.

@@ -27,6 +27,8 @@ package struct BucketCount: Sendable {
     }
 
     /// Returns the count after one more step.
+    ///
+    /// - Throws: `StoreError` if the store fails or a row is corrupt.
     package func advanced() throws(StoreError) -> Self {
         guard let part = self.parts.first else { return self }
         let family = part == .heads ? CatalogFamilies.heads : CatalogFamilies.rows

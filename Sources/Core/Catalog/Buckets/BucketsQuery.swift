@@ -36,6 +36,7 @@ extension BucketsQuery: WireMessage {
     }
 }
 
+/// One page of a group's buckets.
 package struct BucketPage: Equatable, Sendable {
     package let buckets: [Bucket]
     /// The slots that the group owned when it answered. The listing is complete for them.

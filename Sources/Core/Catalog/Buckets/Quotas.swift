@@ -1,5 +1,4 @@
 internal import OrderedStorage
-internal import Primitives
 internal import Wire
 
 /// Counts buckets and unfinished uploads against their owners' quotas.

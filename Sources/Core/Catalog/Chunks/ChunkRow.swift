@@ -114,6 +114,7 @@ package enum ChunkLifecycle: Equatable, Sendable {
     /// copy.
     case deleted(at: Timestamp)
 
+    /// When a chunk became unreferenced.
     package struct Unreferenced: Equatable, Sendable {
         /// The log index at which the last reference was removed, or at which an orphan was marked.
         package let index: LogIndex

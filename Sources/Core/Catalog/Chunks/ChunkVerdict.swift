@@ -1,5 +1,4 @@
 internal import Primitives
-internal import Wire
 
 /// A command's outcome for one chunk. Raw values never change.
 package enum ChunkVerdict: UInt8, Sendable {

@@ -1,7 +1,6 @@
 internal import OrderedStorage
 internal import Placement
 package import Primitives
-internal import Wire
 
 /// Updates chunk rows, with their reference counts and index entries.
 struct Chunks {

@@ -18,6 +18,7 @@ package struct CorrectReferences: Command {
         self.chunks = chunks
     }
 
+    /// An adjustment to one chunk's reference count.
     package struct Correction: Equatable, Sendable {
         package let key: ChunkKey
         /// The actual number of references minus the count in the chunk's row.

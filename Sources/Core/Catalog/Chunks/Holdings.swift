@@ -18,6 +18,7 @@ package struct ListHoldings: Equatable, Sendable {
     }
 }
 
+/// One page of the chunks that a node is recorded as holding.
 package struct HoldingsPage: Equatable, Sendable {
     /// The matching chunks. The list may be empty even though more pages follow.
     package let chunks: [ChunkKey]

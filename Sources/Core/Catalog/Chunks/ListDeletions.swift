@@ -20,6 +20,7 @@ package struct ListDeletions: Equatable, Sendable {
     }
 }
 
+/// One page of the chunks that a node must delete.
 package struct DeletionPage: Equatable, Sendable {
     package let chunks: [ChunkKey]
     /// The cursor for the next page, or `nil` if this is the last.

@@ -49,6 +49,7 @@ package struct PendingCopy: Equatable, Sendable {
     }
 }
 
+/// One page of a node's pending copies.
 package struct PendingCopyPage: Equatable, Sendable {
     /// The log index of the state that was read. Pass it to `ConfirmCopies`.
     package let asOf: LogIndex

@@ -27,6 +27,7 @@ extension RepairLedgerQuery: WireMessage {
     }
 }
 
+/// The result of a `RepairLedgerQuery`.
 package struct RepairReport: Equatable, Sendable {
     package let ledger: RepairLedger
     /// The log time at which the oldest repair of an under-replicated chunk began, or `nil` if

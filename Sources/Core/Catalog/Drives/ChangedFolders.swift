@@ -1,5 +1,4 @@
 internal import OrderedStorage
-internal import Primitives
 
 /// A write-back cache of one drive's folders, for the duration of a log entry.
 ///

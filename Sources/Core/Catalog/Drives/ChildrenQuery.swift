@@ -57,6 +57,7 @@ package struct ChildrenQuery: Query {
     }
 }
 
+/// A folder and one page of its children.
 package struct FolderPage: Equatable, Sendable {
     /// The requested item. If it is a file, there are no children.
     package let folder: LocatedItem

@@ -29,6 +29,7 @@ package struct DriveQuery: Query {
     }
 }
 
+/// A drive, its storage usage, and the caller's role in it.
 package struct DriveUsage: Equatable, Sendable {
     package let row: Drive
     package let root: Item

@@ -370,10 +370,7 @@ final class DriveTree {
             left -= 1
             self.entry.delete(rows, row.key)
             let grant: Grant = try CatalogView.decode(row.value, of: rows, row.key)
-            let recipient: UserName
-            do throws(FormatError) { recipient = try CatalogKeys.grant(ofKey: row.key).1 } catch {
-                throw .corrupt("invalid grant key \(Hex.encode(row.key)): \(error)")
-            }
+            let recipient = try CatalogKeys.grant(ofKey: row.key).1
             self.notify(recipient, of: nil, on: item, by: grant.grantedBy)
         }
         for link in try view.links(to: DriveItem(item.number, in: self.name)) {

@@ -2,6 +2,8 @@ package import OrderedStorage
 internal import Primitives
 
 /// Read-only access to the items and permissions of one drive.
+///
+/// Reads throw a `StoreError` if the store fails or a row is corrupt.
 package struct DriveView {
     let view: CatalogView
     let name: BucketName
@@ -103,10 +105,7 @@ package struct DriveView {
         while let next = rest.first {
             cursor.seek(CatalogKeys.grants(on: next, in: self.name))
             guard let row = try cursor.next() else { break }
-            let shared: ItemNumber
-            do throws(FormatError) { shared = try CatalogKeys.grant(ofKey: row.key).0 } catch {
-                throw .corrupt("invalid grant key \(Hex.encode(row.key)): \(error)")
-            }
+            let shared = try CatalogKeys.grant(ofKey: row.key).0
             rest = rest.drop { $0 < shared }
             guard rest.first == shared else { continue }
             rest.removeFirst()

@@ -68,10 +68,7 @@ package struct FileVersionsQuery: Query {
             let prefix = CatalogKeys.grants(on: item.number, in: self.drive)
             let cursor = drive.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
             while names.count < FileVersion.maxReaders - 1, let row = try cursor.next() {
-                let name: UserName
-                do throws(FormatError) { name = try CatalogKeys.grant(ofKey: row.key).1 } catch {
-                    throw .corrupt("invalid grant key \(Hex.encode(row.key)): \(error)")
-                }
+                let name = try CatalogKeys.grant(ofKey: row.key).1
                 if !names.contains(name) { names.append(name) }
             }
         }

@@ -9,9 +9,8 @@ package struct FilesQuery: Query {
 
     package let drive: BucketName
     package let subject: Subject
-    /// The `ItemName.key` of the previous page's last child, or `nil` for the first page.
     package let folder: ItemNumber
-    /// The key of the last name of the page before; nil: the first page.
+    /// The `ItemName.key` of the previous page's last child, or `nil` for the first page.
     package let after: [UInt8]?
 
     package init(
@@ -59,6 +58,7 @@ package struct FilesQuery: Query {
     }
 }
 
+/// One page of a `FilesQuery`.
 package struct FilesPage: Equatable, Sendable {
     package struct File: Equatable, Sendable {
         package let item: Item

@@ -28,11 +28,13 @@ package struct Item: Equatable, Sendable {
     /// in its attributes.
     package internal(set) var properties: [UInt8] = []
 
+    /// The data specific to a folder or a file.
     package enum Content: Equatable, Sendable {
         case folder(FolderSums)
         case file(StoredFile)
     }
 
+    /// Whether the item is live, in the trash, or permanently deleted.
     package enum State: Equatable, Sendable {
         case present
         /// In the trash. The item can be restored until it expires.

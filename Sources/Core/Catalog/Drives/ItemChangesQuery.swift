@@ -80,6 +80,7 @@ package struct ItemChangesQuery: Query {
     }
 }
 
+/// One page of the changes below a folder.
 package struct ItemChanges: Equatable, Sendable {
     /// The folder's current state. After the last page, its change number is the next `since`.
     package let folder: LocatedItem

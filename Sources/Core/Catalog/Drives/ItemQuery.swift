@@ -48,6 +48,7 @@ package struct ItemQuery: Query {
     }
 }
 
+/// The result of an `ItemQuery`.
 package struct FoundItem: Equatable, Sendable {
     package let place: LocatedItem
     /// The file's content, if `withManifest` was set.

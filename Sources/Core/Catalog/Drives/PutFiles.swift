@@ -38,6 +38,7 @@ package struct PutFiles: SubjectCommand {
         package let files: [FileOutcome]
     }
 
+    /// The outcome for one file of the batch.
     package enum FileOutcome: Equatable, Sendable {
         /// The name is the stored one, which may differ from the requested one.
         case stored(ItemNumber, ItemName, change: VersionID)

@@ -82,6 +82,7 @@ package struct SearchQuery: Query {
     }
 }
 
+/// One page of search results.
 package struct SearchPage: Equatable, Sendable {
     package fileprivate(set) var items: [LocatedItem] = []
     /// The start of the next page, or empty if this is the last one.

@@ -76,6 +76,7 @@ package struct TrashQuery: Query {
     }
 }
 
+/// One page of a drive's trash.
 package struct TrashPage: Equatable, Sendable {
     package fileprivate(set) var items: [LocatedItem] = []
     /// The start of the next page, or `nil` if this is the last one.
@@ -84,6 +85,7 @@ package struct TrashPage: Equatable, Sendable {
     package init() {}
 }
 
+/// A pagination cursor in the trash.
 package struct TrashPosition: Equatable, Sendable {
     package let deleted: Timestamp
     package let item: ItemNumber

@@ -41,6 +41,7 @@ package struct UploadPreflightQuery: Query {
     }
 }
 
+/// The result of an `UploadPreflightQuery`.
 package struct UploadPreflight: Equatable, Sendable {
     /// Why the file would be refused, or `nil` if it would be accepted.
     package let refusal: DriveRefusal?

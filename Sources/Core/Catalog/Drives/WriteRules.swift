@@ -1,5 +1,4 @@
 internal import OrderedStorage
-internal import Primitives
 
 /// The invariants and permissions that every write of an item must satisfy, regardless of the
 /// command. `DriveTree.write` rolls the command back on a violation.

@@ -1,4 +1,3 @@
-internal import OrderedStorage
 package import Primitives
 internal import Wire
 

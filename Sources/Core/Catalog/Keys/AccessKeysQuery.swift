@@ -34,6 +34,7 @@ extension AccessKeysQuery: WireMessage {
     }
 }
 
+/// One page of a group's access keys.
 package struct AccessKeyPage: Equatable, Sendable {
     package let keys: [AccessKey]
     /// The slots that the group owned when it answered. The listing is complete for them.

@@ -26,6 +26,7 @@ package struct MasterKeys: Equatable, Sendable {
     /// retirement. Only group 0 keeps this list.
     package var retired: [MasterKeyID]
 
+    /// The number of secrets wrapped by one master key.
     package struct SecretCount: Equatable, Sendable {
         package let key: MasterKeyID
         package var count: UInt64

@@ -1,6 +1,5 @@
 internal import OrderedStorage
 internal import Primitives
-internal import Wire
 
 /// Maintains each bucket's list of individually revoked links, which are kept until they expire.
 struct Links {

@@ -83,6 +83,8 @@ package struct Catalog: Sendable {
 
     /// Stores the group's Raft configuration as opaque bytes, so that every later snapshot includes
     /// it. It takes effect at this entry.
+    ///
+    /// - Throws: `StoreError` if the store fails or a row is corrupt.
     package func applyConfiguration(
         _ configuration: [UInt8], at index: LogIndex, term: Term, reading reader: any OrderedReader
     ) throws(StoreError) -> Applied {

@@ -196,7 +196,7 @@ package struct CatalogView: Sendable {
     }
 
     private func counter(_ key: [UInt8]) throws(StoreError) -> UInt64? {
-        try self.row(CatalogFamilies.rows, key, as: Counter.self)?.value
+        try self.row(CatalogFamilies.rows, key, as: StoredCount.self)?.value
     }
 
     /// Returns all rows in a range. Use it only where `CatalogLimits` bounds their number.

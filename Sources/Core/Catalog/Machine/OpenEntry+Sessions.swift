@@ -138,7 +138,7 @@ extension OpenEntry {
     private func countSessions(adding change: Int64) throws(StoreError) {
         let count = Int64(try self.view.sessionCount()) + change
         self.put(
-            CatalogFamilies.rows, CatalogKeys.sessionCount, Counter(UInt64(max(0, count))).row)
+            CatalogFamilies.rows, CatalogKeys.sessionCount, StoredCount(UInt64(max(0, count))).row)
     }
 }
 
@@ -168,7 +168,7 @@ struct StoredResult: WireMessage {
 }
 
 /// A row that holds one number.
-struct Counter: WireMessage {
+struct StoredCount: WireMessage {
     private static let formatVersion: UInt8 = 1
 
     let value: UInt64

@@ -36,7 +36,7 @@ package enum RowSchema {
         switch kind {
         case .sessionCount, .incarnation, .maxNodeID, .nodesVersion, .manifestReferences,
             .nullVersion:
-            Counter.self
+            StoredCount.self
         case .applied: AppliedPosition.self
         case .cluster: Cluster.self
         case .layout: Layout.self

@@ -75,9 +75,4 @@ extension ByteReader {
         guard (1...latest).contains(version) else { throw .unknownVersion(Int(version)) }
         return version
     }
-
-    mutating func readVersion(_ known: UInt8) throws(FormatError) {
-        let version = try self.read(UInt8.self)
-        guard version == known else { throw .unknownVersion(Int(version)) }
-    }
 }

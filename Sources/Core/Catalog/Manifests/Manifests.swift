@@ -19,7 +19,7 @@ struct Manifests {
         let references = try self.entry.view.references(to: id, in: bucket)
         self.entry.put(
             CatalogFamilies.rows, CatalogKeys.manifestReferences(id, in: bucket),
-            Counter(references + 1).row)
+            StoredCount(references + 1).row)
     }
 
     func releaseManifest(of head: ObjectHead, in bucket: BucketName) throws(StoreError) {
@@ -42,7 +42,7 @@ struct Manifests {
         case 0, 1: return true
         case 2: self.entry.delete(CatalogFamilies.rows, key)
         case let references:
-            self.entry.put(CatalogFamilies.rows, key, Counter(references - 1).row)
+            self.entry.put(CatalogFamilies.rows, key, StoredCount(references - 1).row)
         }
         return false
     }

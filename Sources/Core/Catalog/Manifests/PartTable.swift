@@ -29,6 +29,7 @@ package struct PartNumber: Hashable, Comparable, Sendable, CustomStringConvertib
 /// Consecutive parts of equal size are run-length encoded, so an upload of equal parts with a
 /// shorter last one has two runs however many parts it has.
 package struct PartTable: Equatable, Sendable {
+    /// A run of consecutively numbered parts of equal size.
     package struct Run: Equatable, Sendable {
         package let first: PartNumber
         package private(set) var count: UInt16

@@ -47,7 +47,7 @@ extension CatalogView {
         case .null:
             try self.row(
                 CatalogFamilies.rows, CatalogKeys.nullVersion(of: key, in: bucket),
-                as: Counter.self
+                as: StoredCount.self
             ).map { VersionID(rawValue: $0.value) }
         }
     }

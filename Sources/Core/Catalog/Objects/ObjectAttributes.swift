@@ -18,6 +18,7 @@ package struct ObjectAttributes: Equatable, Sendable {
     }
 }
 
+/// An HTTP header that is stored with an object.
 package struct ObjectHeader: Equatable, Sendable {
     package let name: String
     package let value: String

@@ -1,7 +1,3 @@
-internal import OrderedStorage
-internal import Primitives
-internal import Wire
-
 /// The current versions of objects.
 enum HeadRows: SlotRowKind {
     static let section: UInt8 = 11

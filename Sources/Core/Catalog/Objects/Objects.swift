@@ -67,7 +67,7 @@ struct Objects {
         guard !version.id.isNumbered else { return }
         self.entry.put(
             CatalogFamilies.rows, CatalogKeys.nullVersion(of: key.utf8, in: bucket),
-            Counter(version.id.rawValue).row)
+            StoredCount(version.id.rawValue).row)
     }
 
     /// Deletes a noncurrent version's rows without releasing its manifest.

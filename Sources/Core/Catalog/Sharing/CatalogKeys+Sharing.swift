@@ -1,6 +1,5 @@
 internal import OrderedStorage
 internal import Primitives
-internal import Wire
 
 extension CatalogKeys {
     // MARK: Grants
@@ -27,15 +26,17 @@ extension CatalogKeys {
     }
 
     /// Decodes the item and the recipient from a grant's key.
-    static func grant(ofKey key: [UInt8]) throws(FormatError) -> (ItemNumber, UserName) {
-        var reader = KeyReader(key)
-        _ = try reader.read(UInt8.self)
-        _ = try reader.readBucketPrefix()
-        let item = ItemNumber(rawValue: try reader.read())
-        guard let user = UserName(String(decoding: reader.readRest(), as: UTF8.self)) else {
-            throw .invalid(field: "user", offset: 0)
-        }
-        return (item, user)
+    static func grant(ofKey key: [UInt8]) throws(StoreError) -> (ItemNumber, UserName) {
+        do throws(FormatError) {
+            var reader = KeyReader(key)
+            _ = try reader.read(UInt8.self)
+            _ = try reader.readBucketPrefix()
+            let item = ItemNumber(rawValue: try reader.read())
+            guard let user = UserName(String(decoding: reader.readRest(), as: UTF8.self)) else {
+                throw .invalid(field: "user", offset: 0)
+            }
+            return (item, user)
+        } catch { throw .corrupt("invalid grant key \(Hex.encode(key)): \(error)") }
     }
 
     // MARK: Shares

@@ -90,6 +90,7 @@ package struct DownloadTicket: Equatable, Sendable {
     }
 }
 
+/// A download that was counted against a link's limit.
 package struct CountedDownload: Equatable, Sendable {
     package let ticket: DownloadTicket
     package let counted: Timestamp

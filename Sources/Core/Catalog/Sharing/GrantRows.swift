@@ -1,7 +1,3 @@
-internal import OrderedStorage
-internal import Primitives
-internal import Wire
-
 /// The roles that users and teams have on items in drives that they don't own.
 enum GrantRows: SlotRowKind {
     static let section: UInt8 = 24

@@ -46,11 +46,7 @@ package struct GrantsQuery: Query {
         let cursor = drive.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
         var grants: [ItemGrant] = []
         while grants.count < CatalogLimits.listPage, let row = try cursor.next() {
-            let number: ItemNumber
-            let recipient: UserName
-            do throws(FormatError) {
-                (number, recipient) = try CatalogKeys.grant(ofKey: row.key)
-            } catch { throw .corrupt("invalid grant key \(Hex.encode(row.key)): \(error)") }
+            let (number, recipient) = try CatalogKeys.grant(ofKey: row.key)
             guard let item = try drive.item(number), let folders = try drive.folders(above: item)
             else { continue }
             grants.append(
@@ -72,6 +68,7 @@ package struct GrantsQuery: Query {
     }
 }
 
+/// A grant, with its item and recipient.
 package struct ItemGrant: Equatable, Sendable {
     package let place: LocatedItem
     package let recipient: UserName

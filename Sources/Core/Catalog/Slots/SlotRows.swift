@@ -1,6 +1,5 @@
 internal import OrderedStorage
 internal import Primitives
-internal import Wire
 
 /// Writes and erases slot rows together with their index entries. Requests never see rows that are
 /// being imported or dropped, because every command and query first checks slot ownership.

@@ -1,6 +1,5 @@
 internal import OrderedStorage
 package import Primitives
-internal import Wire
 
 /// Updates slot ownership. A group's own rows are authoritative; group 0's table is only a hint.
 struct Slots {

@@ -26,7 +26,7 @@ package struct AllocateIncarnation: Command {
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let incarnation = try entry.view.maxIncarnation() + 1
-        entry.put(CatalogFamilies.rows, CatalogKeys.incarnation, Counter(incarnation).row)
+        entry.put(CatalogFamilies.rows, CatalogKeys.incarnation, StoredCount(incarnation).row)
         return .incarnation(incarnation)
     }
 }

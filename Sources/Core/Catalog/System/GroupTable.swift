@@ -122,6 +122,7 @@ package struct SlotRange: Equatable, Sendable {
     package func contains(_ slot: Slot) -> Bool { self.first <= slot && slot <= self.last }
 }
 
+/// A range of slots and the group that owns it.
 package struct SlotAssignment: Equatable, Sendable {
     package let slots: SlotRange
     package let group: GroupID

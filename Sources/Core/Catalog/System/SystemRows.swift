@@ -1,6 +1,5 @@
 internal import OrderedStorage
 internal import Primitives
-internal import Wire
 
 /// Updates group 0's group table and counters.
 struct SystemRows {
@@ -9,12 +8,12 @@ struct SystemRows {
     /// Increments the version of the node records, so that nodes know to refetch them.
     func countNodesChange() throws(StoreError) {
         let version = try self.entry.view.nodesVersion() + 1
-        self.entry.put(CatalogFamilies.rows, CatalogKeys.nodesVersion, Counter(version).row)
+        self.entry.put(CatalogFamilies.rows, CatalogKeys.nodesVersion, StoredCount(version).row)
     }
 
     func setMaxNodeID(_ id: NodeID) {
         self.entry.put(
-            CatalogFamilies.rows, CatalogKeys.maxNodeID, Counter(UInt64(id.rawValue)).row)
+            CatalogFamilies.rows, CatalogKeys.maxNodeID, StoredCount(UInt64(id.rawValue)).row)
     }
 
     /// Writes a group table with changed moves, and increments its version.

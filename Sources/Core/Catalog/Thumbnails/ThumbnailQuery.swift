@@ -43,6 +43,7 @@ package struct ThumbnailQuery: Query {
     }
 }
 
+/// The result of a `ThumbnailQuery`.
 package enum FoundThumbnail: Equatable, Sendable {
     case stored(FoundObject)
     /// The file is not a readable image.

@@ -26,6 +26,7 @@ package struct FileUpload: Equatable, Sendable {
     /// response.
     package internal(set) var finished: Finish?
 
+    /// The file that a completed upload stored, and when.
     package struct Finish: Equatable, Sendable {
         package let item: ItemNumber
         package let time: Timestamp

@@ -1,4 +1,3 @@
-internal import OrderedStorage
 internal import Primitives
 internal import Wire
 

@@ -1,6 +1,5 @@
 internal import OrderedStorage
 internal import Primitives
-internal import Wire
 
 /// Updates the rows of uploads. Part rows belong to the object's future manifest instead.
 struct Uploads {

@@ -3,6 +3,7 @@ package import Primitives
 /// The secret of a session, invitation or link, in the form `hf_SLOT_RANDOM`. The slot identifies
 /// the group that can verify it. That group stores only its `TokenHash`.
 package struct BearerToken: Equatable, Sendable {
+    /// The token's purpose. The raw value is its prefix.
     package enum Kind: String, Sendable {
         case session = "hf"
         case invitation = "hi"

@@ -18,6 +18,7 @@ package struct Team: Equatable, Sendable {
     }
 }
 
+/// A user and their role in a team.
 package struct TeamMember: Equatable, Sendable {
     package let user: UserName
     package let role: DriveRole

@@ -37,6 +37,7 @@ package struct TeamsQuery: Query {
     }
 }
 
+/// One page of a group's teams.
 package struct TeamsPage: Equatable, Sendable {
     package let teams: [Team]
     /// The slots that the group owned at the time. The listing is complete for these.

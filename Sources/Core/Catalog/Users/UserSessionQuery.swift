@@ -36,6 +36,7 @@ package struct UserSessionQuery: Query {
     }
 }
 
+/// A session and its user.
 package struct SignedInUser: Equatable, Sendable {
     package let session: UserSession
     package let user: User

@@ -27,6 +27,7 @@ package struct UsersQuery: Query {
     }
 }
 
+/// One page of a group's users.
 package struct UsersPage: Equatable, Sendable {
     package let users: [User]
     /// The slots that the group owned at the time. The listing is complete for these.

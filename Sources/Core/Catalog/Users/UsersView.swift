@@ -3,6 +3,8 @@ package import Primitives
 internal import Wire
 
 /// Read-only access to the users, teams and user sessions in a Raft group.
+///
+/// Reads throw a `StoreError` if the store fails or a row is corrupt.
 package struct UsersView {
     private let view: CatalogView
 

@@ -1,5 +1,3 @@
-internal import Primitives
-
 /// A user's credential that a group's leader has verified before proposing a command for them.
 ///
 /// Account commands are reserved to the operator, but users such as administrators may submit them

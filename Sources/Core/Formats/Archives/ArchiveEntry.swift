@@ -1,5 +1,3 @@
-import Primitives
-
 /// A file or folder in an archive.
 package struct ArchiveEntry: Equatable, Sendable {
     package enum Kind: Equatable, Sendable {

@@ -5,6 +5,7 @@ import Primitives
 /// The caller passes each 512-byte block at which a header may start. After an entry, it reads or
 /// skips the content and its padding.
 package struct TarReader: Sendable {
+    /// What the caller must do after a header.
     package enum Step: Equatable, Sendable {
         /// Pass the next block.
         case next

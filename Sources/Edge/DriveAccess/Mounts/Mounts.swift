@@ -5,6 +5,7 @@ import Primitives
 
 /// An item of another drive that appears in the root of a user's own drive.
 package struct MountedItem: Equatable, Sendable {
+    /// How the user came to have access.
     package enum Origin: Equatable, Sendable {
         /// Shared with the user.
         case share

@@ -5,6 +5,9 @@ import ObjectAccess
 import Primitives
 
 /// Resumable uploads, whose chunks may arrive at any edge, in any order, over several days.
+///
+/// Methods throw `DriveError.refused` if the drive rejects the operation, and `.access` if the
+/// cluster fails it.
 package struct FileUploads: Sendable {
     /// The block size of the content hash. Chunk sizes are multiples of it.
     package static let blockBytes: UInt64 = 4 << 20

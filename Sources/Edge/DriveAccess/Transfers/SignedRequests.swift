@@ -10,6 +10,8 @@ import Primitives
 /// Any edge can verify a signature with the drive's key. A signed URL names the session that
 /// requested it and acts as that session: it has the same scope, and is suspended and revoked with
 /// it.
+///
+/// Methods throw a `DriveError` if the drive's key can't be read.
 package struct SignedRequests: Sendable {
     /// The lifetime of a download URL.
     package static let readLifetime: Duration = .seconds(300)

@@ -8,6 +8,7 @@ import Primitives
 ///
 /// If a path occurs twice, as after `tar --append`, the later entry becomes the newer version.
 package struct TarUpload: Sendable {
+    /// A summary of what was extracted and what failed.
     package struct Report: Equatable, Sendable {
         package var files = 0
         package var folders = 0
@@ -25,6 +26,7 @@ package struct TarUpload: Sendable {
         }
     }
 
+    /// An entry that could not be extracted.
     package struct Failure: Equatable, Sendable {
         package let path: String
         package let reason: Reason

@@ -57,6 +57,7 @@ package final class ZipDownload {
     ///
     /// - Returns: `nil` if there are more than `maxFiles` entries, or their paths exceed
     ///   `maxPathBytes`.
+    /// - Throws: `DriveError` if a folder can't be listed.
     package static func prepare(
         _ folder: LocatedItem, named name: String, in drive: BucketName, for subject: Subject,
         _ drives: DriveAccess, on loop: any EventLoop

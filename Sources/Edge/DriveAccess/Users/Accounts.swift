@@ -92,6 +92,7 @@ package struct Accounts: Sendable {
         }
     }
 
+    /// The parameters of a user to create.
     package struct NewUser: Sendable {
         package let name: UserName
         package var isAdministrator = false

@@ -2,7 +2,6 @@ import Catalog
 import DriveAccess
 import Gateway
 import HTTPSyntax
-import Primitives
 
 /// Serves thumbnails of image files.
 enum ThumbnailOperations {

@@ -1,5 +1,4 @@
 import Catalog
-import HTTPTransport
 
 extension SignedInUser {
     /// Returns the subject for permission checks in drives.

@@ -182,12 +182,14 @@ package final class UserAuthenticator: Sendable {
 
     // MARK: Signing in and out
 
+    /// A new session's bearer token, and the hash under which it is stored.
     package struct NewSession: Sendable {
         /// The secret token. Only its hash is stored, so it can't be retrieved later.
         package let token: String
         package let name: TokenHash
     }
 
+    /// The credentials and origin of a sign-in attempt.
     package struct SignIn: Sendable {
         package let name: String
         package let password: String

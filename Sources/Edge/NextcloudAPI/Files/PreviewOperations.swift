@@ -3,7 +3,6 @@ import DriveAccess
 import Gateway
 import HTTPSyntax
 import ObjectAccess
-import Primitives
 import WebDAV
 
 /// Serves thumbnails to the mobile apps. The requested size is ignored.

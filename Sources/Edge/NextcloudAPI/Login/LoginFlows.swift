@@ -10,14 +10,14 @@ import Wire
 /// Sign-ins that an app has started and that a user completes in a browser (Login Flow v2). Edges
 /// share them, because the browser may reach a different edge.
 final class LoginFlows: Sendable {
-    /// What a program needs from then on.
+    /// The credentials that the app receives.
     struct Result: Equatable {
         let name: String
         let token: String
     }
 
     private struct Flow {
-        /// The SHA-256 of the token by which the program asks for the result.
+        /// The SHA-256 of the token with which the app polls for the result.
         let poll: [UInt8]
         let program: String
         let expires: Instant
@@ -25,12 +25,12 @@ final class LoginFlows: Sendable {
     }
 
     private static let lifetime: Duration = .seconds(20 * 60)
-    /// The oldest ones end earlier if there are more. Strangers can begin them.
+    /// The maximum number of flows. Anyone can start one, so the oldest is evicted beyond this.
     private static let limit = 1_000
 
     private let environment: any Environment
     private let broadcast: @Sendable ([UInt8]) -> Void
-    /// By the SHA-256 of the token in the address of the page.
+    /// The flows, keyed by the SHA-256 of the token in the sign-in page's URL.
     private let flows = Mutex<[[UInt8]: Flow]>([:])
 
     init(_ environment: any Environment, broadcast: @escaping @Sendable ([UInt8]) -> Void) {
@@ -42,7 +42,7 @@ final class LoginFlows: Sendable {
         Base64.encodeForURL(self.environment.randomBytes(32))
     }
 
-    /// - Returns: the token for the address of the page, and the one for the program.
+    /// Starts a flow, and returns the tokens for the sign-in page's URL and for polling.
     func begin(for program: String) -> (page: String, poll: String) {
         let (page, poll) = (self.makeToken(), self.makeToken())
         self.submit(
@@ -52,7 +52,7 @@ final class LoginFlows: Sendable {
         return (page, poll)
     }
 
-    /// Which program has begun the sign-in; nil if there is none, or it has ended.
+    /// Returns the app that started a flow, or `nil` if the flow is unknown, expired or complete.
     func program(of page: String) -> String? {
         let now = self.environment.now
         let flow = self.flows.withLock { $0[SHA256.hash(Array(page.utf8))] }
@@ -65,7 +65,7 @@ final class LoginFlows: Sendable {
                 page: SHA256.hash(Array(page.utf8)), name: result.name, token: result.token))
     }
 
-    /// The result, only once; nil if the user hasn't finished yet.
+    /// Removes and returns the result, or returns `nil` if the user hasn't finished yet.
     func takeResult(_ poll: String) -> Result? {
         let hash = SHA256.hash(Array(poll.utf8))
         let found = self.flows.withLock { flows in
@@ -83,7 +83,7 @@ final class LoginFlows: Sendable {
 
     func receive(_ message: [UInt8]) {
         do throws(FormatError) { self.apply(try LoginMessage(decoding: message)) } catch {
-            // Another release has sent it. The user begins again.
+            // The message is from an incompatible release. The user has to start again.
         }
     }
 
@@ -107,7 +107,7 @@ final class LoginFlows: Sendable {
     }
 }
 
-/// What edges tell each other of sign-ins, over their own encrypted connections.
+/// An update to a login flow, broadcast to the other edges over the encrypted peer connections.
 package enum LoginMessage: WireMessage, Equatable {
     case begun(page: [UInt8], poll: [UInt8], program: String)
     case finished(page: [UInt8], name: String, token: String)
@@ -135,8 +135,7 @@ package enum LoginMessage: WireMessage, Equatable {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        let version = try reader.read(UInt8.self)
-        guard version == 1 else { throw .unknownVersion(Int(version)) }
+        try reader.readVersion(1)
         let at = reader.offset
         let kind = try reader.read(UInt8.self)
         let page = Array(try reader.readBytes(field: "page", limit: SHA256.sizeBytes))

@@ -16,7 +16,7 @@ final class RecentLinks: Sendable {
     }
 
     private static let lifetime: Duration = .seconds(60 * 60)
-    /// The oldest ones are forgotten earlier if there are more.
+    /// The maximum number of links. The oldest is evicted beyond this.
     private static let maxLinks = 10_000
 
     private let environment: any Environment
@@ -34,7 +34,7 @@ final class RecentLinks: Sendable {
         self.broadcast(update.encoded)
     }
 
-    /// The last part of a link's address; nil if this user hasn't just made it.
+    /// Returns the secret in a link's URL, or `nil` unless this user created the link recently.
     func secret(of link: TokenHash, for user: UserName) -> String? {
         let now = self.environment.now
         let made = self.links.withLock { $0[link] }
@@ -43,7 +43,7 @@ final class RecentLinks: Sendable {
 
     func receive(_ message: [UInt8]) {
         do throws(FormatError) { self.apply(try LinkMessage(decoding: message)) } catch {
-            // Another release has sent it. The phone shows no address if it asks here.
+            // The message is from an incompatible release. This edge can't show the link's URL.
         }
     }
 
@@ -64,7 +64,7 @@ final class RecentLinks: Sendable {
     }
 }
 
-/// What edges tell each other of a new link, over their own encrypted connections.
+/// A new link, broadcast to the other edges over the encrypted peer connections.
 private struct LinkMessage: WireMessage {
     private static let nameBytes = 256
     private static let secretBytes = 256
@@ -84,8 +84,7 @@ private struct LinkMessage: WireMessage {
     }
 
     init(from reader: inout ByteReader) throws(FormatError) {
-        let version = try reader.read(UInt8.self)
-        guard version == 1 else { throw .unknownVersion(Int(version)) }
+        try reader.readVersion(1)
         let at = reader.offset
         guard let user = UserName(try reader.readString(field: "user", limit: Self.nameBytes))
         else { throw .invalid(field: "user", offset: at) }

@@ -19,7 +19,7 @@ package final class SyncStateCache: Sendable {
     package struct Device: Hashable, Sendable {
         private let hash: UInt64
 
-        /// - Parameter name: tells the client from all others.
+        /// Creates a device from a name that uniquely identifies the client.
         package init(named name: some Sequence<UInt8>, in drive: BucketName) {
             self.hash = StableHash.of(Array(drive.text.utf8) + [0] + name)
         }
@@ -40,7 +40,7 @@ package final class SyncStateCache: Sendable {
         }
     }
 
-    /// What a device has seen of an item.
+    /// How much of an item a device has seen.
     package enum Verdict: Equatable, Sendable {
         case unseen
         /// The item, and everything below it.
@@ -49,7 +49,7 @@ package final class SyncStateCache: Sendable {
         case folderSeen(Evidence)
     }
 
-    /// What follows for an item from the folders above it.
+    /// What an item's ancestors imply about the device's copy of it.
     package struct Evidence: Equatable, Sendable {
         fileprivate let device: Device
         /// The listing that began the run.
@@ -70,9 +70,9 @@ package final class SyncStateCache: Sendable {
     /// The device's copy of an item.
     private struct Copy: Sendable {
         var revision = VersionID(rawValue: 0)
-        /// Of a folder: the copy has everything up to this change.
+        /// The change up to which a folder's copy is complete.
         var complete = VersionID(rawValue: 0)
-        /// Of a folder: how many listings there had been when a change below it was last refused.
+        /// The number of listings at the time when a change below this folder was last refused.
         var refusal: UInt64?
     }
 
@@ -81,8 +81,8 @@ package final class SyncStateCache: Sendable {
         let item: ItemNumber
     }
 
-    /// The last listings. It forgets the oldest first, so it has all of a run if it has the first.
-    /// With a gap, a folder that the client has listed would count as complete.
+    /// The most recent listings. The oldest are evicted first, so a run is complete if its first
+    /// listing is present. With a gap, a folder that the client has listed would count as complete.
     private struct Listings {
         private static let generationCount = 16_384
 
@@ -102,7 +102,7 @@ package final class SyncStateCache: Sendable {
                 order: self.count, folder: folder)
         }
 
-        /// The last listing of the topmost folder that has one.
+        /// Returns the latest listing of the topmost folder that has one.
         func run(of device: Device, in ancestors: [ItemNumber]) -> Listing? {
             ancestors.lazy.compactMap { self[Key(device: device, item: $0)] }.first
         }
@@ -117,21 +117,21 @@ package final class SyncStateCache: Sendable {
         var copies = SieveCache<Key, Copy>(capacityBytes: 8 << 20)
     }
 
-    /// An estimate, for the limit of the cache.
+    /// The estimated size of an entry, which counts against the cache's capacity.
     private static let entryBytes = 128
 
     private let tables = Mutex(Tables())
 
     package init() {}
 
-    /// Notes that a client has listed a folder.
+    /// Records that a client has listed a folder.
     package func noteListing(of folder: State, by device: Device) {
         self.tables.withLock { $0.listings.add(folder, listedBy: device) }
     }
 
-    /// Whether a client has listed a folder in its present run.
+    /// Returns whether a client has listed a folder in its current run.
     ///
-    /// - Parameter ancestors: the folders above it from the top down, and the folder.
+    /// - Parameter ancestors: The path from the root down to and including the folder.
     package func isListed(_ ancestors: [ItemNumber], by device: Device) -> Bool {
         self.tables.withLock { tables in
             guard let run = tables.listings.run(of: device, in: ancestors),
@@ -143,10 +143,10 @@ package final class SyncStateCache: Sendable {
         }
     }
 
-    /// Notes that a client has fetched, sent or moved an item. It has finished its listings by
-    /// then.
+    /// Records that a client has downloaded, uploaded or moved an item. Its listings are complete
+    /// by then.
     ///
-    /// - Parameter ancestors: the folders above the item from the top down, and the item.
+    /// - Parameter ancestors: The path from the root down to and including the item.
     package func noteCopy(of item: State, at ancestors: [ItemNumber], on device: Device) {
         self.tables.withLock { tables in
             let run = tables.listings.run(of: device, in: ancestors)
@@ -166,8 +166,8 @@ package final class SyncStateCache: Sendable {
         }
     }
 
-    /// Notes that the server has refused a change below some folders, so the device's copies of
-    /// them are different.
+    /// Records that a change below these folders was refused, so the device's copies of them
+    /// differ.
     package func noteRefusal(below folders: [ItemNumber], on device: Device) {
         self.tables.withLock { tables in
             for folder in folders {
@@ -188,10 +188,10 @@ package final class SyncStateCache: Sendable {
         return copy?.refusal.map { "\(etag)-r\($0)" } ?? etag
     }
 
-    /// What a device has seen of the item that it deletes. Nil if this edge has listed no folder
-    /// above it for the device.
+    /// Returns how much a device has seen of an item that it deletes, or `nil` if it has listed
+    /// none of the item's ancestors at this edge.
     ///
-    /// - Parameter ancestors: the folders above the item from the top down, and the item.
+    /// - Parameter ancestors: The path from the root down to and including the item.
     package func verdict(on item: State, at ancestors: [ItemNumber], for device: Device) -> Verdict?
     {
         let evidence = self.tables.withLock { (tables) -> Evidence? in
@@ -207,7 +207,7 @@ package final class SyncStateCache: Sendable {
         return evidence.map { self.verdict(on: item, from: $0) }
     }
 
-    /// The same for an item in a folder that the device has seen.
+    /// Returns how much the device has seen of a child of a folder that it has seen.
     package func verdict(on item: State, from evidence: Evidence) -> Verdict {
         let key = Key(device: evidence.device, item: item.number)
         let (listing, copy) = self.tables.withLock {

@@ -97,6 +97,7 @@ extension Buckets {
 
     // MARK: Signed links
 
+    /// The result of revoking a link.
     package enum LinkRevocation: Equatable, Sendable {
         case revoked
         /// The bucket's revocation list is full. The owner can still revoke all links at once.

@@ -23,6 +23,8 @@ package final class OpenBucket: Sendable {
 }
 
 /// Bucket operations, with this edge's cache of buckets and their keys.
+///
+/// Methods throw an `AccessError` if the bucket's group is unavailable or refuses the operation.
 package final class Buckets: Sendable {
     let environment: any Environment
     let metadata: Metadata
@@ -123,6 +125,7 @@ package final class Buckets: Sendable {
         try await self.open(name, deadline: deadline, bypassCache: true).bucket
     }
 
+    /// The result of creating a bucket.
     package enum BucketCreation: Equatable, Sendable {
         case created
         /// The bucket already exists and has the same owner.

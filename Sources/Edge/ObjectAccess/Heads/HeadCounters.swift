@@ -24,10 +24,10 @@ package struct HeadCounters: Sendable {
             help: "Metadata cache misses served from the memory of the local replica.")
         self.fillsRefused = registry.counter(
             "holdfast_fills_refused_total",
-            help: "Heads not cached because they may have been invalidated in transit.")
+            help: "Metadata not cached because it may have been invalidated in transit.")
         self.streamResets = registry.counter(
             "holdfast_stream_resets_total",
-            help: "Times the edge missed invalidations and dropped a group's cached heads.")
+            help: "Times the edge missed invalidations and dropped a group's cached metadata.")
         self.streamsLagging = registry.counter(
             "holdfast_access_streams_lagging_total",
             help: "Times the invalidation stream lagged behind a reader's read index.")

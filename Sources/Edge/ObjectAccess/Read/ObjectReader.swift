@@ -99,6 +99,7 @@ package final class ObjectReader {
     /// - Parameters:
     ///   - first: The lowest part number to return.
     ///   - limit: The maximum number of parts to return.
+    /// - Throws: `AccessError` if the manifest can't be read.
     package func listParts(
         from first: PartNumber, limit: Int, deadline: Instant
     ) async throws(AccessError) -> [ListedPart] {

@@ -18,7 +18,7 @@ package struct StoreCounters: Sendable {
     package init(_ registry: MetricsRegistry) {
         self.handoffWrites = registry.counter(
             "holdfast_access_handoff_writes_total",
-            help: "Copies sent to stand-ins instead of homes.")
+            help: "Copies written to a fallback store instead of the assigned one.")
         self.refusedFull = registry.counter(
             "holdfast_access_refused_full_total", help: "Chunks refused for lack of disk space.")
         self.hedgedReads = registry.counter(

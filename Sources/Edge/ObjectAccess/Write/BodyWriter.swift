@@ -75,6 +75,8 @@ package final class BodyWriter: Sendable {
     }
 
     /// Seals at most `CatalogLimits.inlineBytes` for storage in a metadata row.
+    ///
+    /// - Throws: `AccessError` if no chunk name can be allocated.
     package func sealInline(
         _ bytes: [UInt8], for bucket: OpenBucket
     ) throws(AccessError) -> ObjectContent {
@@ -94,6 +96,7 @@ package final class BodyWriter: Sendable {
     /// hours.
     ///
     /// - Parameter command: Builds the command. It is called once per attempt.
+    /// - Throws: `AccessError` if the command can't be committed or a chunk can't be stored.
     package func submit<C: Command>(
         referencing row: BodyRow, in bucket: OpenBucket, on loop: any EventLoop, deadline: Instant,
         _ command: (ObjectContent) -> C

@@ -5,6 +5,7 @@ import HTTPSyntax
 import ObjectAccess
 import Primitives
 
+/// The S3 operations on buckets themselves.
 package enum BucketOperations {
     static func list(_ request: S3Request) async throws(S3Refusal) {
         let list = try BucketListRequest(request.query)

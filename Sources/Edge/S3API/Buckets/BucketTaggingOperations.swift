@@ -133,8 +133,7 @@ extension TagSet: WireMessage {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        let version: UInt8 = try reader.read()
-        guard version == Self.formatVersion else { throw .unknownVersion(Int(version)) }
+        try reader.readVersion(Self.formatVersion)
         self.tags = try reader.readArray(field: "tags", limit: Self.limit) {
             (reader) throws(FormatError) in
             Tag(try reader.readString(field: "key"), try reader.readString(field: "value"))

@@ -39,6 +39,9 @@ package enum VersioningDocument {
         return xml
     }
 
+    /// Parses a versioning configuration.
+    ///
+    /// - Throws: `S3Refusal` if it is malformed or unsupported.
     package static func read(_ body: [UInt8]) throws(S3Refusal) -> Versioning {
         let root = try XMLElement.read(request: body)
         guard root.name == "VersioningConfiguration" else { throw S3Refusal(.malformedXML) }

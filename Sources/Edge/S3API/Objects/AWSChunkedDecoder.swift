@@ -3,6 +3,7 @@ import Primitives
 /// Decodes an `aws-chunked` body (Amazon S3 API Reference, "Transferring Payload in Multiple
 /// Chunks"): optionally signed chunks, an empty final chunk, and a trailer.
 package struct AWSChunkedDecoder: Sendable {
+    /// One unit of decoded input.
     package enum Event: Equatable, Sendable {
         /// A range of the input that is object content.
         case bytes(Range<Int>)
@@ -18,6 +19,7 @@ package struct AWSChunkedDecoder: Sendable {
         package let value: String
     }
 
+    /// The part of the encoding that is malformed.
     package enum Failure: Error, Equatable, Sendable {
         case chunkLine
         case chunkEnd

@@ -49,6 +49,7 @@ package struct ObjectPartPage: Equatable, Sendable {
     }
 }
 
+/// The S3 operation `GetObjectAttributes`.
 package enum AttributesOperation {
     static func get(_ object: ObjectName, _ request: S3Request) async throws(S3Refusal) {
         let names = try ObjectAttributeName.read(request.headers)

@@ -3,7 +3,6 @@ import Formats
 import Gateway
 import HTTPSyntax
 import ObjectAccess
-import Primitives
 
 /// CopyObject and UploadPartCopy.
 package enum CopyOperations {

@@ -5,6 +5,7 @@ import ObjectAccess
 import Primitives
 import Signing
 
+/// The S3 operations on a single object.
 package enum ObjectOperations {
     /// Serves GetObject and HeadObject.
     static func get(_ object: ObjectName, _ request: S3Request) async throws(S3Refusal) {

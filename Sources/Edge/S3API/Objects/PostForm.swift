@@ -100,6 +100,7 @@ package struct PostForm: Equatable, Sendable {
 
     // MARK: Response
 
+    /// The response that the form requests for a successful upload.
     package enum Success: Equatable, Sendable {
         case noContent
         case ok

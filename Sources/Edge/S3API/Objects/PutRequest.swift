@@ -205,6 +205,7 @@ package struct PutRequest: Sendable {
 
 /// The encoding of a body, and the checksum that `S3RequestBody` verifies.
 package struct BodyFormat: Equatable, Sendable {
+    /// Whether the body uses the `aws-chunked` encoding.
     package enum Encoding: Equatable, Sendable {
         case plain
         /// `aws-chunked`.

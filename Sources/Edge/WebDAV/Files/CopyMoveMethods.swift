@@ -18,6 +18,9 @@ package enum CopyMoveMethods {
         try await self.transfer(request, path, isMove: true)
     }
 
+    /// Resolves the `Destination` header.
+    ///
+    /// - Throws: `DAVProblem` if it is missing or can't be resolved.
     package static func destination(_ request: DAVRequest) async throws(DAVProblem) -> DAVPath {
         try await request.locate(self.destinationPath(request))
     }

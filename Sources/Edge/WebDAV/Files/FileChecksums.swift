@@ -27,6 +27,9 @@ package struct ClientChecksums {
     static let mismatch = DAVProblem.malformed(
         "The computed checksum does not match the one received from the client.")
 
+    /// Parses `Content-MD5` and `OC-Checksum`.
+    ///
+    /// - Throws: `DAVProblem` if either is malformed.
     package init(_ headers: Headers) throws(DAVProblem) {
         if let text = headers.stated("content-md5") {
             guard let digest = Base64.decode(text), digest.count == 16 else {

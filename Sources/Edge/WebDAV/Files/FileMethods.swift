@@ -101,10 +101,15 @@ package enum FileMethods {
     }
 
     /// Parses `X-OC-Mtime`, the modification time in Unix seconds, and returns it in nanoseconds.
+    ///
+    /// - Throws: `DAVProblem` if it is malformed.
     package static func modified(_ headers: Headers) throws(DAVProblem) -> Int64? {
         try self.modified(headers.stated("x-oc-mtime"))
     }
 
+    /// Converts a time in Unix seconds to nanoseconds.
+    ///
+    /// - Throws: `DAVProblem` if it is malformed.
     package static func modified(_ seconds: String?) throws(DAVProblem) -> Int64? {
         guard let text = seconds else { return nil }
         guard let time = Double(text).flatMap(self.nanoseconds) else {
@@ -120,6 +125,10 @@ package enum FileMethods {
         return Timestamp(milliseconds: Int64(min(max(seconds, -1e12), 1e12) * 1_000)).nanoseconds
     }
 
+    /// Stores a body as a file.
+    ///
+    /// - Throws: `DAVProblem` if the body fails its checks, the folder is missing, or the write
+    ///   fails.
     package static func store(
         _ body: SHA1Body, _ upload: DriveAccess.Upload, _ request: DAVRequest
     ) async throws(DAVProblem) -> LocatedItem {
@@ -205,6 +214,9 @@ package enum FileMethods {
         await request.respond(.noContent)
     }
 
+    /// Deletes an item and releases the locks on it and its descendants.
+    ///
+    /// - Throws: `DAVProblem` if the precondition doesn't hold or the deletion fails.
     package static func delete(
         _ target: DAVTarget, if precondition: ItemPrecondition, _ request: DAVRequest
     ) async throws(DAVProblem) {

@@ -65,6 +65,9 @@ package struct FoundMounts {
     static let none = FoundMounts()
     private init() {}
 
+    /// Looks up the mounts of the request's user.
+    ///
+    /// - Throws: `DAVProblem` if they can't be read.
     package init(_ request: DAVRequest) async throws(DAVProblem) {
         try await self.init(
             of: request.subject, request.mounts, request.drives, request.deadline)

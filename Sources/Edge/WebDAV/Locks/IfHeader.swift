@@ -2,6 +2,7 @@ import HTTPSyntax
 
 /// The `If` header (RFC 4918 §10.4). It is true if all conditions of any one list are true.
 package struct IfHeader: Equatable {
+    /// A lock token or ETag that a condition tests.
     package enum State: Equatable {
         case token(String)
         case etag(ETag)
@@ -22,6 +23,7 @@ package struct IfHeader: Equatable {
         }
     }
 
+    /// Conditions that must all hold for one resource.
     package struct List: Equatable {
         /// The URL that the conditions apply to, or `nil` for the request's URL.
         package let resource: String?

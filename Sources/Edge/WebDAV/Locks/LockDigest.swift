@@ -14,15 +14,15 @@ package struct LockDigest: Equatable, Sendable {
     /// The digest of an empty table.
     init() {}
 
-    /// The order of the calls doesn't matter.
+    /// Adds a lock. The order of the calls doesn't matter.
     ///
-    /// - Parameter state: differs for different states of one lock.
+    /// - Parameter state: A value that distinguishes the states of one lock.
     mutating func add(_ token: String, state: UInt64) {
         let hash = StableHash.of(token.utf8)
         self.hashes[Self.part(of: hash)] ^= StableHash.mix(hash ^ state)
     }
 
-    /// Whether two tables differ in the part that has a token.
+    /// Returns whether two tables differ in the part that contains a token.
     func differs(from other: LockDigest, around token: String) -> Bool {
         let part = Self.part(of: StableHash.of(token.utf8))
         return self.hashes[part] != other.hashes[part]

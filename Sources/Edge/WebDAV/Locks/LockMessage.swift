@@ -5,9 +5,9 @@ import Wire
 /// A message in which edges exchange locks. Their clocks differ, so times are relative to the
 /// moment of sending.
 package enum LockMessage: WireMessage, Equatable {
-    /// A lock was made, renewed or moved.
+    /// A lock was created, renewed or moved.
     case held(DAVLock)
-    /// A lock was given up. An edge that missed this may believe in the lock until `expires`.
+    /// A lock was released. An edge that missed this may enforce the lock until `expires`.
     case ended(token: String, expires: Instant)
     /// A summary of the sender's table. The receiver replies with the parts in which its own table
     /// differs. The table has been kept `since` this time, by the sender or by edges that it has
@@ -58,8 +58,7 @@ package enum LockMessage: WireMessage, Equatable {
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        let version = try reader.read(UInt8.self)
-        guard version == 2 else { throw .unknownVersion(Int(version)) }
+        try reader.readVersion(2)
         let at = reader.offset
         switch try reader.read(UInt8.self) {
         case 1:

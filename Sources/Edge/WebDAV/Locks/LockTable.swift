@@ -34,69 +34,70 @@ package struct DAVLock: Equatable, Sendable {
         self.revision = revision
     }
 
-    /// Of two states of one lock, all edges keep the one with the higher rank. The revision
-    /// decides. If two edges have made the same revision, a hash of the ancestors decides. Never 0.
+    /// Orders the states of one lock, so that all edges converge on the highest. It compares
+    /// revisions, and breaks ties with a hash of the ancestors. It is never 0.
     var rank: UInt64 {
         let place = self.ancestors.reduce(0) { StableHash.mix($0 ^ $1.rawValue) }
         return UInt64(self.revision) << 32 | place >> 32 | 1
     }
 
-    /// Whether it holds for the item at the end of `ancestors`.
+    /// Returns whether the lock covers the item at the end of `ancestors`.
     func holds(for ancestors: [ItemNumber], in drive: BucketName) -> Bool {
         guard self.drive == drive, let item = self.ancestors.last else { return false }
         return self.isDeep ? ancestors.contains(item) : ancestors.last == item
     }
 
-    /// How many folders its item is above the one at the end of `ancestors`.
+    /// Returns how many levels the locked item is above the one at the end of `ancestors`.
     func levels(above ancestors: [ItemNumber]) -> Int {
         ancestors.reversed().prefix { $0 != self.ancestors.last }.count
     }
 
-    /// Whether its item is the one at the end of `ancestors`, or is below that.
+    /// Returns whether the locked item is the one at the end of `ancestors`, or a descendant of it.
     func isBelow(_ ancestors: [ItemNumber], in drive: BucketName) -> Bool {
         self.drive == drive && ancestors.last.map(self.ancestors.contains) ?? false
     }
 }
 
-/// The locks that an edge knows. A value, so that it can be tried without a server.
+/// The locks known to an edge. It performs no I/O, so it can be tested without a server.
 package struct LockTable: Sendable {
-    /// More locks are refused.
+    /// The maximum number of locks.
     static let limit = 10_000
 
     private var locks: [String: DAVLock] = [:]
-    /// The tokens of locks that were given up, each with the time by which the lock has expired at
-    /// all edges. Neither its holder (`Locks.recover`) nor another edge can bring such a lock back.
+    /// The tokens of released locks, each with the time by which the lock has expired at all edges.
+    /// Neither its holder (`Locks.recover`) nor another edge can restore such a lock.
     private var ended: [String: Instant] = [:]
     static let maxLockDuration: Duration = .seconds(Int64(LockMethods.maxSeconds))
-    /// Older locks are not taken up.
+    /// The maximum age of a lock that can be recovered.
     static let memory: Duration = .seconds(7 * 86_400)
-    /// One user can't use up all locks.
+    /// Keeps one user from exhausting the table.
     private static let limitPerUser = 1_000
 
     package init() {}
 
     var isEmpty: Bool { self.locks.isEmpty }
 
-    /// Sorted by token.
+    /// Returns the unexpired locks, sorted by token.
     package func all(at now: Instant) -> [DAVLock] {
         self.locks.values.filter { $0.expires > now }.sorted { $0.token < $1.token }
     }
 
-    /// Those that hold for an item, by their tokens.
+    /// Returns the locks that cover an item, sorted by token.
     func locks(on ancestors: [ItemNumber], in drive: BucketName, at now: Instant) -> [DAVLock] {
         self.locks.values
             .filter { $0.expires > now && $0.holds(for: ancestors, in: drive) }
             .sorted { $0.token < $1.token }
     }
 
-    /// Those on an item and on everything below it.
+    /// Returns the locks on an item and its descendants, sorted by token.
     func locks(below ancestors: [ItemNumber], in drive: BucketName, at now: Instant) -> [DAVLock] {
         self.locks.values
             .filter { $0.expires > now && $0.isBelow(ancestors, in: drive) }
             .sorted { $0.token < $1.token }
     }
 
-    /// False if another lock or the limit forbids it (RFC 4918 §6.2).
+    /// Adds a lock. Returns `false` if it conflicts with another (RFC 4918 §6.2), was released, or
+    /// exceeds a limit.
     package mutating func insert(_ lock: DAVLock, at now: Instant) -> Bool {
         self.locks = self.locks.filter { $0.value.expires > now }
         var others = self.locks(on: lock.ancestors, in: lock.drive, at: now)
@@ -109,9 +110,9 @@ package struct LockTable: Sendable {
         return true
     }
 
-    /// Lets a lock last longer. Nil if it has ended, or belongs to somebody else.
+    /// Extends a lock. Returns `nil` if it has expired, was released, or belongs to another user.
     ///
-    /// A renewal never shortens a lock: an edge that missed it would bring the longer one back.
+    /// A renewal never shortens a lock: an edge that missed it would restore the longer one.
     package mutating func renew(
         _ token: String, of user: UserName, seconds: UInt32, at now: Instant
     ) -> DAVLock? {
@@ -123,17 +124,16 @@ package struct LockTable: Sendable {
         return self.locks[token]
     }
 
-    /// Notes where the item of a lock is now. It may be another item that took the place of the
-    /// first.
+    /// Updates the location of a locked item, which may be a replacement of the original.
     package mutating func place(_ token: String, at ancestors: [ItemNumber]) -> DAVLock? {
         self.locks[token]?.revision &+= 1
         self.locks[token]?.ancestors = ancestors
         return self.locks[token]
     }
 
-    /// Ends a lock, and remembers its token. Beyond `limit` tokens, the oldest tenth is forgotten.
+    /// Releases a lock and remembers its token. Beyond `limit` tokens, the oldest tenth is evicted.
     ///
-    /// - Parameter expires: when the lock would have expired at the latest.
+    /// - Parameter expires: The latest time at which the lock would have expired.
     package mutating func remove(_ token: String, expires: Instant) {
         self.locks[token] = nil
         self.ended[token] = min(self.ended[token] ?? expires, expires)
@@ -150,7 +150,7 @@ package struct LockTable: Sendable {
 
     // MARK: Other edges
 
-    /// Takes a lock that another edge knows, unless this edge knows a later state of it.
+    /// Merges a lock from another edge, unless this edge has a later state of it.
     package mutating func learn(_ lock: DAVLock, at now: Instant) {
         guard self.ended[lock.token] == nil else { return }
         if let known = self.locks[lock.token] {
@@ -172,7 +172,7 @@ package struct LockTable: Sendable {
         return digest
     }
 
-    /// The locks and ends of locks that an edge with this digest may have missed.
+    /// Returns the locks and releases that an edge with this digest may have missed.
     func messages(missingFrom other: LockDigest, at now: Instant) -> [LockMessage] {
         let own = self.digest(at: now)
         let held = self.all(at: now).filter { own.differs(from: other, around: $0.token) }

@@ -4,11 +4,11 @@ import Primitives
 import Synchronization
 import Wire
 
-/// The locks that this edge knows. Edges tell each other of theirs.
+/// This edge's lock table, which it replicates to the other edges.
 package final class Locks: Sendable {
     package let environment: any Environment
-    /// The table may lack locks from before this time. It is the start of this edge, until the
-    /// table is equal to that of an older edge.
+    /// The table may lack locks from before this time. It is this edge's start time, until the
+    /// table matches that of an older edge.
     private let knownSince: Mutex<Timestamp>
     private let table = Mutex(LockTable())
     private let broadcast: @Sendable ([UInt8]) -> Void
@@ -21,41 +21,41 @@ package final class Locks: Sendable {
 
     package var isEmpty: Bool { self.table.withLock { $0.isEmpty } }
 
-    /// Notes where the item of a lock is now.
+    /// Updates the location of a locked item.
     package func place(_ lock: DAVLock, at ancestors: [ItemNumber]) {
         let now = self.environment.now
         let placed = self.table.withLock { $0.place(lock.token, at: ancestors) }
-        if let placed { self.tell(.held(placed), at: now) }
+        if let placed { self.announce(.held(placed), at: now) }
     }
 
-    /// Reads the table.
+    /// Runs `body` with the table and the current time.
     package func with<Value: Sendable>(_ body: (LockTable, Instant) -> Value) -> Value {
         let now = self.environment.now
         return self.table.withLock { body($0, now) }
     }
 
-    /// False if another lock or the limit forbids it.
+    /// Adds and broadcasts a lock. Returns `false` if `LockTable.insert` refuses it.
     package func insert(_ lock: DAVLock) -> Bool {
         let now = self.environment.now
         guard self.table.withLock({ $0.insert(lock, at: now) }) else { return false }
-        self.tell(.held(lock), at: now)
+        self.announce(.held(lock), at: now)
         return true
     }
 
-    /// Lets a lock last longer. Nil if it has ended, or belongs to somebody else.
+    /// Extends a lock. Returns `nil` if it has expired, was released, or belongs to another user.
     package func renew(_ token: String, of user: UserName, seconds: UInt32) -> DAVLock? {
         let now = self.environment.now
         let lock = self.table.withLock { $0.renew(token, of: user, seconds: seconds, at: now) }
-        if let lock { self.tell(.held(lock), at: now) }
+        if let lock { self.announce(.held(lock), at: now) }
         return lock
     }
 
-    /// Takes up a lock that all edges have forgotten, because all were restarted. Its holder has
-    /// just named it, and could as well get a new one.
+    /// Restores a lock that was lost because all edges restarted. Its holder has just presented the
+    /// token, and could equally acquire a new lock.
     ///
     /// - Parameters:
-    ///   - ancestors: of the item that the holder is about to change.
-    ///   - lastOther: when somebody else made the last change of it; nil: nobody else did.
+    ///   - ancestors: The ancestors of the item that the holder is about to change.
+    ///   - lastOther: The time of the item's last change if another user made it, or else `nil`.
     package func recover(
         _ text: String, of user: UserName, on ancestors: [ItemNumber], in drive: BucketName,
         changedByOthers lastOther: Timestamp? = nil
@@ -79,10 +79,10 @@ package final class Locks: Sendable {
         let now = self.environment.now
         let expires = now + LockTable.maxLockDuration
         self.table.withLock { $0.remove(token, expires: expires) }
-        self.tell(.ended(token: token, expires: expires), at: now)
+        self.announce(.ended(token: token, expires: expires), at: now)
     }
 
-    /// Ends the locks on an item that is gone from its place, and on everything below it.
+    /// Releases the locks on a moved or deleted item and its descendants.
     package func remove(below ancestors: [ItemNumber], in drive: BucketName) {
         let gone = self.with { (table, now) in table.locks(below: ancestors, in: drive, at: now) }
         for lock in gone { self.remove(lock.token) }
@@ -90,10 +90,9 @@ package final class Locks: Sendable {
 
     // MARK: Other edges
 
-    /// The pause between two digests doubles within these bounds, so an edge that starts learns the
-    /// locks soon.
+    /// The interval between digests doubles within these bounds, so a new edge catches up quickly.
     private static let digestPauses: ClosedRange<Duration> = .milliseconds(200)...(.seconds(5))
-    /// The moment of a message, on the clock that messages use.
+    /// The time of sending, to which the times in a message are relative.
     private static let messageTime = Instant(nanoseconds: 0)
 
     /// Periodically broadcasts the table's digest. Other edges reply with the updates that this one
@@ -107,14 +106,14 @@ package final class Locks: Sendable {
                     table.removeExpired(at: now)
                     return table.digest(at: now)
                 }
-                self.tell(.digest(digest, since: self.knownSince.withLock { $0 }), at: now)
+                self.announce(.digest(digest, since: self.knownSince.withLock { $0 }), at: now)
                 do { try await loop.sleep(for: pause) } catch { return }
                 pause = min(pause * 2, Self.digestPauses.upperBound)
             }
         }
     }
 
-    /// - Parameter reply: sends a message to the edge that sent this one.
+    /// Handles a message from another edge. `reply` sends a message back to that edge.
     package func receive(_ message: [UInt8], reply: ([UInt8]) -> Void) {
         let update: LockMessage
         do throws(FormatError) { update = try LockMessage(decoding: message) } catch { return }
@@ -132,7 +131,7 @@ package final class Locks: Sendable {
         }
     }
 
-    private func tell(_ update: LockMessage, at now: Instant) {
+    private func announce(_ update: LockMessage, at now: Instant) {
         self.broadcast(Self.message(update, at: now))
     }
 

@@ -3,7 +3,6 @@ import DriveAccess
 import Formats
 import Gateway
 import HTTPSyntax
-import Primitives
 
 /// The collection `/dav`: the user's own drive, team drives, and items shared with the user.
 enum DriveList {

@@ -29,6 +29,9 @@ package enum PropertySelection: Equatable {
         return names
     }
 
+    /// Parses a PROPFIND body. `nil` selects all properties.
+    ///
+    /// - Throws: `DAVProblem` if it isn't a valid `propfind` element.
     package init(_ document: XMLElement?) throws(DAVProblem) {
         guard let document else {
             self = .all(and: [])

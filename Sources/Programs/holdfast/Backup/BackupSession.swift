@@ -49,12 +49,7 @@ final class BackupSession: Sendable {
         _ body: (BackupSession) async throws(CommandError) -> Int32
     ) async throws(CommandError) -> Int32 {
         ProgramEnvironment.keepNewFilesPrivate()
-        let directory: String
-        do throws(SettingsError) {
-            directory = try SettingSources(
-                options: options, variables: ProgramEnvironment.variables
-            ).require("dir").value
-        } catch { throw .settings(error) }
+        let directory = try options.clusterDirectory()
         let lock = try await Self.lock(directory, environment)
         defer { lock.close() }
         let work = try await BackupSession(options, directory, environment)

@@ -44,6 +44,7 @@ package enum Fault: Sendable, Equatable {
 
 /// The schedule of all faults of a run, generated before the run starts.
 package struct FaultPlan: Sendable, Equatable {
+    /// A scheduled fault.
     package struct Event: Sendable, Equatable {
         package let start: Duration
         package let length: Duration

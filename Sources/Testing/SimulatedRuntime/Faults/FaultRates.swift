@@ -26,6 +26,7 @@ package enum FaultKind: String, Sendable, CaseIterable {
 
 /// The cluster-wide rate of each kind of fault, and the baseline network and disk conditions.
 package struct FaultRates: Sendable, Equatable {
+    /// How often a fault occurs, and how long it lasts.
     package struct Rate: Sendable, Equatable {
         /// The mean time between two faults of this kind.
         package var meanInterval: Duration

@@ -2,7 +2,7 @@ import Primitives
 
 /// An inode of the simulated disk.
 final class DiskFile {
-    var content = FileContent()
+    var content = PagedContent()
     var modified: Timestamp
     var isExecutable = false
     /// The open file that holds the lock, if any.
@@ -15,7 +15,7 @@ final class DiskFile {
 
     fileprivate var isHeld: Bool { self.linkCount > 0 || self.openCount > 0 }
     fileprivate var usedBytes: UInt64 {
-        UInt64(self.content.allocatedPages * FileContent.pageBytes)
+        UInt64(self.content.allocatedPages * PagedContent.pageBytes)
     }
 }
 
@@ -246,7 +246,7 @@ extension DiskTree {
     mutating func discard() {
         Self.walk(self.root, "") { _, entry in
             switch entry {
-            case .file(let file): file.content = FileContent()
+            case .file(let file): file.content = PagedContent()
             case .directory(let directory): directory.store?.discard()
             }
         }

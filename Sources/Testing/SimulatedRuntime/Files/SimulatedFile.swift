@@ -49,7 +49,7 @@ package final class SimulatedFile: File, @unchecked Sendable {
     }
 
     private func read(
-        into buffer: UnsafeMutableRawBufferPointer, _ body: (FileContent) -> Int
+        into buffer: UnsafeMutableRawBufferPointer, _ body: (PagedContent) -> Int
     ) throws(FileError) -> Int {
         try self.begin(.read(sizeBytes: buffer.count), "pread")
         let conditions = self.disk.conditions
@@ -77,9 +77,9 @@ package final class SimulatedFile: File, @unchecked Sendable {
         }
         var start = Int(offset)
         if self.disk.generator.chance(conditions.misdirectedWriteProbability) {
-            let pages = Int(self.file.content.sizeBytes) / FileContent.pageBytes
-            start = start % FileContent.pageBytes
-            start += self.disk.generator.below(pages + 1) * FileContent.pageBytes
+            let pages = Int(self.file.content.sizeBytes) / PagedContent.pageBytes
+            start = start % PagedContent.pageBytes
+            start += self.disk.generator.below(pages + 1) * PagedContent.pageBytes
         }
         try self.place(bytes, at: start)
     }
@@ -87,13 +87,13 @@ package final class SimulatedFile: File, @unchecked Sendable {
     /// Writes as much as fits before reporting a full disk, as a real one does.
     private func place(_ bytes: [UInt8], at start: Int) throws(FileError) {
         let range = start..<start + bytes.count
-        let freePages = Int(clamping: self.disk.freeBytes / UInt64(FileContent.pageBytes))
+        let freePages = Int(clamping: self.disk.freeBytes / UInt64(PagedContent.pageBytes))
         var fitting = bytes.count
         if self.file.content.newPages(for: range) > freePages {
             while fitting > 0,
                 self.file.content.newPages(for: start..<start + fitting) > freePages
             {
-                fitting = max(0, fitting - FileContent.pageBytes)
+                fitting = max(0, fitting - PagedContent.pageBytes)
             }
         }
         self.fileSystem.changed(self.file)
@@ -125,7 +125,7 @@ package final class SimulatedFile: File, @unchecked Sendable {
     package func preallocate(_ range: Range<UInt64>) throws(FileError) {
         try self.begin(.extentChange, "fallocate", changes: true)
         let range = Int(range.lowerBound)..<Int(range.upperBound)
-        let needed = UInt64(self.file.content.newPages(for: range) * FileContent.pageBytes)
+        let needed = UInt64(self.file.content.newPages(for: range) * PagedContent.pageBytes)
         if needed > self.disk.freeBytes { throw .full(path: self.path) }
         self.disk.tree.modify(self.file) { $0.content.preallocate(range) }
     }

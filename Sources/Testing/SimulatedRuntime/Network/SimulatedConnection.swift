@@ -1,5 +1,4 @@
 import IORuntime
-import Primitives
 
 /// A TCP connection: two endpoints, and a pipe in each direction.
 final class SimulatedConnection {

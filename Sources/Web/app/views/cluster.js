@@ -90,7 +90,8 @@ export class ClusterView {
 }
 
 function describeCopies(copies, down) {
-    const text = `Every file has ${copies} replicas, each on a different node.`;
+    const text = copies === 1 ? "Every file has one replica."
+        : `Every file has at least ${copies} replicas, each on a different node.`;
     return down === 0 ? text : `${text} Replicas on nodes that are down are unavailable.`;
 }
 

@@ -8,7 +8,7 @@ import Primitives
 ///     identity    u8   0: anonymous, 1: a node, then its number (u32) and cluster (16 bytes)
 ///     host names  u32 count, then each as a string (u32 length, UTF-8)
 ///     checksum    u32  CRC-32C over what follows the length
-struct ClearHello: Equatable {
+struct PlaintextHello: Equatable {
     static let prefixBytes = 2
     static let version: UInt8 = 1
     static let bodyLimitBytes = 4096
@@ -59,8 +59,7 @@ struct ClearHello: Equatable {
             throw .checksumMismatch(recorded: recorded, computed: computed)
         }
         var reader = ByteReader(body[..<(body.count - 4)])
-        let version = try reader.read(UInt8.self)
-        guard version == Self.version else { throw .unknownVersion(Int(version)) }
+        try reader.readVersion(Self.version)
         switch try reader.read(UInt8.self) {
         case 0: self.identity = .anonymous
         case 1:

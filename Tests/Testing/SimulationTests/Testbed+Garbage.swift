@@ -14,9 +14,9 @@ import StoreNode
 import Testing
 
 /// Support for garbage collection tests, with grace periods of seconds instead of hours.
-extension Stage {
+extension Testbed {
     static func withShortGracePeriods(seed: UInt64, orphanGrace: Duration = .seconds(8)) throws
-        -> Stage
+        -> Testbed
     {
         var settings = SimulatedClusterSettings()
         settings.sweep.grace = .seconds(4)
@@ -29,7 +29,7 @@ extension Stage {
         settings.janitor.stepPause = .milliseconds(50)
         settings.janitor.chunksPerStep = 7
         settings.access.uploadLifetime = .seconds(30)
-        return try Stage(seed: seed, settings)
+        return try Testbed(seed: seed, settings)
     }
 
     /// Returns the chunks that the objects currently reference.
@@ -45,7 +45,7 @@ extension Stage {
         let machine = try #require(self.cluster.running.first)
         let node = try #require(self.cluster.node(on: machine))
         let bucket = self.client.bucket
-        let answer = await self.cluster.ask(machine) { () -> CatalogAnswer? in
+        let answer = await self.cluster.run(on: machine) { () -> CatalogAnswer? in
             do throws(ClusterError) {
                 return try await node.cluster.query(
                     .object(bucket, key, withManifest: true),
@@ -66,7 +66,7 @@ extension Stage {
         var all: [Set<ChunkName>] = []
         for machine in self.cluster.machines {
             let store = try #require(self.cluster.node(on: machine)?.store)
-            let rows = await self.cluster.ask(machine) { () -> [InventoryRow] in
+            let rows = await self.cluster.run(on: machine) { () -> [InventoryRow] in
                 do throws(ChunkStoreError) {
                     return try await store.inventory(after: nil, limit: 100_000)
                 } catch { return [] }

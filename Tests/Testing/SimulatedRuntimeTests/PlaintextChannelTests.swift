@@ -13,7 +13,7 @@ private func node(_ number: UInt32, _ cluster: ClusterID?) -> PeerIdentity {
 
 /// Runs a handshake, sends three bytes to the client, and returns what both sides observed.
 private func handshake(
-    client: ClearChannelSecurity, as role: ChannelRole, server: ClearChannelSecurity
+    client: PlaintextChannelSecurity, as role: ChannelRole, server: PlaintextChannelSecurity
 ) -> [String] {
     let world = World()
     let notes = Notes()
@@ -44,39 +44,39 @@ private func handshake(
     return notes.lines.sorted()
 }
 
-struct ClearChannelTests {
+struct PlaintextChannelTests {
     @Test func `two nodes of one cluster learn each other's identity`() throws {
         let a = node(1, ours)
         let b = node(2, ours)
         #expect(
             handshake(
-                client: ClearChannelSecurity(identity: a), as: .client(of: NodeID(2)),
-                server: ClearChannelSecurity(identity: b, requiresNode: true))
+                client: PlaintextChannelSecurity(identity: a), as: .client(of: NodeID(2)),
+                server: PlaintextChannelSecurity(identity: b, requiresNode: true))
                 == ["client: \(b)", "client: [1, 2, 3]", "server: \(a)"].sorted())
     }
 
     @Test(arguments: [node(3, ours), node(2, theirs), .anonymous])
     func `a client rejects a server with another identity`(server: PeerIdentity) {
         let notes = handshake(
-            client: ClearChannelSecurity(identity: node(1, ours)), as: .client(of: NodeID(2)),
-            server: ClearChannelSecurity(identity: server))
+            client: PlaintextChannelSecurity(identity: node(1, ours)), as: .client(of: NodeID(2)),
+            server: PlaintextChannelSecurity(identity: server))
         #expect(notes.contains { $0.hasPrefix("client: \(StreamError.insecure(""))") })
     }
 
     @Test(arguments: [node(1, theirs), .anonymous])
     func `a peer listener rejects clients outside its cluster`(client: PeerIdentity) {
         let notes = handshake(
-            client: ClearChannelSecurity(identity: client), as: .client(of: NodeID(2)),
-            server: ClearChannelSecurity(identity: node(2, ours), requiresNode: true))
+            client: PlaintextChannelSecurity(identity: client), as: .client(of: NodeID(2)),
+            server: PlaintextChannelSecurity(identity: node(2, ours), requiresNode: true))
         #expect(notes.contains { $0.hasPrefix("server: \(StreamError.insecure(""))") })
         #expect(notes.contains { $0.hasPrefix("client: ") && !$0.hasPrefix("client: node") })
     }
 
     @Test func `an anonymous client verifies the host name`() {
-        let edge = ClearChannelSecurity(identity: node(2, ours), hostNames: ["drive.example"])
+        let edge = PlaintextChannelSecurity(identity: node(2, ours), hostNames: ["drive.example"])
         for (name, isRight) in [("drive.example", true), ("other.example", false)] {
             let notes = handshake(
-                client: ClearChannelSecurity(identity: .anonymous), as: .clientOfHost(name),
+                client: PlaintextChannelSecurity(identity: .anonymous), as: .clientOfHost(name),
                 server: edge)
             #expect(notes.contains("client: [1, 2, 3]") == isRight)
         }
@@ -92,7 +92,7 @@ struct ClearChannelTests {
                 do {
                     let listener = try listening.listen(on: address, loop: listening.firstLoop)
                     let stream = try await listener.accept()
-                    _ = try await ClearChannelSecurity(identity: .anonymous)
+                    _ = try await PlaintextChannelSecurity(identity: .anonymous)
                         .secure(stream, as: .server, deadline: listening.after(.seconds(5)))
                     notes.add("accepted")
                 } catch { notes.add("refused") }

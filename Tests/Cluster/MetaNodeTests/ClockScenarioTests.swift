@@ -10,7 +10,7 @@ import Telemetry
 import Testing
 
 /// Log time and leadership in a five-node cluster with skewed clocks.
-struct ClockStoryTests {
+struct ClockScenarioTests {
     private static func leader(_ group: GroupID, in world: MetaWorld) async throws
         -> SimulatedNode?
     {
@@ -73,7 +73,7 @@ struct ClockStoryTests {
         seed: UInt64
     ) throws {
         let world = try MetaWorld(seed: seed, nodes: 5)
-        try world.tell {
+        try world.run {
             var leader: SimulatedNode?
             try await world.waitAsync("a leader") {
                 leader = try await Self.leader(GroupID(1), in: world)
@@ -112,7 +112,7 @@ struct ClockStoryTests {
         throws
     {
         let world = try MetaWorld(seed: 5, nodes: 3)
-        try world.tell {
+        try world.run {
             let right = world.machines[2]
             try await Self.write(1, in: world, through: right, right: right)
             // Long enough for all nodes to exchange heartbeats.

@@ -11,14 +11,16 @@ import Simulation
 import Testing
 import Wire
 
-/// Production nodes (five unless told otherwise) that have joined, a bucket, and a client, for stories told by a test.
-package struct Stage: Sendable {
+/// A simulated cluster (of five nodes by default) with a bucket and a client, on which a test runs
+/// a scenario.
+package struct Testbed: Sendable {
     package let simulator: Simulator
     package let cluster: SimulatedCluster
     package let client: SimulatedClient
 
-    package init(seed: UInt64 = 1, _ settings: SimulatedClusterSettings = SimulatedClusterSettings()) throws
-    {
+    package init(
+        seed: UInt64 = 1, _ settings: SimulatedClusterSettings = SimulatedClusterSettings()
+    ) throws {
         self.simulator = Simulator(seed: seed)
         self.cluster = try SimulatedCluster(self.simulator, settings)
         self.client = SimulatedClient(self.cluster, bucket: try #require(BucketName("photos")))
@@ -26,19 +28,21 @@ package struct Stage: Sendable {
 
     package subscript(_ index: Int) -> SimulatedNode { self.cluster.machines[index] }
 
-    /// Starts the cluster, makes the bucket, tells the story to its end, and takes the world apart.
-    package func tell(
+    /// Starts the cluster, creates the bucket, runs the scenario, and discards the simulator.
+    ///
+    /// The test fails if the scenario throws, exceeds `span` of virtual time, or blocks a loop.
+    package func run(
         within span: Duration = .seconds(300),
-        _ story: @escaping @Sendable (Stage) async throws -> Void
+        _ scenario: @escaping @Sendable (Testbed) async throws -> Void
     ) {
         self.cluster.start()
-        self.simulator.spawn("story") {
+        self.simulator.spawn("scenario") {
             do {
-                try await self.wait("all nodes join") { stage in
-                    stage.cluster.running.count == stage.cluster.machines.count
+                try await self.wait("all nodes join") { testbed in
+                    testbed.cluster.running.count == testbed.cluster.machines.count
                 }
-                _ = try await self.succeed { await $0.createBucket(through: self[0]) }
-                try await story(self)
+                _ = try await self.retry { await $0.createBucket(through: self[0]) }
+                try await scenario(self)
             } catch { Issue.record(error) }
         }
         let outcome = self.simulator.run(for: span)
@@ -53,46 +57,50 @@ package struct Stage: Sendable {
         package init(reason: String) { self.reason = reason }
     }
 
-    /// Waits until something holds, for a minute at most.
-    package func wait(_ what: String, until holds: (Stage) -> Bool) async throws {
+    /// Polls until a condition is true.
+    ///
+    /// - Throws: `Timeout` after a virtual minute.
+    package func wait(_ what: String, until condition: (Testbed) -> Bool) async throws {
         let end = self.simulator.now + .seconds(60)
-        while !holds(self) {
+        while !condition(self) {
             guard self.simulator.now < end else { throw Timeout(reason: what) }
             try await self.simulator.loop.sleep(for: .milliseconds(5))
         }
     }
 
-    /// Repeats a request that may be repeated until it succeeds, for a minute at most.
+    /// Retries an idempotent request until it succeeds.
+    ///
+    /// - Throws: `Timeout` after a virtual minute.
     @discardableResult
-    package func succeed<Value>(
-        _ request: (SimulatedClient) async -> SimulatedClient.Answer<Value>
+    package func retry<Value>(
+        _ request: (SimulatedClient) async -> SimulatedClient.Reply<Value>
     ) async throws -> Value {
         let end = self.simulator.now + .seconds(60)
         while true {
-            let answer = await request(self.client)
-            if case .success(let value) = answer { return value }
-            guard self.simulator.now < end else { throw Timeout(reason: "\(answer as Any)") }
+            let reply = await request(self.client)
+            if case .success(let value) = reply { return value }
+            guard self.simulator.now < end else { throw Timeout(reason: "\(reply as Any)") }
             try await self.simulator.loop.sleep(for: .milliseconds(5))
         }
     }
 
-    /// Puts objects through one node each and reads each back through every node that runs.
+    /// Checks that every running node returns these objects.
     package func expect(_ objects: [ObjectKey: [UInt8]]) async throws {
         for (key, body) in objects.sorted(by: { $0.key < $1.key }) {
             for machine in self.cluster.running {
-                let found = try await self.succeed { await $0.get(key, through: machine) }
+                let found = try await self.retry { await $0.get(key, through: machine) }
                 #expect(found.body == body, "\(key) through \(machine.name)")
             }
         }
     }
 
-    /// Creates a user with a drive. Returns the group that has both.
+    /// Creates a user with a drive. Returns the group that owns both.
     package func add(
         _ user: UserName, isAdministrator: Bool = false, password: PasswordRecord? = nil,
         quotaBytes: UInt64? = nil
     ) async throws -> GroupID {
-        let (key, group) = try await self.succeed {
-            await $0.ask(self[0]) { access, _, deadline throws(AccessError) in
+        let (key, group) = try await self.retry {
+            await $0.withAccess(on: self[0]) { access, _, deadline throws(AccessError) in
                 let cluster = access.metadata.cluster
                 return try await access.metadata.mappingErrors { () throws(ClusterError) in
                     (
@@ -105,37 +113,39 @@ package struct Stage: Sendable {
         let create = CreateUser(
             name: user, isAdministrator: isAdministrator, password: password,
             wrappedKey: key.bytes, quotaBytes: quotaBytes)
-        let created = try await self.decide(AnyCommand(create), in: group)
+        let created = try await self.submit(AnyCommand(create), in: group)
         #expect(created == CommandResult(CreateUser.Outcome.userCreated))
         return group
     }
 
     /// Submits a command to the leader of a group, and returns its result.
-    package func decide(
+    package func submit(
         _ operation: CatalogOperation, in group: GroupID
     ) async throws -> CommandResult {
         let machine = try #require(await self.cluster.leader(of: group))
         let meta = try #require(self.cluster.node(on: machine)?.meta)
         let command = CatalogCommand(operation: operation).encoded
-        let answer = await self.cluster.ask(machine) {
+        let reply = await self.cluster.run(on: machine) {
             await meta.propose(ProposeRequest(group: group, commands: [command]))
         }
-        guard case .applied(_, let results) = answer ?? nil, let result = results.first else {
-            throw Timeout(reason: "\(operation) is not decided")
+        guard case .applied(_, let results) = reply ?? nil, let result = results.first else {
+            throw Timeout(reason: "\(operation) was not applied")
         }
         return result
     }
 
-    package func node(_ index: Int) throws -> Node { try #require(self.cluster.node(on: self[index])) }
+    package func node(_ index: Int) throws -> Node {
+        try #require(self.cluster.node(on: self[index]))
+    }
 
-    /// The machine that leads the bucket's group.
+    /// Returns the machine that leads the bucket's group.
     package func leader() async throws -> SimulatedNode {
         let group = try #require(
             try self.node(0).cluster.group(owning: self.client.bucket.slot))
         return try #require(await self.cluster.leader(of: group))
     }
 
-    /// All machines but one.
+    /// Returns all other machines.
     package func others(than machine: SimulatedNode) -> [SimulatedNode] {
         self.cluster.machines.filter { $0 !== machine }
     }
@@ -143,7 +153,7 @@ package struct Stage: Sendable {
 
 package func key(_ text: String) throws -> ObjectKey { try #require(ObjectKey(text)) }
 
-/// Bytes that differ from those of every other seed.
+/// Returns pseudorandom bytes that depend on the seed.
 package func bytes(_ count: Int, _ seed: UInt64 = 1) -> [UInt8] {
     var generator = SeededGenerator(seed: seed)
     return generator.bytes(count)

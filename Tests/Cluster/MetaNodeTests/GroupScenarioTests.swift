@@ -10,7 +10,7 @@ import Telemetry
 import Testing
 
 /// Buckets serve as sample state: creating one twice reports that it exists.
-struct GroupStoryTests {
+struct GroupScenarioTests {
     private static let group = GroupID(1)
 
     /// The names of buckets whose slots the group owns.
@@ -85,12 +85,12 @@ struct GroupStoryTests {
         throw MetaWorld.Tired(what: "a leader")
     }
 
-    // MARK: Stories
+    // MARK: Scenarios
 
     @Test(arguments: [1, 3, 5])
     func `groups bootstrap, and serve commands and queries through every node`(nodes: Int) throws {
         let world = try MetaWorld(nodes: nodes)
-        try world.tell {
+        try world.run {
             for (number, name) in Self.names(5).enumerated() {
                 let machine = world.machines[number % nodes]
                 try await Self.expectCreated(name, in: world, through: machine)
@@ -103,7 +103,7 @@ struct GroupStoryTests {
 
     @Test func `a leader answers from what it has applied without asking the others`() throws {
         let world = try MetaWorld(nodes: 3)
-        try world.tell {
+        try world.run {
             let name = Self.names(1)[0]
             try await Self.expectCreated(name, in: world, through: world.machines[0])
             func rounds() -> UInt64 {
@@ -135,7 +135,7 @@ struct GroupStoryTests {
         seed: UInt64
     ) throws {
         let world = try MetaWorld(seed: seed)
-        try world.tell {
+        try world.run {
             let names = Self.names(3)
             _ = try await Self.create(names[0], in: world, through: world.machines[0])
             let leader = try await Self.leader(in: world)
@@ -155,7 +155,7 @@ struct GroupStoryTests {
     @Test(arguments: 1...4 as ClosedRange<UInt64>)
     func `a power failure on all nodes loses nothing acknowledged`(seed: UInt64) throws {
         let world = try MetaWorld(seed: seed)
-        try world.tell {
+        try world.run {
             let names = Self.names(30)
             for round in 0..<3 {
                 for name in names[(round * 10)..<(round * 10 + 10)] {
@@ -174,7 +174,7 @@ struct GroupStoryTests {
     @Test func `a full disk stops a node, which can restart once space is freed`() throws {
         let world = try MetaWorld(seed: 8)
         world.simulator.allowsTermination = true
-        try world.tell {
+        try world.run {
             let names = Self.names(3)
             try await Self.expectCreated(names[0], in: world, through: world.machines[0])
             let leader = try await Self.leader(in: world)
@@ -196,7 +196,7 @@ struct GroupStoryTests {
 
     @Test func `a partitioned leader commits nothing, and the others continue`() throws {
         let world = try MetaWorld(seed: 5)
-        try world.tell {
+        try world.run {
             let names = Self.names(3)
             let leader = try await Self.leader(in: world)
             let other = try #require(world.machines.first { $0 !== leader })
@@ -216,7 +216,7 @@ struct GroupStoryTests {
         throws
     {
         let world = try MetaWorld(seed: 8, preferredLeaders: [Self.group: NodeID(2)])
-        try world.tell {
+        try world.run {
             let names = Self.names(3)
             let preferred = world.machines[1]
             #expect(try await Self.leader(in: world) === preferred)
@@ -235,7 +235,7 @@ struct GroupStoryTests {
 
     @Test func `concurrent commands share entries`() throws {
         let world = try MetaWorld(seed: 6)
-        try world.tell {
+        try world.run {
             let names = Self.names(100)
             let leader = try await Self.leader(in: world)
             let first = try #require(Self.names(101).last)
@@ -269,7 +269,7 @@ struct GroupStoryTests {
 
     @Test func `logs are truncated only below what every voter holds`() throws {
         let world = try MetaWorld(seed: 7)
-        try world.tell {
+        try world.run {
             let names = Self.names(120)
             let leader = try await Self.leader(in: world)
             let away = try #require(world.machines.first { $0 !== leader })
@@ -297,7 +297,7 @@ struct GroupStoryTests {
 
     @Test func `a replica is removed while the group continues, and is re-added empty`() throws {
         let world = try MetaWorld(seed: 11, preferredLeaders: [Self.group: NodeID(1)])
-        try world.tell {
+        try world.run {
             let names = Self.names(3)
             let machine = world.machines[2]
             try await Self.expectCreated(names[0], in: world, through: world.machines[0])
@@ -333,7 +333,7 @@ struct GroupStoryTests {
         number: Int, restarts: Bool
     ) throws {
         let world = try MetaWorld(seed: 13, preferredLeaders: [Self.group: NodeID(1)])
-        try world.tell {
+        try world.run {
             let names = Self.names(40)
             let machine = world.machines[number]
             for name in names[..<30] {
@@ -371,7 +371,7 @@ struct GroupStoryTests {
 
     @Test func `an obsolete state is removed at startup`() throws {
         let world = try MetaWorld(seed: 12)
-        try world.tell {
+        try world.run {
             let machine = world.machines[0]
             machine.crash()
             machine.restart()

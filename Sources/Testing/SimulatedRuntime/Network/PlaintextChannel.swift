@@ -4,7 +4,7 @@ import Primitives
 
 /// A stand-in for TLS without encryption. Each side sends its identity, which the other believes.
 /// It rejects the same identities as TLS would.
-package struct ClearChannelSecurity: ChannelSecurity {
+package struct PlaintextChannelSecurity: ChannelSecurity {
     /// The identity that this side sends.
     package let identity: PeerIdentity
     /// The host names for which this side's certificate would be valid.
@@ -28,14 +28,16 @@ package struct ClearChannelSecurity: ChannelSecurity {
                 case .client, .clientOfHost:
                     try await self.handshakeAsClient(stream, role, deadline)
                 }
-            return ClearChannel(stream, peer)
+            return PlaintextChannel(stream, peer)
         } catch {
             stream.close()
             throw error
         }
     }
 
-    private var hello: ClearHello { ClearHello(identity: self.identity, hostNames: self.hostNames) }
+    private var hello: PlaintextHello {
+        PlaintextHello(identity: self.identity, hostNames: self.hostNames)
+    }
 
     private func handshakeAsClient(
         _ stream: any ByteStream, _ role: ChannelRole, _ deadline: Instant
@@ -79,13 +81,13 @@ package struct ClearChannelSecurity: ChannelSecurity {
 
     private static func receive(
         _ stream: any ByteStream, _ deadline: Instant
-    ) async throws(StreamError) -> ClearHello {
-        let prefix = try await Self.read(ClearHello.prefixBytes, from: stream, deadline)
+    ) async throws(StreamError) -> PlaintextHello {
+        let prefix = try await Self.read(PlaintextHello.prefixBytes, from: stream, deadline)
         let count = try Self.parsed { () throws(FormatError) in
-            try ClearHello.bodyBytes(prefix: prefix)
+            try PlaintextHello.bodyBytes(prefix: prefix)
         }
         let body = try await Self.read(count, from: stream, deadline)
-        return try Self.parsed { () throws(FormatError) in try ClearHello(body: body) }
+        return try Self.parsed { () throws(FormatError) in try PlaintextHello(body: body) }
     }
 
     private static func parsed<Value>(
@@ -118,7 +120,7 @@ package struct ClearChannelSecurity: ChannelSecurity {
 }
 
 /// A stream whose peer has sent its identity.
-package final class ClearChannel: SecureChannel {
+package final class PlaintextChannel: SecureChannel {
     package let peer: PeerIdentity
     package var sealedRecords: (any SealedRecordTransport)? { nil }
     private let stream: any ByteStream

@@ -11,7 +11,7 @@ import Telemetry
 import Testing
 
 /// Replicas whose state has diverged from their log.
-struct DivergenceStoryTests {
+struct DivergenceScenarioTests {
     private static let group = GroupID(1)
 
     private static func name(_ number: Int) throws -> BucketName {
@@ -67,7 +67,7 @@ struct DivergenceStoryTests {
         leads: Bool
     ) throws {
         let world = try MetaWorld(seed: 31, nodes: 5)
-        try world.tell {
+        try world.run {
             #expect(
                 try await Self.create(1, in: world, through: world.machines[0]) == .bucketCreated)
             var leader: SimulatedNode?
@@ -90,7 +90,7 @@ struct DivergenceStoryTests {
                 }
                 #expect(other.counters.fences.value == 0)
             }
-            try await world.wait("it has heard everybody", for: .milliseconds(400)) {
+            try await world.wait("it has heard from all peers", for: .milliseconds(400)) {
                 meta.counters.divergences.value == 4
             }
             // It no longer leads, and clients move on to another node.
@@ -107,11 +107,11 @@ struct DivergenceStoryTests {
                 } catch { return nil }
             }
             guard (answer ?? nil)?.found(by: BucketQuery.self) != nil else {
-                Issue.record("the wrong replica answered, or nobody: \(answer as Any)")
+                Issue.record("the wrong replica answered, or none did: \(answer as Any)")
                 return
             }
             // After a snapshot it is a normal replica again.
-            try await world.waitAsync("it agrees with everybody") {
+            try await world.waitAsync("it agrees with all peers") {
                 let allMetadata =
                     try await world.ask(wrong) { await $0.meta.divergenceStatuses() } ?? []
                 let own = try #require(allMetadata.first { $0.group == Self.group })
@@ -123,7 +123,7 @@ struct DivergenceStoryTests {
 
     @Test func `idle replicas are compared too, also after a restart`() throws {
         let world = try MetaWorld(seed: 32, nodes: 3)
-        try world.tell {
+        try world.run {
             for number in 1...3 {
                 _ = try await Self.create(number, in: world, through: world.machines[0])
             }

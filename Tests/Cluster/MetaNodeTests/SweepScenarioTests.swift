@@ -12,7 +12,7 @@ import Testing
 import Wire
 
 /// Garbage collection of chunks. The test acts as the edges and the stores.
-struct SweepStoryTests {
+struct SweepScenarioTests {
     private static let group = GroupID(1)
     private static let chunk = ChunkName(incarnation: 900, counter: 1)
 
@@ -149,12 +149,12 @@ struct SweepStoryTests {
         throw MetaWorld.Tired(what: "a leader")
     }
 
-    // MARK: Stories
+    // MARK: Scenarios
 
     @Test(arguments: 1...3 as ClosedRange<UInt64>)
     func `the leader marks, waits and authorises, and the homes confirm`(seed: UInt64) throws {
         let world = try MetaWorld(seed: seed, sweep: Self.settings)
-        try world.tell {
+        try world.run {
             let machine = world.machines[0]
             let key = try await Self.makeGarbage(in: world, through: machine)
             let garbage = world.simulator.now
@@ -186,7 +186,7 @@ struct SweepStoryTests {
     @Test(arguments: 1...3 as ClosedRange<UInt64>)
     func `a new leader continues the sweep`(seed: UInt64) throws {
         let world = try MetaWorld(seed: seed, sweep: Self.settings)
-        try world.tell {
+        try world.run {
             let key = try await Self.makeGarbage(in: world, through: world.machines[0])
             let leader = try await Self.leader(in: world)
             let other = try #require(world.machines.first { $0 !== leader })
@@ -208,7 +208,7 @@ struct SweepStoryTests {
         settings.grace = .seconds(3_600)
         settings.graceWhenFull = .seconds(2)
         let world = try MetaWorld(sweep: settings)
-        try world.tell {
+        try world.run {
             let machine = world.machines[0]
             let key = try await Self.makeGarbage(in: world, through: machine)
             try await world.simulator.loop.sleep(for: .seconds(5))
@@ -253,7 +253,7 @@ struct SweepStoryTests {
         var settings = Self.settings
         settings.auditPeriod = .seconds(1)
         let world = try MetaWorld(sweep: settings)
-        try world.tell {
+        try world.run {
             let machine = world.machines[0]
             let key = try await Self.makeChunk(in: world, through: machine)
             try await Self.miscount(key, by: delta, in: world)
@@ -275,7 +275,7 @@ struct SweepStoryTests {
         throws
     {
         let world = try MetaWorld(sweep: Self.settings)
-        try world.tell {
+        try world.run {
             let key = ChunkKey(slot: try Self.bucket().slot, name: Self.chunk)
             let other = world.nodes[1]
             let foreign: [CatalogOperation] = [

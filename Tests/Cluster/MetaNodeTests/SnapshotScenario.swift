@@ -13,7 +13,7 @@ import Testing
 /// The third of three nodes is down while buckets are created and the logs are truncated. It
 /// returns, and a node may crash during the transfer. In the end every node must have everything
 /// acknowledged, and the group must be available.
-struct SnapshotStory {
+struct SnapshotScenario {
     enum Victim: Sendable { case receiver, sender }
 
     struct Death: Sendable {
@@ -71,22 +71,22 @@ struct SnapshotStory {
         }
     }
 
-    func tell() throws -> Ending {
-        let ending = Teller()
-        try self.world.tell { try await self.story(ending) }
+    func run() throws -> Ending {
+        let ending = Recorder()
+        try self.world.run { try await self.scenario(ending) }
         return ending.value.withLock { $0 }
     }
 
-    private final class Teller: Sendable {
+    private final class Recorder: Sendable {
         let value = Mutex(Ending())
     }
 
-    // MARK: The story
+    // MARK: The scenario
 
     private var receiver: SimulatedNode { self.world.machines[2] }
     private var sender: SimulatedNode { self.world.machines[0] }
 
-    private func story(_ teller: Teller) async throws {
+    private func scenario(_ recorder: Recorder) async throws {
         let names = Self.names(Self.awayCount + Self.laterCount)
         try await self.waitForLeader()
         self.receiver.crash()
@@ -97,7 +97,7 @@ struct SnapshotStory {
         let victim = self.counting == .receiver ? self.receiver : self.sender
         let (operations, time) = (victim.disk.operationCount, self.world.simulator.now)
         if let death { victim.disk.crashPoint = (death.operations, death.kind) }
-        try await self.waitUntilCaughtUp(victim, teller)
+        try await self.waitUntilCaughtUp(victim, recorder)
         let (endOperations, end) = (victim.disk.operationCount, self.world.simulator.now)
         victim.disk.crashPoint = nil
         // The group is available, and has everything acknowledged.
@@ -115,7 +115,7 @@ struct SnapshotStory {
         if directories.contains(where: { $0.hasPrefix("outgoing") || $0.hasPrefix("incoming") }) {
             missing.append("left over: \(directories)")
         }
-        teller.value.withLock { [missing] ending in
+        recorder.value.withLock { [missing] ending in
             ending.operations = endOperations - operations
             ending.time = end - time
             ending.directories = directories.filter { $0.hasPrefix("state/") }
@@ -125,14 +125,14 @@ struct SnapshotStory {
     }
 
     /// Restarts crashed nodes until the third node has caught up.
-    private func waitUntilCaughtUp(_ victim: SimulatedNode, _ teller: Teller) async throws {
+    private func waitUntilCaughtUp(_ victim: SimulatedNode, _ recorder: Recorder) async throws {
         let limit = self.world.simulator.now + .seconds(120)
         var installed: UInt64 = 0
         while true {
             guard self.world.simulator.now < limit else { throw MetaWorld.Tired(what: "the third") }
             try await self.world.simulator.loop.sleep(for: .milliseconds(5))
             if !victim.isRunning {
-                teller.value.withLock { $0.deaths += 1 }
+                recorder.value.withLock { $0.deaths += 1 }
                 if victim === self.receiver { installed = 0 }
                 try await self.world.simulator.loop.sleep(for: .milliseconds(200))
                 self.world.restart(victim)
@@ -143,7 +143,7 @@ struct SnapshotStory {
                 continue
             }
             let now = counters.installed.value
-            teller.value.withLock { [installed] ending in
+            recorder.value.withLock { [installed] ending in
                 ending.installed += Int(now - min(now, installed))
                 ending.piecesReceived = counters.piecesReceived.value
                 ending.bytesReceived = counters.bytesReceived.value
@@ -151,7 +151,7 @@ struct SnapshotStory {
             }
             installed = now
             if let pieces = self.diesAfterPieces, counters.piecesReceived.value >= pieces,
-                teller.value.withLock({ $0.deaths }) == 0
+                recorder.value.withLock({ $0.deaths }) == 0
             {
                 self.receiver.crash()
             }

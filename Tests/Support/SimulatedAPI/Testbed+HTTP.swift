@@ -21,7 +21,7 @@ package struct APIResponse: Sendable {
     package var text: String { String(decoding: self.body, as: UTF8.self) }
 }
 
-extension Stage {
+extension Testbed {
     /// Creates a user with `APIClient.password`, signs them in, and returns the session's token.
     /// The user `ada` is an administrator.
     package func signIn(_ user: UserName) async throws -> String {
@@ -34,7 +34,7 @@ extension Stage {
         let session = CreateUserSession(
             user: user, token: TokenHash(of: secret.text), label: "test",
             lifetimeSeconds: 86_400, password: password.sha256)
-        let signedIn = try await self.decide(AnyCommand(session), in: group)
+        let signedIn = try await self.submit(AnyCommand(session), in: group)
         #expect(signedIn == CommandResult(CreateUserSession.Outcome.signedIn))
         return secret.text
     }
@@ -43,15 +43,15 @@ extension Stage {
     ///
     /// - Parameters:
     ///   - token: The session's token, or an empty string for an anonymous request.
-    ///   - source: The client's machine. The default is the laptop.
-    package func ask(
+    ///   - source: The client's machine. The default is `clientMachine`.
+    package func send(
         _ method: HTTPSyntax.Method, _ target: String, _ body: [UInt8],
         headers extra: [(name: String, value: String)] = [], token: String,
         at machine: SimulatedNode, from source: SimulatedNode? = nil
     ) async -> APIResponse? {
-        let source = source ?? self.cluster.laptop
+        let source = source ?? self.cluster.clientMachine
         let environment = source.environment
-        let response: APIResponse?? = await self.cluster.ask(source) {
+        let response: APIResponse?? = await self.cluster.run(on: source) {
             let loop = environment.simulatedLoops[0]
             let client = HTTPClient(environment, loop: loop)
             defer { client.closeUnused() }

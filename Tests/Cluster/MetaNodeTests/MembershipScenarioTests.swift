@@ -10,13 +10,13 @@ import Testing
 import Wire
 
 /// Membership changes under load.
-struct MembershipStoryTests {
+struct MembershipScenarioTests {
     @Test(arguments: 1...4 as ClosedRange<UInt64>)
     func `a new node catches up and votes, and a drained one stops voting`(
         seed: UInt64
     ) throws {
         let world = try MetaWorld(seed: seed, nodes: 4, voters: 3)
-        try world.tell {
+        try world.run {
             let second = world.machines[1]
             #expect(world.process(world.machines[3])?.meta.states.groups == [])
             // Nodes 1 to 3 vote; node 4 is known, active, and takes node 1's place.
@@ -31,7 +31,7 @@ struct MembershipStoryTests {
     @Test(arguments: 1...4 as ClosedRange<UInt64>)
     func `a membership change survives leader crashes`(seed: UInt64) throws {
         let world = try MetaWorld(seed: seed, nodes: 5, voters: 3)
-        try world.tell {
+        try world.run {
             try await world.set(.draining, of: NodeID(1), asking: world.machines[1])
             var generator = SeededGenerator(seed: seed)
             for _ in 0..<6 {
@@ -56,7 +56,7 @@ struct FormerReplicaTests {
         throws
     {
         let world = try MetaWorld(seed: 5, nodes: 4, voters: 3)
-        try world.tell {
+        try world.run {
             let former = world.machines[0]
             try await world.set(.draining, of: NodeID(1), asking: world.machines[1])
             try await world.waitForVoters([NodeID(2), NodeID(3), NodeID(4)])
@@ -77,7 +77,7 @@ struct FormerReplicaTests {
         throws
     {
         let world = try MetaWorld(seed: 6, nodes: 4, voters: 3)
-        try world.tell {
+        try world.run {
             let former = world.machines[0]
             former.crash()
             try await world.set(.draining, of: NodeID(1), asking: world.machines[1])
@@ -122,7 +122,7 @@ extension FormerReplicaTests {
 
     @Test func `an isolated node still wakes up when its clock changes rate`() throws {
         let world = try MetaWorld(seed: 7, nodes: 4, voters: 3)
-        try world.tell {
+        try world.run {
             let former = world.machines[0]
             try await world.set(.draining, of: NodeID(1), asking: world.machines[1])
             try await world.waitForVoters([NodeID(2), NodeID(3), NodeID(4)])
@@ -142,7 +142,7 @@ extension FormerReplicaTests {
 struct MembershipRightsTests {
     @Test func `a node's certificate cannot remove nodes`() throws {
         let world = try MetaWorld(seed: 3)
-        try world.tell {
+        try world.run {
             let record = try #require(world.bootstrap.nodes.last).with(.removed)
             let result = try await world.ask(world.machines[0]) { process -> CommandResult? in
                 do throws(ClusterError) {

@@ -12,7 +12,7 @@ import Testing
 import Wire
 
 /// Fencing, triggered by injected heartbeat digests.
-struct FencingStoryTests {
+struct FencingScenarioTests {
     private static let group = GroupID(1)
 
     private static func create(
@@ -72,7 +72,7 @@ struct FencingStoryTests {
 
     @Test func `a fenced replica serves no reads`() throws {
         let world = try MetaWorld(seed: 41, nodes: 3)
-        try world.tell {
+        try world.run {
             try await Self.create(1..<4, in: world, through: world.machines[0])
             let wrong = try await Self.follower(in: world)
             let others = world.nodes.filter { $0 != world.nodes[wrong.index] }
@@ -118,7 +118,7 @@ struct FencingStoryTests {
 
     @Test func `fencing does not disturb a pending halt`() throws {
         let world = try MetaWorld(seed: 42, nodes: 3)
-        try world.tell {
+        try world.run {
             try await Self.create(1..<4, in: world, through: world.machines[0])
             let wrong = try await Self.follower(in: world)
             let others = world.nodes.filter { $0 != world.nodes[wrong.index] }
@@ -152,7 +152,7 @@ struct FencingStoryTests {
 
     @Test func `a replica whose log a majority contradicts is rebuilt and recovers`() throws {
         let world = try MetaWorld(seed: 43, nodes: 3)
-        try world.tell {
+        try world.run {
             try await Self.create(1..<8, in: world, through: world.machines[0])
             let wrong = try await Self.follower(in: world)
             let others = world.nodes.filter { $0 != world.nodes[wrong.index] }

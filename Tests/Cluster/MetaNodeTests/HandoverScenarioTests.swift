@@ -10,7 +10,7 @@ import Telemetry
 import Testing
 
 /// Leadership transfers among three nodes, of which the third is preferred.
-struct HandoverStoryTests {
+struct HandoverScenarioTests {
     private static let group = GroupID(1)
 
     private static func status(
@@ -61,7 +61,7 @@ struct HandoverStoryTests {
             log.snapshots.pieceBytes = 2 << 10
             log.snapshots.bytesPerSecond = 6 << 10
         }
-        try world.tell {
+        try world.run {
             let preferred = world.machines[2]
             _ = try await Self.waitForLeader(in: world) { $0 === preferred }
             try await Self.create(40, in: world, through: world.machines[0])

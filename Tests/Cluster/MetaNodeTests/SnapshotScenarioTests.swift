@@ -1,18 +1,15 @@
 import Catalog
 import ClusterClient
-import Consensus
-import IORuntime
 import MetaNode
 import Primitives
 import SimulatedRuntime
-import Telemetry
 import TestSupport
 import Testing
 
 /// A node that has missed truncated entries catches up from a snapshot.
-struct SnapshotStoryTests {
+struct SnapshotScenarioTests {
     @Test func `a node that missed truncated entries gets a snapshot`() throws {
-        let ending = try SnapshotStory(seed: 1, nil).tell()
+        let ending = try SnapshotScenario(seed: 1, nil).run()
         #expect(ending.installed == 1)
         #expect(ending.piecesReceived > 10)
         #expect(ending.bytesResumed == 0)
@@ -20,15 +17,15 @@ struct SnapshotStoryTests {
     }
 
     @Test func `a fetch resumes after a crash`() throws {
-        let ending = try SnapshotStory(
+        let ending = try SnapshotScenario(
             seed: 1, nil, bytesPerSecond: 64 << 10, diesAfterPieces: 5
-        ).tell()
+        ).run()
         #expect(ending.deaths == 1 && ending.installed == 1 && ending.problems == [])
         #expect(ending.bytesResumed >= 4 * 4096, "one of the pieces is a short file")
     }
 
     @Test func `a fetch keeps to its rate`() throws {
-        let slow = try SnapshotStory(seed: 1, nil, bytesPerSecond: 64 << 10).tell()
+        let slow = try SnapshotScenario(seed: 1, nil, bytesPerSecond: 64 << 10).run()
         #expect(slow.installed == 1)
         let seconds = Double(slow.bytesReceived) / Double(64 << 10)
         #expect(slow.time > .seconds(seconds * 0.9))
@@ -52,15 +49,15 @@ struct SnapshotStoryTests {
 
     /// Runs the scenario with crashes at evenly spaced disk operations. For every step on whole
     /// nodes, use `holdfast-simulate --scenario snapshot --every-step`.
-    private static func walk(_ victim: SnapshotStory.Victim, _ kind: CrashKind) throws {
-        let undisturbed = try SnapshotStory(seed: 1, nil, counting: victim).tell()
+    private static func walk(_ victim: SnapshotScenario.Victim, _ kind: CrashKind) throws {
+        let undisturbed = try SnapshotScenario(seed: 1, nil, counting: victim).run()
         let samples = min(Self.maxSamples, undisturbed.operations)
         var installed = 0
         var deaths = 0
         for sample in 0..<samples {
             let operation = sample * undisturbed.operations / samples
-            let death = SnapshotStory.Death(of: victim, kind, afterOperations: operation)
-            let ending = try SnapshotStory(seed: 1, death).tell()
+            let death = SnapshotScenario.Death(of: victim, kind, afterOperations: operation)
+            let ending = try SnapshotScenario(seed: 1, death).run()
             try #require(ending.problems == [], "after \(operation) operations")
             installed += ending.installed
             deaths += ending.deaths

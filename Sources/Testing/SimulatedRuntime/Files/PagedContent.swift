@@ -5,7 +5,7 @@ import Primitives
 /// Pages that were never written or were punched out are holes. The durable version of each
 /// modified page is saved, and the changes since the last sync are kept in order, so that a power
 /// cut can apply any subset of them.
-struct FileContent {
+struct PagedContent {
     static let pageBytes = 4096
     /// The unit of atomic writes: a torn write changes some sectors but not others.
     static let sectorBytes = 512
@@ -32,7 +32,7 @@ struct FileContent {
 
 // MARK: - Reads and writes
 
-extension FileContent {
+extension PagedContent {
     func read(into buffer: UnsafeMutableRawBufferPointer, at offset: Int) -> Int {
         let count = max(0, min(buffer.count, Int(self.sizeBytes) - offset))
         var done = 0
@@ -107,7 +107,7 @@ extension FileContent {
 
 // MARK: - Syncs, power cuts and corruption
 
-extension FileContent {
+extension PagedContent {
     /// Makes all unsynced changes durable.
     mutating func synced() {
         for page in self.touchedPages() { self.durablePages[page] = nil }
@@ -211,7 +211,7 @@ extension FileContent {
 
 // MARK: - Pages
 
-extension FileContent {
+extension PagedContent {
     private func pageRange(_ range: Range<Int>) -> Range<Int> {
         guard !range.isEmpty else { return 0..<0 }
         return range.lowerBound / Self.pageBytes..<(range.upperBound - 1) / Self.pageBytes + 1
