@@ -17,8 +17,9 @@ let selected = Context.environment["HOLDFAST_TARGETS"]?.split(separator: ",").ma
 let testIndex: [SwiftSetting] =
     selected == nil ? [] : [.unsafeFlags(["-index-store-path", ".build/debug/index/store"])]
 
-/// Tests wait for the code under test, so optimising them would only cost build time.
-let testSettings = swiftSettings + [.unsafeFlags(["-Onone"])]
+/// Tests and command lines spend their time in the modules that they call, so optimizing them would
+/// only cost build time.
+let unoptimized = swiftSettings + [.unsafeFlags(["-Onone"])]
 
 func name(_ path: String) -> String { String(path.split(separator: "/").last ?? "") }
 
@@ -30,18 +31,19 @@ func targets(_ names: String) -> [Target.Dependency] {
 func module(_ path: String, _ imports: String = "") -> Target {
     .target(
         name: name(path), dependencies: targets(imports), path: path,
-        swiftSettings: path.hasPrefix("Tests/") ? testSettings : swiftSettings)
+        swiftSettings: path.hasPrefix("Tests/") ? unoptimized : swiftSettings)
 }
 
 func program(_ path: String, _ imports: String) -> Target {
     .executableTarget(
-        name: name(path), dependencies: targets(imports), path: path, swiftSettings: swiftSettings)
+        name: name(path), dependencies: targets(imports), path: path,
+        swiftSettings: path.hasSuffix("-bench") ? swiftSettings : unoptimized)
 }
 
 func tests(_ path: String, _ imports: String, data: [String] = []) -> Target {
     .testTarget(
         name: path == "Tests/Tidy" ? "TidyTests" : name(path), dependencies: targets(imports),
-        path: path, resources: data.map { .copy($0) }, swiftSettings: testSettings + testIndex)
+        path: path, resources: data.map { .copy($0) }, swiftSettings: unoptimized + testIndex)
 }
 
 func system(_ name: String, apt: String) -> Target {
@@ -76,7 +78,6 @@ let all: [Target] = [
     .plugin(
         name: "BundleWebApp", capability: .buildTool(), path: "Sources/Web/Plugin",
         exclude: ["bundle"]),
-    //BEGIN
 
     module("Sources/Base/OrderedStorage", "Primitives"),
     module("Sources/Base/Primitives", "CChecksum CUTF8Proc"),
@@ -344,8 +345,7 @@ let all: [Target] = [
         OrderedStorage PeerTransport Placement Primitives SimulatedAPI SimulatedRuntime Simulation
         StoreNode Telemetry TestSupport Wire
         """),
-    tests("Tests/Tidy", "TestSupport"),
-//END
+    tests("Tests/Tidy", "TestSupport", data: ["banned-terms.txt"]),
 ]
 
 /// The named targets and everything that they depend on, in their original order.

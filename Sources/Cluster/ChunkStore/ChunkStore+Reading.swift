@@ -31,9 +31,9 @@ extension ChunkStore {
     /// - Returns: The answer, in which a corrupt frame has length 0, and the intact frames.
     package nonisolated func read(
         _ request: ReadChunkRequest
-    ) async -> (ReadChunkAnswer, [UInt8]) {
+    ) async -> (ReadChunkResponse, [UInt8]) {
         let (answer, frames) = await self.withLocation(request.name) {
-            reader, location throws(SegmentReader.Failure) -> (ReadChunkAnswer, [UInt8]) in
+            reader, location throws(SegmentReader.Failure) -> (ReadChunkResponse, [UInt8]) in
             guard request.frames.upperBound <= Int(location.frameCount) else {
                 return (.device("the chunk has \(location.frameCount) frames"), [])
             }
@@ -88,9 +88,9 @@ extension ChunkStore {
     /// - Parameter fromDevice: Whether to bypass the page cache, which verifies the copy on disk.
     package nonisolated func copy(
         of name: ChunkName, fromDevice: Bool = false
-    ) async -> (CopyChunkAnswer, [UInt8]) {
+    ) async -> (CopyChunkResponse, [UInt8]) {
         await self.withLocation(name, fromDevice: fromDevice) {
-            reader, location throws(SegmentReader.Failure) -> (CopyChunkAnswer, [UInt8]) in
+            reader, location throws(SegmentReader.Failure) -> (CopyChunkResponse, [UInt8]) in
             let record = try reader.record(of: name, at: location)
             let (lengths, sealed) = try reader.frames(
                 0..<record.frames.count, of: name, at: location)

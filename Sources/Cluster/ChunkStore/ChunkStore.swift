@@ -98,7 +98,7 @@ package actor ChunkStore {
 
     /// Stores an encrypted chunk, and returns `.stored` once it is durable. Idempotent, since chunk
     /// names are never reused.
-    package func put(_ request: PutChunkRequest, _ body: [[UInt8]]) async -> PutChunkAnswer {
+    package func put(_ request: PutChunkRequest, _ body: [[UInt8]]) async -> PutChunkResponse {
         let bytes = request.sealedBytes
         // Always accept one chunk, however small the budget.
         let isWithin =

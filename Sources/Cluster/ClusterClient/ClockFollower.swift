@@ -53,7 +53,7 @@ package struct ClockFollower: Sendable {
                 deadline: asked + Self.callTimeout)
             let answered = self.environment.now
             do throws(FormatError) {
-                let answer = try ClockAnswer(decoding: response.head)
+                let answer = try ClockResponse(decoding: response.head)
                 self.clock.heard(
                     from: voter, wall: answer.wall, roundTrip: answered - asked, at: answered)
             } catch {
@@ -65,7 +65,7 @@ package struct ClockFollower: Sendable {
 }
 
 /// A meta node's wall clock reading.
-package struct ClockAnswer: WireMessage, Equatable, Sendable {
+package struct ClockResponse: WireMessage, Equatable, Sendable {
     package let wall: Timestamp
 
     package init(wall: Timestamp) { self.wall = wall }

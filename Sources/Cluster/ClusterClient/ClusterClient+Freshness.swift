@@ -18,7 +18,7 @@ extension ClusterClient {
         let head = ReadIndexRequest(group: group).encoded
         return try await self.callLeader(
             of: group, PeerRequest(kind: MetaCallKind.readIndex, head: head), deadline: deadline
-        ) { (answer: ReadIndexAnswer) in
+        ) { (answer: ReadIndexResponse) in
             switch answer {
             case .index(let index): .answer(index)
             case .refused(let refusal): .refused(refusal)
@@ -31,11 +31,12 @@ extension ClusterClient {
     /// - Throws: `CallError` if the call fails. It is not retried.
     package func follow(
         _ group: GroupID, after: LogIndex, at node: NodeID, deadline: Instant
-    ) async throws(CallError) -> FollowAnswer {
+    ) async throws(CallError) -> FollowResponse {
         let head = FollowRequest(group: group, after: after).encoded
         let response = try await self.peers.call(
             node, PeerRequest(kind: MetaCallKind.follow, head: head), deadline: deadline)
-        do throws(FormatError) { return try FollowAnswer(decoding: response.fittedMessage) } catch {
+        do throws(FormatError) { return try FollowResponse(decoding: response.fittedMessage) } catch
+        {
             throw .malformed(error)
         }
     }

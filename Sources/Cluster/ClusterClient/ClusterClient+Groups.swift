@@ -133,7 +133,7 @@ extension ClusterClient {
         var mayHaveRun = false
         do throws(ClusterError) {
             let result = try await self.callLeader(of: group, request, deadline: deadline) {
-                (answer: ProposeAnswer) in
+                (answer: ProposeResponse) in
                 switch answer {
                 case .applied(_, let results):
                     results.first.map { .answer($0) } ?? .malformed("no result")
@@ -253,7 +253,7 @@ extension ClusterClient {
         let head = QueryRequest(group: group, freshness: freshness, query: query).encoded
         return try await self.callLeader(
             of: group, PeerRequest(kind: MetaCallKind.query, head: head), deadline: deadline
-        ) { (answer: QueryAnswer) in
+        ) { (answer: QueryResponse) in
             switch answer {
             case .answer(let found, let applied): .answer((found, applied))
             case .refused(let refusal): .refused(refusal)

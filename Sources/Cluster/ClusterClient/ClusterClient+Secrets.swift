@@ -14,7 +14,7 @@ extension ClusterClient {
     ) async throws(ClusterError) -> (AccessKey, SigV4SigningKey)? {
         try await self.callOwner(of: accessKey.slot, MetaCallKind.signingKey, deadline: deadline) {
             SigningKeyRequest(group: $0, accessKey: accessKey, scope: scope)
-        } _: { (answer: SigningKeyAnswer) -> OwnerReply<(AccessKey, SigV4SigningKey)?> in
+        } _: { (answer: SigningKeyResponse) -> OwnerReply<(AccessKey, SigV4SigningKey)?> in
             switch answer {
             case .found(let found, let key): .leader(.answer((found, key)))
             case .absent: .leader(.answer(nil))
@@ -30,7 +30,7 @@ extension ClusterClient {
     ) async throws(ClusterError) -> SigV2CheckResult {
         try await self.callOwner(of: accessKey.slot, MetaCallKind.checkSigV2, deadline: deadline) {
             SigV2CheckRequest(group: $0, accessKey: accessKey, text: text, signature: signature)
-        } _: { (answer: SigV2CheckAnswer) -> OwnerReply<SigV2CheckResult> in
+        } _: { (answer: SigV2CheckResponse) -> OwnerReply<SigV2CheckResult> in
             switch answer {
             case .valid(let key): .leader(.answer(.valid(key)))
             case .invalid: .leader(.answer(.invalid))
@@ -48,7 +48,7 @@ extension ClusterClient {
     ) async throws(ClusterError) -> (bucket: Bucket, key: [UInt8])? {
         try await self.callOwner(of: name.slot, MetaCallKind.bucketKey, deadline: deadline) {
             BucketKeyRequest(group: $0, bucket: name)
-        } _: { (answer: BucketKeyAnswer) -> OwnerReply<(bucket: Bucket, key: [UInt8])?> in
+        } _: { (answer: BucketKeyResponse) -> OwnerReply<(bucket: Bucket, key: [UInt8])?> in
             switch answer {
             case .found(let bucket, let key): .leader(.answer((bucket, key)))
             case .noSuchBucket: .leader(.answer(nil))
@@ -66,7 +66,7 @@ extension ClusterClient {
         return try await self.callLeader(
             of: .system, PeerRequest(kind: MetaCallKind.generateBucketKey, head: head),
             deadline: deadline
-        ) { (answer: GenerateBucketKeyAnswer) in
+        ) { (answer: GenerateBucketKeyResponse) in
             switch answer {
             case .generated(let key): .answer(key)
             case .refused(let refusal): .refused(refusal)
@@ -87,11 +87,11 @@ extension ClusterClient {
     /// Signs a link policy. The answer contains the URL's query string.
     package func signLink(
         _ policy: LinkPolicy, deadline: Instant
-    ) async throws(ClusterError) -> SignLinkAnswer {
+    ) async throws(ClusterError) -> SignLinkResponse {
         let head = SignLinkRequest(policy: policy).encoded
         return try await self.callLeader(
             of: .system, PeerRequest(kind: MetaCallKind.signLink, head: head), deadline: deadline
-        ) { (answer: SignLinkAnswer) in .answer(answer) }
+        ) { (answer: SignLinkResponse) in .answer(answer) }
     }
 
     enum OwnerReply<Value> {

@@ -27,7 +27,7 @@ package struct FollowRequest: WireMessage, Equatable {
 }
 
 /// The response to a request for cache invalidations.
-package enum FollowAnswer: WireMessage, Equatable {
+package enum FollowResponse: WireMessage, Equatable {
     case invalidations(InvalidationUpdate)
     /// The replica has applied nothing after the requested index.
     case nothing
@@ -73,7 +73,7 @@ package struct ReadIndexRequest: WireMessage, Equatable {
 }
 
 /// The response to a request for a read index.
-package enum ReadIndexAnswer: WireMessage, Equatable {
+package enum ReadIndexResponse: WireMessage, Equatable {
     case index(LogIndex)
     case refused(GroupRefusal)
 

@@ -67,7 +67,7 @@ package struct GeneratedCredential: Equatable, Sendable {
 }
 
 /// The response to a request for a new credential.
-package enum GenerateCredentialAnswer: WireMessage, Equatable {
+package enum GenerateCredentialResponse: WireMessage, Equatable {
     case generated(GeneratedCredential)
     case refused(GroupRefusal)
 
@@ -108,7 +108,7 @@ extension ClusterClient {
         return try await self.callLeader(
             of: .system, PeerRequest(kind: MetaCallKind.generateCredential, head: head),
             deadline: deadline
-        ) { (answer: GenerateCredentialAnswer) in
+        ) { (answer: GenerateCredentialResponse) in
             switch answer {
             case .generated(let credential): .answer(credential)
             case .refused(let refusal): .refused(refusal)

@@ -7,7 +7,7 @@ import Wire
 package enum MetaCallKind {
     package static let propose: UInt16 = 0x0110
     package static let query: UInt16 = 0x0111
-    /// An empty request, answered with `ClockAnswer`.
+    /// An empty request, answered with `ClockResponse`.
     package static let clock: UInt16 = 0x0112
     package static let signingKey: UInt16 = 0x0120
     package static let bucketKey: UInt16 = 0x0121
@@ -117,7 +117,7 @@ extension GroupRefusal: CustomStringConvertible {
 }
 
 /// A leader's response to proposed commands.
-package enum ProposeAnswer: WireMessage, Equatable {
+package enum ProposeResponse: WireMessage, Equatable {
     /// The commands were applied. The results are in the same order.
     case applied(at: LogIndex, results: [CommandResult])
     case refused(GroupRefusal)
@@ -148,7 +148,7 @@ package enum ProposeAnswer: WireMessage, Equatable {
     }
 }
 
-extension ProposeAnswer {
+extension ProposeResponse {
     /// Returns the first command's outcome, or `nil` if it was refused or has another type.
     package func outcome<C: Command>(of type: C.Type) -> C.Outcome? {
         switch self {
@@ -222,7 +222,7 @@ package struct QueryRequest: WireMessage, Equatable {
 }
 
 /// The response to a `QueryRequest`.
-package enum QueryAnswer: WireMessage, Equatable {
+package enum QueryResponse: WireMessage, Equatable {
     /// The answer, from a state that has applied at least `applied`.
     case answer(CatalogAnswer, applied: LogIndex)
     case refused(GroupRefusal)

@@ -35,7 +35,7 @@ package struct SigningKeyRequest: WireMessage, Equatable {
 }
 
 /// The response to a request for a SigV4 signing key.
-package enum SigningKeyAnswer: WireMessage, Equatable {
+package enum SigningKeyResponse: WireMessage, Equatable {
     /// The access key without its secret, and the derived key.
     case found(AccessKey, SigV4SigningKey)
     /// The access key is unknown or disabled.
@@ -96,7 +96,7 @@ package struct BucketKeyRequest: WireMessage, Equatable {
 }
 
 /// The response to a request for a bucket and its key.
-package enum BucketKeyAnswer: WireMessage, Equatable {
+package enum BucketKeyResponse: WireMessage, Equatable {
     /// The bucket without its wrapped key, and the 32-byte plaintext key.
     case found(Bucket, key: [UInt8])
     case noSuchBucket
@@ -148,7 +148,7 @@ package struct GenerateBucketKeyRequest: WireMessage, Equatable {
 }
 
 /// The response to a request for a new bucket key.
-package enum GenerateBucketKeyAnswer: WireMessage, Equatable {
+package enum GenerateBucketKeyResponse: WireMessage, Equatable {
     case generated(WrappedKey)
     case refused(GroupRefusal)
 
@@ -232,7 +232,7 @@ package struct SignLinkRequest: WireMessage, Equatable {
 }
 
 /// The response to a request to sign a link.
-package enum SignLinkAnswer: WireMessage, Equatable {
+package enum SignLinkResponse: WireMessage, Equatable {
     /// The link's query string.
     case signed(query: String)
     /// The node has no link key yet.

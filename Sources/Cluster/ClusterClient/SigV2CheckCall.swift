@@ -41,7 +41,7 @@ package struct SigV2CheckRequest: WireMessage, Equatable {
 }
 
 /// The result of verifying a SigV2 signature.
-package enum SigV2CheckAnswer: WireMessage, Equatable {
+package enum SigV2CheckResponse: WireMessage, Equatable {
     /// The signature matches this access key, which is returned without its secret.
     case valid(AccessKey)
     case invalid

@@ -73,7 +73,7 @@ package struct SignInRequest: WireMessage, Equatable {
 }
 
 /// The result of a sign-in attempt.
-package enum SignInAnswer: WireMessage, Equatable {
+package enum SignInResponse: WireMessage, Equatable {
     case signedIn
     /// The password is wrong, or the user is disabled or unknown. The cases are indistinguishable.
     case wrongPassword
@@ -113,7 +113,7 @@ package enum SignInAnswer: WireMessage, Equatable {
 }
 
 extension ClusterClient {
-    /// The result of a sign-in. See `SignInAnswer`.
+    /// The result of a sign-in. See `SignInResponse`.
     package enum SignIn: Equatable, Sendable {
         case signedIn
         case wrongPassword
@@ -129,7 +129,7 @@ extension ClusterClient {
     ) async throws(ClusterError) -> SignIn {
         try await self.callOwner(
             of: user.slot, MetaCallKind.signIn, deadline: deadline, { request($0) }
-        ) { (answer: SignInAnswer) -> OwnerReply<SignIn> in
+        ) { (answer: SignInResponse) -> OwnerReply<SignIn> in
             switch answer {
             case .signedIn: .leader(.answer(.signedIn))
             case .wrongPassword: .leader(.answer(.wrongPassword))

@@ -38,7 +38,7 @@ package struct UserCommandRequest: WireMessage, Equatable {
 
 /// The response to a command submitted on a user's behalf.
 package enum UserCommandAnswer: WireMessage, Equatable {
-    case decided(ProposeAnswer)
+    case decided(ProposeResponse)
     /// The token is invalid, or its user may not run the command.
     case forbidden
 
@@ -53,7 +53,7 @@ package enum UserCommandAnswer: WireMessage, Equatable {
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
-        case 1: self = .decided(try ProposeAnswer(from: &reader))
+        case 1: self = .decided(try ProposeResponse(from: &reader))
         case 2: self = .forbidden
         default: throw .invalid(field: "answer", offset: reader.offset - 1)
         }

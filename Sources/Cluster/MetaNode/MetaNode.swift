@@ -80,7 +80,8 @@ package actor MetaNode {
     enum Work: Sendable {
         case tick
         case envelope(RaftEnvelope, from: NodeID, at: Instant)
-        case propose(GroupID, [[UInt8]], ticket: UInt64, UnsafeContinuation<ProposeAnswer?, Never>)
+        case propose(
+            GroupID, [[UInt8]], ticket: UInt64, UnsafeContinuation<ProposeResponse?, Never>)
         case read(
             GroupID, ticket: UInt64, isAppliedFirst: Bool,
             UnsafeContinuation<Result<LogIndex, GroupRefusal>, Never>)
@@ -252,7 +253,7 @@ package actor MetaNode {
         /// Encoded `CatalogCommand`s.
         let commands: [[UInt8]]
         let ticket: UInt64
-        let answer: UnsafeContinuation<ProposeAnswer?, Never>
+        let answer: UnsafeContinuation<ProposeResponse?, Never>
         var sizeBytes: Int { self.commands.reduce(0) { $0 + $1.count } }
     }
 

@@ -150,7 +150,7 @@ extension Janitor {
     /// Fetches another node's copy of a chunk. Returns `nil` if the call fails.
     private func fetch(
         _ name: ChunkName, from source: NodeID
-    ) async -> (head: CopyChunkAnswer, body: [[UInt8]])? {
+    ) async -> (head: CopyChunkResponse, body: [[UInt8]])? {
         let request = PeerRequest(
             kind: StoreCallKind.copyChunk, head: CopyChunkRequest(name: name).encoded)
         let response: PeerResponse
@@ -159,7 +159,7 @@ extension Janitor {
                 source, request, lane: .bulk, deadline: self.deadline)
         } catch { return nil }
         do throws(FormatError) {
-            return (try CopyChunkAnswer(decoding: response.head), response.body)
+            return (try CopyChunkResponse(decoding: response.head), response.body)
         } catch { return nil }
     }
 }

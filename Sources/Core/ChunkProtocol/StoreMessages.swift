@@ -50,7 +50,7 @@ package struct PutChunkRequest: WireMessage, Equatable {
 }
 
 /// The response to a `PutChunkRequest`.
-package enum PutChunkAnswer: WireMessage, Equatable {
+package enum PutChunkResponse: WireMessage, Equatable {
     /// The chunk is durable.
     case stored
     /// A frame was corrupted in transit.
@@ -124,7 +124,7 @@ package struct ReadChunkRequest: WireMessage, Equatable {
 }
 
 /// The response to a `ReadChunkRequest`. With `.found`, the encrypted frames follow as its body.
-package enum ReadChunkAnswer: WireMessage, Equatable {
+package enum ReadChunkResponse: WireMessage, Equatable {
     /// The encrypted size of the whole chunk and of each requested frame. A frame that failed its
     /// checksum has length 0 and is omitted from the body.
     case found(chunkSealedBytes: UInt32, frameLengths: [UInt32])
@@ -183,7 +183,7 @@ package struct CopyChunkRequest: WireMessage, Equatable {
 }
 
 /// The response to a `CopyChunkRequest`.
-package enum CopyChunkAnswer: WireMessage, Equatable {
+package enum CopyChunkResponse: WireMessage, Equatable {
     /// All frames as written, and the ascending indexes of those that are now corrupt. The body
     /// contains the others, concatenated.
     case found(frames: [SealedFrame], bad: [UInt16])
@@ -271,7 +271,7 @@ extension ChunkName {
     }
 }
 
-extension PutChunkAnswer: CustomStringConvertible {
+extension PutChunkResponse: CustomStringConvertible {
     package var description: String {
         switch self {
         case .stored: "stored"

@@ -141,7 +141,7 @@ package final class DriveAccess: Sendable {
         package var path: ItemPath
         package var drive: BucketName
         package var subject: Subject
-        package var stated = StatedBody()
+        package var stated = DeclaredBody()
         package var attributes = ObjectAttributes()
         package var details = FileDetails()
         package var createsParents = false
@@ -213,7 +213,7 @@ package final class DriveAccess: Sendable {
 
     /// Stores a file's content, without committing it to the tree.
     func write(
-        _ source: any BodySource, _ stated: StatedBody, _ attributes: ObjectAttributes,
+        _ source: any BodySource, _ stated: DeclaredBody, _ attributes: ObjectAttributes,
         _ details: FileDetails, in bucket: OpenBucket, on loop: any EventLoop, deadline: Instant
     ) async throws(AccessError) -> (NewFile, WrittenBody) {
         guard let key = Self.uploadKey else {

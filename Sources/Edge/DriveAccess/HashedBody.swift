@@ -16,7 +16,7 @@ final class HashedBody: BodySource {
 
     /// Returns whether the body is a single block. Its content hash then follows from the SHA-256
     /// that every write computes.
-    static func isOneBlock(_ stated: StatedBody) -> Bool {
+    static func isOneBlock(_ stated: DeclaredBody) -> Bool {
         stated.sizeBytes.map { (1...UInt64(Self.blockBytes)).contains($0) } ?? false
     }
 

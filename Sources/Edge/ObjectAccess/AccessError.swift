@@ -22,7 +22,7 @@ package enum AccessError: Error, Equatable, Sendable {
     /// An upload into a drive has a `Content-Encoding`. Drives store files as they are.
     case encodedContent
     /// The body does not match a digest that the client stated.
-    case bodyMismatch(StatedDigest)
+    case bodyMismatch(DeclaredDigest)
     /// The body is shorter or longer than the client stated.
     case bodyIncomplete
     case bodyTooLarge(limitBytes: UInt64)
@@ -56,7 +56,7 @@ package enum AccessError: Error, Equatable, Sendable {
 }
 
 /// A digest that a client can state in advance. The raw value is its name in messages.
-package enum StatedDigest: String, Equatable, Sendable {
+package enum DeclaredDigest: String, Equatable, Sendable {
     case sha256 = "SHA-256"
     case md5 = "MD5"
     case crc32 = "CRC-32"

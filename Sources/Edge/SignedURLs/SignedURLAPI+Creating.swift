@@ -174,7 +174,7 @@ extension SignedURLAPI {
     private func sign(
         _ policy: LinkPolicy, deadline: Instant
     ) async throws(Refusal) -> String {
-        let answer: SignLinkAnswer
+        let answer: SignLinkResponse
         do throws(ClusterError) {
             answer = try await self.cluster.signLink(policy, deadline: deadline)
         } catch { throw Refusal(of: error) }

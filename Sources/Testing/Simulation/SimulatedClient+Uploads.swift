@@ -36,7 +36,7 @@ extension SimulatedClient {
         through machine: SimulatedNode
     ) async -> Reply<StoredPart> {
         await self.withAccess(on: machine) { access, loop, deadline throws(AccessError) in
-            var stated = StatedBody()
+            var stated = DeclaredBody()
             stated.sizeBytes = UInt64(body.count)
             return try await access.putPart(
                 number, of: upload, of: key, in: self.bucket, BytesSource(body), stated: stated,

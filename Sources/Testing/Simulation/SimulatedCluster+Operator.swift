@@ -17,7 +17,7 @@ extension SimulatedCluster {
         guard let machine = await self.leader(of: .system), let meta = self.node(on: machine)?.meta
         else { return nil }
         let command = CatalogCommand(operation)
-        let answer: ProposeAnswer?? = await self.run(on: machine) {
+        let answer: ProposeResponse?? = await self.run(on: machine) {
             await meta.propose(ProposeRequest(group: .system, commands: [command.encoded]))
         }
         return (answer ?? nil)?.outcome(of: C.self)

@@ -73,7 +73,7 @@ struct ChunkStoreTests {
         machine.run { store in
             let chunks = (1...20).map { TestChunk($0, plainBytes: 5000) }
             let answers = await store.putTogether(chunks)
-            #expect(answers == [PutChunkAnswer](repeating: .stored, count: 20))
+            #expect(answers == [PutChunkResponse](repeating: .stored, count: 20))
             #expect(store.counters.syncs.value <= 3)
             for chunk in chunks { #expect(await store.holds(chunk)) }
         }
@@ -92,7 +92,7 @@ struct ChunkStoreTests {
     @Test func `a failed sync ends the process and acknowledges nothing`() {
         let machine = StoreMachine()
         machine.simulator.allowsTermination = true
-        let answers = Notes<PutChunkAnswer>()
+        let answers = Notes<PutChunkResponse>()
         machine.run { store in
             #expect(await store.put(TestChunk(1)) == .stored)
             machine.node.disk.failingSync = 0
@@ -208,7 +208,7 @@ struct ChunkStoreTests {
     @Test func `closing commits queued chunks and refuses new ones`() {
         let machine = StoreMachine()
         let chunks = (1...5).map { TestChunk($0) }
-        let answers = Notes<[PutChunkAnswer]>()
+        let answers = Notes<[PutChunkResponse]>()
         machine.run { store in
             await withTaskGroup(of: Void.self) { group in
                 group.addTask { answers.add(await store.putTogether(chunks)) }
@@ -221,7 +221,7 @@ struct ChunkStoreTests {
                 }
             }
         }
-        #expect(answers.all.contains([PutChunkAnswer](repeating: .stored, count: 5)))
+        #expect(answers.all.contains([PutChunkResponse](repeating: .stored, count: 5)))
         #expect(answers.all.contains([.overloaded]))
         machine.run { store in
             for chunk in chunks { #expect(await store.holds(chunk)) }

@@ -41,7 +41,7 @@ struct DiskSpaceTests {
             capacityBytes: 200 << 10, segmentBytes: 64 << 10, reserveBytes: 64 << 10)
         let chunks = (1...12).map { TestChunk($0, plainBytes: 15_000) }
         machine.run { store in
-            var answers: [PutChunkAnswer] = []
+            var answers: [PutChunkResponse] = []
             for chunk in chunks { answers.append(await store.put(chunk)) }
             let stored = answers.count { $0 == .stored }
             #expect((4...8).contains(stored), "what fits beside the reserve: \(answers)")

@@ -25,7 +25,7 @@ struct StoreNodeTests {
             let put = PeerRequest(
                 kind: StoreCallKind.putChunk, head: chunk.request.encoded, body: chunk.body)
             let stored = await node.answer(put, from: self.peer)
-            #expect(try self.head(stored) == PutChunkAnswer.stored.encoded)
+            #expect(try self.head(stored) == PutChunkResponse.stored.encoded)
 
             let read = PeerRequest(
                 kind: StoreCallKind.readChunk,
@@ -39,7 +39,7 @@ struct StoreNodeTests {
 
             let copy = PeerRequest(
                 kind: StoreCallKind.copyChunk, head: CopyChunkRequest(name: chunk.name).encoded)
-            let whole = CopyChunkAnswer.found(frames: chunk.request.frames, bad: [])
+            let whole = CopyChunkResponse.found(frames: chunk.request.frames, bad: [])
             let copied = await node.answer(copy, from: self.peer)
             let isIntact =
                 copied

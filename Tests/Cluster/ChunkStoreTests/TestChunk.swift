@@ -45,7 +45,7 @@ struct TestChunk: Sendable {
     }
 
     /// Returns the expected answer to a read of these frames, given the corrupt ones.
-    func found(frames: Range<Int>? = nil, bad: Set<Int> = []) -> ReadChunkAnswer {
+    func found(frames: Range<Int>? = nil, bad: Set<Int> = []) -> ReadChunkResponse {
         let lengths = (frames ?? 0..<self.frameCount).map {
             bad.contains($0) ? 0 : self.request.frames[$0].sealedBytes
         }
@@ -54,11 +54,11 @@ struct TestChunk: Sendable {
 }
 
 extension ChunkStore {
-    func put(_ chunk: TestChunk) async -> PutChunkAnswer {
+    func put(_ chunk: TestChunk) async -> PutChunkResponse {
         await self.put(chunk.request, chunk.body)
     }
 
-    func read(_ chunk: TestChunk) async -> (ReadChunkAnswer, [UInt8]) {
+    func read(_ chunk: TestChunk) async -> (ReadChunkResponse, [UInt8]) {
         await self.read(ReadChunkRequest(name: chunk.name, frames: 0..<chunk.frameCount))
     }
 
@@ -69,12 +69,12 @@ extension ChunkStore {
     }
 
     /// Submits chunks in order without waiting between them.
-    func putTogether(_ chunks: [TestChunk]) async -> [PutChunkAnswer] {
-        await withTaskGroup(of: (Int, PutChunkAnswer).self) { group in
+    func putTogether(_ chunks: [TestChunk]) async -> [PutChunkResponse] {
+        await withTaskGroup(of: (Int, PutChunkResponse).self) { group in
             for (position, chunk) in chunks.enumerated() {
                 group.addTask { (position, await self.put(chunk)) }
             }
-            var answers = [PutChunkAnswer](repeating: .overloaded, count: chunks.count)
+            var answers = [PutChunkResponse](repeating: .overloaded, count: chunks.count)
             for await (position, answer) in group { answers[position] = answer }
             return answers
         }

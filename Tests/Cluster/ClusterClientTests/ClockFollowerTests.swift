@@ -120,12 +120,12 @@ struct ClockFollowerTests {
     }
 
     @Test func `the answer's encoding is stable`() throws {
-        let answer = ClockAnswer(wall: Timestamp(milliseconds: 0x0102_0304))
+        let answer = ClockResponse(wall: Timestamp(milliseconds: 0x0102_0304))
         #expect(answer.encoded == [1, 4, 3, 2, 1, 0, 0, 0, 0])
-        #expect(try ClockAnswer(decoding: answer.encoded) == answer)
+        #expect(try ClockResponse(decoding: answer.encoded) == answer)
         for length in 0..<answer.encoded.count {
             #expect(throws: FormatError.self) {
-                try ClockAnswer(decoding: Array(answer.encoded.prefix(length)))
+                try ClockResponse(decoding: Array(answer.encoded.prefix(length)))
             }
         }
     }
@@ -201,7 +201,7 @@ private final class PlayedVoters: Peers {
     /// True time, unaffected by jumps of the follower's clock.
     private func answer(ahead span: Duration) -> PeerResponse {
         let wall = self.start.wall + (self.environment.now - self.start.now) + span
-        return PeerResponse(head: ClockAnswer(wall: wall).encoded)
+        return PeerResponse(head: ClockResponse(wall: wall).encoded)
     }
 
     private func pass(_ span: Duration) async throws(CallError) {

@@ -183,7 +183,8 @@ final class FakeCluster: Peers {
         case .answers(let refusal):
             return PeerResponse(
                 head: request.kind == MetaCallKind.propose
-                    ? ProposeAnswer.refused(refusal).encoded : QueryAnswer.refused(refusal).encoded)
+                    ? ProposeResponse.refused(refusal).encoded
+                    : QueryResponse.refused(refusal).encoded)
         case .answersBytes(let bytes):
             _ = self.answer(request, at: node)
             return PeerResponse(head: bytes)
@@ -222,27 +223,29 @@ final class FakeCluster: Peers {
         do {
             switch request.kind {
             case MetaCallKind.propose:
-                if let refusal { return PeerResponse(head: ProposeAnswer.refused(refusal).encoded) }
+                if let refusal {
+                    return PeerResponse(head: ProposeResponse.refused(refusal).encoded)
+                }
                 let propose = try ProposeRequest(decoding: request.head)
                 let (index, results) = self.apply(propose.commands, in: group)
                 return PeerResponse(
-                    head: ProposeAnswer.applied(at: index, results: results).encoded)
+                    head: ProposeResponse.applied(at: index, results: results).encoded)
             case MetaCallKind.query:
                 let query = try QueryRequest(decoding: request.head)
                 if let refusal, query.freshness != .local {
-                    return PeerResponse(head: QueryAnswer.refused(refusal).encoded)
+                    return PeerResponse(head: QueryResponse.refused(refusal).encoded)
                 }
                 let answer = try CatalogView(store.snapshot()).answer(query.query)
                 return PeerResponse(
-                    fitting: QueryAnswer.answer(answer, applied: LogIndex(1)).encoded)
+                    fitting: QueryResponse.answer(answer, applied: LogIndex(1)).encoded)
             default:
                 if let refusal {
-                    return PeerResponse(head: BucketKeyAnswer.refused(refusal).encoded)
+                    return PeerResponse(head: BucketKeyResponse.refused(refusal).encoded)
                 }
                 let wanted = try BucketKeyRequest(decoding: request.head)
                 let key = [UInt8](repeating: 9, count: 32)
                 let found = try CatalogView(store.snapshot()).answer(.bucket(wanted.bucket))
-                let answer: BucketKeyAnswer =
+                let answer: BucketKeyResponse =
                     if case .slotNotOwned = found {
                         .slotNotOwned
                     } else if let bucket = found.found(by: BucketQuery.self) {

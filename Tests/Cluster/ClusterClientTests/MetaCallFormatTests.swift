@@ -57,10 +57,10 @@ import Wire
             "01" + "02000000" + "02000000" + "020000000102" + "00000000"),
         Sample(
             "applied",
-            ProposeAnswer.applied(at: LogIndex(9), results: [.bucketCreated, .noSuchKey]),
+            ProposeResponse.applied(at: LogIndex(9), results: [.bucketCreated, .noSuchKey]),
             "01" + "0900000000000000" + "02000000" + "10" + "18"),
         Sample(
-            "propose refused", ProposeAnswer.refused(.notLeader(hint: NodeID(3))),
+            "propose refused", ProposeResponse.refused(.notLeader(hint: NodeID(3))),
             "02" + "01" + "0103000000"),
         Sample("no hint", GroupRefusal.notLeader(hint: nil), "0100"),
         Sample("overloaded", GroupRefusal.overloaded, "02"),
@@ -71,21 +71,21 @@ import Wire
             QueryRequest(group: GroupID(1), freshness: .local, query: .groupTable),
             "01" + "01000000" + "02" + Hex.encode(CatalogQuery.groupTable.encoded)),
         Sample(
-            "answer", QueryAnswer.answer(.absent, applied: LogIndex(4)),
+            "answer", QueryResponse.answer(.absent, applied: LogIndex(4)),
             "01" + "0400000000000000" + Hex.encode(CatalogAnswer.absent.encoded)),
         Sample(
             "follow", FollowRequest(group: GroupID(1), after: LogIndex(4)),
             "01" + "01000000" + "0400000000000000"),
         Sample(
-            "invalidations", FollowAnswer.invalidations(.reset(LogIndex(4))),
+            "invalidations", FollowResponse.invalidations(.reset(LogIndex(4))),
             "01" + Hex.encode(InvalidationUpdate.reset(LogIndex(4)).encoded)),
-        Sample("nothing new", FollowAnswer.nothing, "02"),
-        Sample("follow refused", FollowAnswer.refused(.noSuchGroup), "03" + "03"),
+        Sample("nothing new", FollowResponse.nothing, "02"),
+        Sample("follow refused", FollowResponse.refused(.noSuchGroup), "03" + "03"),
         Sample(
             "read index request", ReadIndexRequest(group: GroupID(1)), "01" + "01000000"),
-        Sample("read index", ReadIndexAnswer.index(LogIndex(4)), "01" + "0400000000000000"),
-        Sample("read index refused", ReadIndexAnswer.refused(.overloaded), "02" + "02"),
-        Sample("query refused", QueryAnswer.refused(.overloaded), "0202"),
+        Sample("read index", ReadIndexResponse.index(LogIndex(4)), "01" + "0400000000000000"),
+        Sample("read index refused", ReadIndexResponse.refused(.overloaded), "02" + "02"),
+        Sample("query refused", QueryResponse.refused(.overloaded), "0202"),
         Sample(
             "signing key request",
             SigningKeyRequest(
@@ -94,46 +94,46 @@ import Wire
             "01" + "01000000" + "04000000414b4944" + "080000003230323630313031" + "020000006575"),
         Sample(
             "signing key",
-            SigningKeyAnswer.found(Self.accessKey, SigV4SigningKey(derived: keyBytes)),
+            SigningKeyResponse.found(Self.accessKey, SigV4SigningKey(derived: keyBytes)),
             "01" + Self.accessKeyText + Self.keyText),
-        Sample("signing key absent", SigningKeyAnswer.absent, "02"),
-        Sample("signing key refused", SigningKeyAnswer.refused(.timedOut), "0304"),
-        Sample("signing key elsewhere", SigningKeyAnswer.slotNotOwned, "04"),
+        Sample("signing key absent", SigningKeyResponse.absent, "02"),
+        Sample("signing key refused", SigningKeyResponse.refused(.timedOut), "0304"),
+        Sample("signing key elsewhere", SigningKeyResponse.slotNotOwned, "04"),
         Sample(
             "signature proof request",
             SigV2CheckRequest(
                 group: GroupID(1), accessKey: Self.key, text: [7], signature: [8, 9]),
             "01" + "01000000" + "04000000414b4944" + "0100000007" + "020000000809"),
         Sample(
-            "signature holds", SigV2CheckAnswer.valid(Self.accessKey), "01" + Self.accessKeyText),
-        Sample("signature differs", SigV2CheckAnswer.invalid, "02"),
-        Sample("signature of no key", SigV2CheckAnswer.absent, "03"),
-        Sample("signature elsewhere", SigV2CheckAnswer.slotNotOwned, "04"),
-        Sample("signature refused", SigV2CheckAnswer.refused(.timedOut), "0504"),
+            "signature holds", SigV2CheckResponse.valid(Self.accessKey), "01" + Self.accessKeyText),
+        Sample("signature differs", SigV2CheckResponse.invalid, "02"),
+        Sample("signature of no key", SigV2CheckResponse.absent, "03"),
+        Sample("signature elsewhere", SigV2CheckResponse.slotNotOwned, "04"),
+        Sample("signature refused", SigV2CheckResponse.refused(.timedOut), "0504"),
         Sample(
             "bucket key request", BucketKeyRequest(group: GroupID(1), bucket: Self.bucket),
             "01" + "01000000" + Self.name),
         Sample(
-            "bucket key", BucketKeyAnswer.found(Self.sampleBucket, key: keyBytes),
+            "bucket key", BucketKeyResponse.found(Self.sampleBucket, key: keyBytes),
             "01" + Hex.encode(Self.sampleBucket.encoded) + Self.keyText),
-        Sample("no such bucket", BucketKeyAnswer.noSuchBucket, "02"),
-        Sample("bucket elsewhere", BucketKeyAnswer.slotNotOwned, "03"),
-        Sample("bucket key refused", BucketKeyAnswer.refused(.overloaded), "0402"),
+        Sample("no such bucket", BucketKeyResponse.noSuchBucket, "02"),
+        Sample("bucket elsewhere", BucketKeyResponse.slotNotOwned, "03"),
+        Sample("bucket key refused", BucketKeyResponse.refused(.overloaded), "0402"),
         Sample("make bucket key", GenerateBucketKeyRequest(bucket: Self.bucket), "01" + Self.name),
         Sample("wrapped key", WrappedKey(bytes: [1, 2, 3]), "01" + "03000000010203"),
         Sample(
-            "generated bucket key", GenerateBucketKeyAnswer.generated(WrappedKey(bytes: [7])),
+            "generated bucket key", GenerateBucketKeyResponse.generated(WrappedKey(bytes: [7])),
             "01" + "01" + "0100000007"),
-        Sample("bucket key refused", GenerateBucketKeyAnswer.refused(.timedOut), "0204"),
+        Sample("bucket key refused", GenerateBucketKeyResponse.refused(.timedOut), "0204"),
         Sample(
             "held master keys", HeldMasterKeys(ids: Self.masterKeys),
             "01" + "01000000" + String(repeating: "05", count: 16)),
         Sample(
             "sign link", SignLinkRequest(policy: Self.policy),
             "01" + Self.counted(Self.policy.encoded())),
-        Sample("signed", SignLinkAnswer.signed(query: "a=b"), "01" + "03000000613d62"),
-        Sample("no link key", SignLinkAnswer.noKey, "02"),
-        Sample("unsound", SignLinkAnswer.invalidPolicy, "03"),
+        Sample("signed", SignLinkResponse.signed(query: "a=b"), "01" + "03000000613d62"),
+        Sample("no link key", SignLinkResponse.noKey, "02"),
+        Sample("unsound", SignLinkResponse.invalidPolicy, "03"),
     ]
 
     private static let masterKeys = [
@@ -212,7 +212,7 @@ import Wire
             writer.write(UInt8(1))
             Self.root.encode(into: &writer)
             writer.writeBytes([UInt8](repeating: 1, count: count))
-            #expect(throws: FormatError.self) { try SigningKeyAnswer(decoding: writer.bytes) }
+            #expect(throws: FormatError.self) { try SigningKeyResponse(decoding: writer.bytes) }
         }
     }
 

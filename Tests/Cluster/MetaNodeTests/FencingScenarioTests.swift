@@ -81,7 +81,7 @@ struct FencingScenarioTests {
             let name = try #require(BucketName("bucket-0"))
             let heard = try await world.ask(wrong) { process -> [Bool] in
                 let meta = process.meta
-                func follow() async -> FollowAnswer? {
+                func follow() async -> FollowResponse? {
                     do throws(CallError) {
                         return try await process.client.follow(
                             Self.group, after: .zero, at: own,

@@ -96,16 +96,16 @@ struct FormerReplicaTests {
 extension FormerReplicaTests {
     @Test func `the encoding of the request to leave is stable`() throws {
         #expect(Hex.encode(MayLeaveRequest(group: GroupID(3)).encoded) == "01" + "03000000")
-        #expect(Hex.encode(MayLeaveAnswer(members: nil).encoded) == "02" + "00")
+        #expect(Hex.encode(MayLeaveResponse(members: nil).encoded) == "02" + "00")
         let members = Configuration(voters: [NodeID(2)])
-        let answer = MayLeaveAnswer(members: members)
+        let answer = MayLeaveResponse(members: members)
         #expect(Hex.encode(answer.encoded) == "02" + "01" + Hex.encode(members.encoded))
-        #expect(try MayLeaveAnswer(decoding: answer.encoded) == answer)
+        #expect(try MayLeaveResponse(decoding: answer.encoded) == answer)
     }
 
     @Test func `only a majority of one configuration allows a replica to leave`() {
         func allowRemoval(_ answers: [UInt32: [UInt32]]) -> Bool {
-            MayLeaveAnswer.allowRemoval(
+            MayLeaveResponse.allowRemoval(
                 Dictionary(
                     uniqueKeysWithValues: answers.map { voter, voters in
                         (NodeID(voter), Configuration(voters: voters.map { NodeID($0) }))

@@ -22,9 +22,9 @@ import Wire
         let wanted = SnapshotWantedRequest(group: GroupID(3), notBefore: LogIndex(9))
         #expect(Hex.encode(wanted.encoded) == "01" + "03000000" + "0900000000000000")
         let offer = SnapshotOffer(snapshot: SnapshotID(7), anchor: Self.manifest.anchor)
-        #expect(Hex.encode(SnapshotWantedAnswer(offer: nil).encoded) == "01" + "00")
+        #expect(Hex.encode(SnapshotWantedResponse(offer: nil).encoded) == "01" + "00")
         #expect(
-            Hex.encode(SnapshotWantedAnswer(offer: offer).encoded)
+            Hex.encode(SnapshotWantedResponse(offer: offer).encoded)
                 == "01" + "01" + "0700000000000000" + "0200000000000000" + "0900000000000000"
                 + "0403020100000000")
         let request = SnapshotManifestRequest(group: GroupID(3), snapshot: SnapshotID(7))
@@ -48,8 +48,8 @@ import Wire
         #expect(try SnapshotPieceRequest(decoding: Self.piece.encoded) == Self.piece)
         #expect(Self.manifest.sizeBytes == 70_016)
         for offer in [nil, SnapshotOffer(snapshot: SnapshotID(7), anchor: Self.manifest.anchor)] {
-            let answer = SnapshotWantedAnswer(offer: offer)
-            #expect(try SnapshotWantedAnswer(decoding: answer.encoded) == answer)
+            let answer = SnapshotWantedResponse(offer: offer)
+            #expect(try SnapshotWantedResponse(decoding: answer.encoded) == answer)
         }
     }
 

@@ -233,7 +233,7 @@ struct SweepScenarioTests {
     ) async throws {
         for _ in 0..<20 {
             let leader = try await Self.leader(in: world)
-            let answer = try await world.ask(leader) { process -> ProposeAnswer? in
+            let answer = try await world.ask(leader) { process -> ProposeResponse? in
                 let asOf = await process.meta.groupStatuses().first { $0.group == Self.group }?
                     .status.applied
                 let correct = CorrectReferences(

@@ -182,22 +182,22 @@ import Wire
     }
 
     @Test(arguments: [
-        PutChunkAnswer.stored, .checksumMismatch(frame: 3), .full, .overloaded, .device("EIO"),
+        PutChunkResponse.stored, .checksumMismatch(frame: 3), .full, .overloaded, .device("EIO"),
     ])
-    func `put responses round-trip through their encoding`(answer: PutChunkAnswer) throws {
-        #expect(try PutChunkAnswer(decoding: answer.encoded) == answer)
+    func `put responses round-trip through their encoding`(answer: PutChunkResponse) throws {
+        #expect(try PutChunkResponse(decoding: answer.encoded) == answer)
     }
 
     @Test(arguments: [
-        ReadChunkAnswer.found(chunkSealedBytes: 17, frameLengths: [17]),
+        ReadChunkResponse.found(chunkSealedBytes: 17, frameLengths: [17]),
         .found(chunkSealedBytes: 65_569, frameLengths: [0, 17]), .missing, .device("EIO"),
     ])
-    func `read responses round-trip through their encoding`(answer: ReadChunkAnswer) throws {
-        #expect(try ReadChunkAnswer(decoding: answer.encoded) == answer)
+    func `read responses round-trip through their encoding`(answer: ReadChunkResponse) throws {
+        #expect(try ReadChunkResponse(decoding: answer.encoded) == answer)
     }
 
     @Test func `the encoding of a read response is stable`() {
-        let answer = ReadChunkAnswer.found(chunkSealedBytes: 65_569, frameLengths: [65_552, 0])
+        let answer = ReadChunkResponse.found(chunkSealedBytes: 65_569, frameLengths: [65_552, 0])
         #expect(
             Hex.encode(answer.encoded)
                 == "01" + "21000100" + "02000000" + "10000100" + "00000000")
@@ -218,14 +218,14 @@ import Wire
             name: self.name, slot: Slot(rawValue: 0),
             frames: [SealedFrame](
                 repeating: SealedFrame(sealedBytes: 17, checksum: 5), count: 3))
-        let found = ReadChunkAnswer.found(chunkSealedBytes: 17, frameLengths: [17, 0])
+        let found = ReadChunkResponse.found(chunkSealedBytes: 17, frameLengths: [17, 0])
         for round in 0..<3000 {
             var bytes = round % 2 == 0 ? put.encoded : found.encoded
             let position = Int.random(in: bytes.indices, using: &random)
             bytes[position] ^= UInt8.random(in: 1...255, using: &random)
             if round % 3 == 0 { bytes.removeLast(Int.random(in: bytes.indices, using: &random)) }
             do throws(FormatError) { _ = try PutChunkRequest(decoding: bytes) } catch {}
-            do throws(FormatError) { _ = try ReadChunkAnswer(decoding: bytes) } catch {}
+            do throws(FormatError) { _ = try ReadChunkResponse(decoding: bytes) } catch {}
         }
     }
 

@@ -53,7 +53,7 @@ struct AccessWorld: Sendable {
     }
 
     func put(
-        _ key: String, _ source: any BodySource, _ stated: StatedBody = StatedBody()
+        _ key: String, _ source: any BodySource, _ stated: DeclaredBody = DeclaredBody()
     ) async throws -> StoredObject {
         var options = PutOptions()
         options.stated = stated
@@ -63,7 +63,7 @@ struct AccessWorld: Sendable {
     }
 
     func put(
-        _ key: String, _ bytes: [UInt8], _ stated: StatedBody = StatedBody()
+        _ key: String, _ bytes: [UInt8], _ stated: DeclaredBody = DeclaredBody()
     ) async throws -> StoredObject {
         try await self.put(key, BytesSource(bytes), stated)
     }

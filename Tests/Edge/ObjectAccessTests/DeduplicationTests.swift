@@ -11,18 +11,19 @@ import Testing
 @Suite struct DeduplicationTests {
     private static let sizes = [30_000, 1, 90_000]
 
-    private static func stated(_ body: [UInt8], _ sizes: [Int] = Self.sizes) throws -> [StatedChunk]
+    private static func stated(_ body: [UInt8], _ sizes: [Int] = Self.sizes) throws
+        -> [DeclaredChunk]
     {
         var start = 0
         return try sizes.map { size in
             defer { start += size }
             let bytes = Array(body[start..<min(start + size, body.count)])
-            return try #require(StatedChunk(sizeBytes: size, sha256: SHA256.hash(bytes)))
+            return try #require(DeclaredChunk(sizeBytes: size, sha256: SHA256.hash(bytes)))
         }
     }
 
     private static func put(
-        _ key: String, _ source: any BodySource, _ chunks: [StatedChunk], in place: Int = 0,
+        _ key: String, _ source: any BodySource, _ chunks: [DeclaredChunk], in place: Int = 0,
         of world: AccessWorld
     ) async throws -> StoredObject {
         var options = PutOptions()

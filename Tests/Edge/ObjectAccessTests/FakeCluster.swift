@@ -95,7 +95,7 @@ final class FakeCluster: Peers, @unchecked Sendable {
                 if !self.losesAnswersOfCommits || self.commits.count == before { return answer }
             case MetaCallKind.query: return try self.answer(QueryRequest(decoding: request.head))
             case MetaCallKind.readIndex:
-                return PeerResponse(head: ReadIndexAnswer.index(self.group.index).encoded)
+                return PeerResponse(head: ReadIndexResponse.index(self.group.index).encoded)
             case MetaCallKind.follow:
                 return await self.answer(try FollowRequest(decoding: request.head))
             case MetaCallKind.bucketKey:
@@ -133,10 +133,10 @@ extension FakeCluster {
         do throws(FormatError) {
             if request.kind == StoreCallKind.putChunk {
                 let put = try PutChunkRequest(decoding: request.head)
-                if behavior == .full { return PeerResponse(head: PutChunkAnswer.full.encoded) }
+                if behavior == .full { return PeerResponse(head: PutChunkResponse.full.encoded) }
                 self.copies[node, default: [:]][put.name] = Copy(
                     request: put, sealed: request.body.reduce(into: []) { $0 += $1 })
-                return PeerResponse(head: PutChunkAnswer.stored.encoded)
+                return PeerResponse(head: PutChunkResponse.stored.encoded)
             }
             return self.read(try ReadChunkRequest(decoding: request.head), from: node, behavior)
         } catch { throw .malformed(error) }
@@ -149,7 +149,7 @@ extension FakeCluster {
         self.frameReads.append(request.frames)
         guard behavior != .empty, let copy = self.copies[node]?[request.name],
             request.frames.upperBound <= copy.request.frames.count
-        else { return PeerResponse(head: ReadChunkAnswer.missing.encoded) }
+        else { return PeerResponse(head: ReadChunkResponse.missing.encoded) }
         var lengths = copy.request.frames[request.frames].map(\.sealedBytes)
         var frames: [UInt8] = []
         for frame in request.frames {
@@ -163,7 +163,7 @@ extension FakeCluster {
         if behavior == .corrupt { frames[frames.count - 1] ^= 1 }
         let half = frames.count / 2
         return PeerResponse(
-            head: ReadChunkAnswer.found(
+            head: ReadChunkResponse.found(
                 chunkSealedBytes: UInt32(copy.request.sealedBytes), frameLengths: lengths
             ).encoded,
             body: [Array(frames[..<half]), Array(frames[half...])])
@@ -205,7 +205,7 @@ extension FakeCluster {
 // MARK: - Groups
 
 extension FakeCluster {
-    private func open(_ bucket: BucketName) throws(StoreError) -> BucketKeyAnswer {
+    private func open(_ bucket: BucketName) throws(StoreError) -> BucketKeyResponse {
         guard Self.buckets.contains(bucket),
             let found = try self.group.answer(.bucket(bucket)).found(by: BucketQuery.self)
         else { return .noSuchBucket }
@@ -217,7 +217,7 @@ extension FakeCluster {
             for: request.after.next, atMost: .seconds(1), on: self.loop)
         let update = self.group.ring.invalidations(after: request.after)
         return PeerResponse(
-            head: (update.map { FollowAnswer.invalidations($0) } ?? .nothing).encoded)
+            head: (update.map { FollowResponse.invalidations($0) } ?? .nothing).encoded)
     }
 
     private func answer(_ request: QueryRequest) throws(StoreError) -> PeerResponse {
@@ -235,7 +235,7 @@ extension FakeCluster {
         }
         self.queries.append(request.query)
         return PeerResponse(
-            fitting: QueryAnswer.answer(answer, applied: self.group.index).encoded)
+            fitting: QueryResponse.answer(answer, applied: self.group.index).encoded)
     }
 
     private func decide(_ request: ProposeRequest) throws -> PeerResponse {
@@ -247,12 +247,13 @@ extension FakeCluster {
                 continue
             }
             if command.operation.command is CompleteUpload, self.isFullOnCompletion {
-                return PeerResponse(head: ProposeAnswer.refused(.diskFull).encoded)
+                return PeerResponse(head: ProposeResponse.refused(.diskFull).encoded)
             }
             self.note(command.operation)
             results += try self.group.apply([command])
         }
-        return PeerResponse(head: ProposeAnswer.applied(at: LogIndex(1), results: results).encoded)
+        return PeerResponse(
+            head: ProposeResponse.applied(at: LogIndex(1), results: results).encoded)
     }
 
     private func note(_ operation: CatalogOperation) {

@@ -181,19 +181,19 @@ struct PutTests {
         let body = someBytes(2 * Self.chunk)
         let crc = withUnsafeBytes(of: CRC32C.of(body).bigEndian) { Array($0) }
         world.run {
-            let wrong: [(StatedBody, AccessError)] = [
-                (StatedBody(sizeBytes: 5), .bodyIncomplete),
-                (StatedBody(sizeBytes: UInt64(body.count) + 1), .bodyIncomplete),
-                (StatedBody(sha256: [UInt8](repeating: 0, count: 32)), .bodyMismatch(.sha256)),
-                (StatedBody(md5: [UInt8](repeating: 0, count: 16)), .bodyMismatch(.md5)),
-                (StatedBody(crc32: [0, 0, 0, 0]), .bodyMismatch(.crc32)),
-                (StatedBody(crc32c: [0, 0, 0, 0]), .bodyMismatch(.crc32c)),
+            let wrong: [(DeclaredBody, AccessError)] = [
+                (DeclaredBody(sizeBytes: 5), .bodyIncomplete),
+                (DeclaredBody(sizeBytes: UInt64(body.count) + 1), .bodyIncomplete),
+                (DeclaredBody(sha256: [UInt8](repeating: 0, count: 32)), .bodyMismatch(.sha256)),
+                (DeclaredBody(md5: [UInt8](repeating: 0, count: 16)), .bodyMismatch(.md5)),
+                (DeclaredBody(crc32: [0, 0, 0, 0]), .bodyMismatch(.crc32)),
+                (DeclaredBody(crc32c: [0, 0, 0, 0]), .bodyMismatch(.crc32c)),
             ]
             for (stated, error) in wrong {
                 await #expect(throws: error) { _ = try await world.put("k", body, stated) }
             }
             #expect(world.cluster.commits.isEmpty)
-            let right = StatedBody(
+            let right = DeclaredBody(
                 sizeBytes: UInt64(body.count), sha256: SHA256.hash(body), md5: MD5.hash(body),
                 crc32c: crc)
             let stored = try await world.put("k", body, right)

@@ -18,7 +18,7 @@ import Testing
     ) throws {
         let head = try #require(
             parsedHead("PUT", "/photos/a", [("x-holdfast-chunk-sha256", value)]))
-        var chunks: [StatedChunk]?
+        var chunks: [DeclaredChunk]?
         do throws(S3Refusal) { chunks = try PutRequest.statedChunks(head.headers) } catch {
             #expect(error.code == "InvalidArgument")
         }

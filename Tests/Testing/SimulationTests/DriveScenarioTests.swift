@@ -276,7 +276,7 @@ private final class DriveFixture {
                     access, loop, deadline throws(AccessError) in
                     do throws(DriveError) {
                         _ = try await FileUploads(DriveAccess(access)).store(
-                            number, of: name, BytesSource(part), stated: StatedBody(),
+                            number, of: name, BytesSource(part), stated: DeclaredBody(),
                             by: Subject(user), on: loop, deadline: deadline)
                         return true
                     } catch {

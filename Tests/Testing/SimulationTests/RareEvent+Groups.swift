@@ -190,7 +190,7 @@ extension Testbed {
         let leader = try #require(await self.cluster.leader(of: .system))
         let meta = try #require(self.cluster.node(on: leader)?.meta)
         let set = SetGroupTable(expected: table.version - 1, table: table)
-        let answer: ProposeAnswer?? = await self.cluster.run(on: leader) {
+        let answer: ProposeResponse?? = await self.cluster.run(on: leader) {
             await meta.propose(
                 ProposeRequest(
                     group: .system,

@@ -133,12 +133,12 @@ struct ProposedBatch {
         let ticket: UInt64
         let commandCount: Int
         /// `nil` once the caller has been resumed.
-        var answer: UnsafeContinuation<ProposeAnswer?, Never>?
+        var answer: UnsafeContinuation<ProposeResponse?, Never>?
     }
     var waiters: [Waiter]
 
     /// Resumes all callers with the same answer. `nil` means that the outcome is unknown.
-    mutating func answerAll(_ answer: ProposeAnswer?) {
+    mutating func answerAll(_ answer: ProposeResponse?) {
         for position in self.waiters.indices {
             self.waiters[position].answer.take()?.resume(returning: answer)
         }

@@ -20,7 +20,7 @@ extension MetaNode {
                 return try await self.answer(ProposeRequest(decoding: request.head), from: peer)
             case MetaCallKind.clock:
                 self.activity.heard(peer, at: self.environment.now)
-                let answer = ClockAnswer(wall: self.environment.wallClock)
+                let answer = ClockResponse(wall: self.environment.wallClock)
                 return .response(PeerResponse(head: answer.encoded))
             case MayLeaveRequest.kind:
                 let answer = try await MayLeaveRequest(decoding: request.head).answer(
@@ -115,7 +115,7 @@ extension MetaNode {
     /// Proposes commands in one entry and waits for their results.
     ///
     /// - Returns: `nil` if the outcome is unknown, as after cancellation or shutdown.
-    package nonisolated func propose(_ request: ProposeRequest) async -> ProposeAnswer? {
+    package nonisolated func propose(_ request: ProposeRequest) async -> ProposeResponse? {
         let ticket = self.makeTicket()
         let group = request.group
         return await withTaskCancellationHandler {
@@ -151,7 +151,7 @@ extension MetaNode {
     private nonisolated func answer(_ request: QueryRequest) async -> PeerReply {
         switch await self.query(request) {
         case .success(let answer):
-            let toSend: QueryAnswer =
+            let toSend: QueryResponse =
                 switch answer {
                 case .answer(let found, let applied):
                     .answer(found.withoutSecrets, applied: applied)
@@ -165,7 +165,7 @@ extension MetaNode {
     }
 
     /// Answers a query without removing the wrapped secrets from the answer.
-    nonisolated func query(_ request: QueryRequest) async -> Result<QueryAnswer, StoreError> {
+    nonisolated func query(_ request: QueryRequest) async -> Result<QueryResponse, StoreError> {
         guard let state = self.states[request.group] else {
             return .success(.refused(.noSuchGroup))
         }
@@ -193,14 +193,14 @@ extension MetaNode {
     /// must have reached the read index, which a re-added replica may not have.
     private nonisolated func answer(
         _ query: AnyQuery, from state: GroupState, reached: LogIndex
-    ) async -> Result<QueryAnswer, StoreError> {
+    ) async -> Result<QueryResponse, StoreError> {
         if let answer = state.answerFromCache(query) {
             self.counters.queriesFromCache.add()
             return .success(.answer(answer, applied: reached))
         }
         let lane: BlockingLane = query.rules.mayAnswerFromMemory ? .metadata : .scan
         let answer = await self.environment.blocking(lane) {
-            () -> Result<QueryAnswer, StoreError> in
+            () -> Result<QueryResponse, StoreError> in
             do throws(StoreError) {
                 return .success(.answer(try state.answer(query), applied: reached))
             } catch { return .failure(error) }
@@ -241,7 +241,7 @@ extension MetaNode {
     /// How long a follow request is held open when there is nothing to report.
     private static let followHold: Duration = .seconds(1)
 
-    private nonisolated func answer(_ request: FollowRequest) async -> FollowAnswer {
+    private nonisolated func answer(_ request: FollowRequest) async -> FollowResponse {
         guard let feed = self.states[request.group]?.feed else { return .refused(.noSuchGroup) }
         guard !self.isFenced(request.group) else { return .refused(.notLeader(hint: nil)) }
         if let update = feed.invalidations(after: request.after) { return .invalidations(update) }
@@ -257,7 +257,7 @@ extension MetaNode {
 
     /// Returns the commit index without waiting for it to be applied here. The edge waits for the
     /// replica that it follows.
-    private nonisolated func answer(_ request: ReadIndexRequest) async -> ReadIndexAnswer {
+    private nonisolated func answer(_ request: ReadIndexRequest) async -> ReadIndexResponse {
         switch await self.readIndex(of: request.group, isAppliedFirst: false) {
         case .success(let index): .index(index)
         case .failure(let refusal): .refused(refusal)

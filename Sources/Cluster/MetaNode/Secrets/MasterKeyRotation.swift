@@ -197,7 +197,7 @@ struct MasterKeyRotation: Sendable {
                     node, PeerRequest(kind: MetaCallKind.query, head: head), lane: .control,
                     deadline: self.environment.now + Self.callTimeout)
                 do throws(FormatError) {
-                    let answer = try QueryAnswer(decoding: response.fittedMessage)
+                    let answer = try QueryResponse(decoding: response.fittedMessage)
                     if case .answer(let found, _) = answer,
                         let keys = found.found(by: MasterKeysQuery.self)
                     {

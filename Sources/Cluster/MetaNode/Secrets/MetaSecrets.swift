@@ -142,7 +142,7 @@ package final class MetaSecrets: Sendable {
             secret, context: context, nonce: randomness(MasterKey.nonceSizeBytes))
     }
 
-    func sign(_ policy: LinkPolicy, with key: LinkKey) throws(UnwrapError) -> SignLinkAnswer {
+    func sign(_ policy: LinkPolicy, with key: LinkKey) throws(UnwrapError) -> SignLinkResponse {
         let seed = try self.masterKeys.unwrap(
             key.wrappedPrivateKey, context: Context.linkKey(key.id))
         guard let number = UInt32(key.id), let privateKey = Ed25519PrivateKey(seed: seed) else {

@@ -73,15 +73,15 @@ struct SecretCalls: Sendable {
         await self.read(request.group, AccessKeyQuery(request.accessKey)) {
             outcome throws(UnwrapError) in
             switch outcome {
-            case .answer(.slotNotOwned, _): return SigningKeyAnswer.slotNotOwned
+            case .answer(.slotNotOwned, _): return SigningKeyResponse.slotNotOwned
             case .answer(let answer, _):
                 guard let key = answer.found(by: AccessKeyQuery.self), key.state == .active else {
-                    return SigningKeyAnswer.absent
+                    return SigningKeyResponse.absent
                 }
-                return SigningKeyAnswer.found(
+                return SigningKeyResponse.found(
                     key.withoutSecret,
                     try self.secrets.signingKey(of: key, scope: request.scope))
-            case .refused(let refusal): return SigningKeyAnswer.refused(refusal)
+            case .refused(let refusal): return SigningKeyResponse.refused(refusal)
             }
         }
     }
@@ -92,14 +92,14 @@ struct SecretCalls: Sendable {
         await self.read(request.group, AccessKeyQuery(request.accessKey)) {
             outcome throws(UnwrapError) in
             switch outcome {
-            case .answer(.slotNotOwned, _): return SigV2CheckAnswer.slotNotOwned
+            case .answer(.slotNotOwned, _): return SigV2CheckResponse.slotNotOwned
             case .answer(let answer, _):
                 guard let key = answer.found(by: AccessKeyQuery.self), key.state == .active else {
-                    return SigV2CheckAnswer.absent
+                    return SigV2CheckResponse.absent
                 }
                 return try self.secrets.verify(request.signature, over: request.text, by: key)
-                    ? SigV2CheckAnswer.valid(key.withoutSecret) : SigV2CheckAnswer.invalid
-            case .refused(let refusal): return SigV2CheckAnswer.refused(refusal)
+                    ? SigV2CheckResponse.valid(key.withoutSecret) : SigV2CheckResponse.invalid
+            case .refused(let refusal): return SigV2CheckResponse.refused(refusal)
             }
         }
     }
@@ -109,14 +109,14 @@ struct SecretCalls: Sendable {
     ) async -> Result<any WireMessage, SecretError> {
         await self.read(request.group, BucketQuery(request.bucket)) { outcome throws(UnwrapError) in
             switch outcome {
-            case .answer(.slotNotOwned, _): return BucketKeyAnswer.slotNotOwned
+            case .answer(.slotNotOwned, _): return BucketKeyResponse.slotNotOwned
             case .answer(let answer, _):
                 guard let bucket = answer.found(by: BucketQuery.self) else {
-                    return BucketKeyAnswer.noSuchBucket
+                    return BucketKeyResponse.noSuchBucket
                 }
-                return BucketKeyAnswer.found(
+                return BucketKeyResponse.found(
                     bucket.withoutKey.with(crossOrigin: []), key: try self.secrets.key(of: bucket))
-            case .refused(let refusal): return BucketKeyAnswer.refused(refusal)
+            case .refused(let refusal): return BucketKeyResponse.refused(refusal)
             }
         }
     }
@@ -128,11 +128,11 @@ struct SecretCalls: Sendable {
         await self.read(.system, MasterKeysQuery()) { outcome throws(UnwrapError) in
             switch outcome {
             case .answer(let answer, _):
-                GenerateBucketKeyAnswer.generated(
+                GenerateBucketKeyResponse.generated(
                     try self.secrets.generateBucketKey(
                         for: request.bucket, under: answer.wrappingKey,
                         randomness: self.environment.randomBytes))
-            case .refused(let refusal): GenerateBucketKeyAnswer.refused(refusal)
+            case .refused(let refusal): GenerateBucketKeyResponse.refused(refusal)
             }
         }
     }
@@ -143,11 +143,11 @@ struct SecretCalls: Sendable {
         await self.read(.system, MasterKeysQuery()) { outcome throws(UnwrapError) in
             switch outcome {
             case .answer(let answer, _):
-                GenerateCredentialAnswer.generated(
+                GenerateCredentialResponse.generated(
                     try self.secrets.generate(
                         request.credential, under: answer.wrappingKey,
                         randomness: self.environment.randomBytes))
-            case .refused(let refusal): GenerateCredentialAnswer.refused(refusal)
+            case .refused(let refusal): GenerateCredentialResponse.refused(refusal)
             }
         }
     }
@@ -163,14 +163,14 @@ struct SecretCalls: Sendable {
                 let keys = answer.found(by: LinkKeysQuery.self),
                 let newest = keys.filter({ $0.algorithm == .ed25519 })
                     .max(by: { (UInt32($0.id) ?? 0) < (UInt32($1.id) ?? 0) })
-            else { return SignLinkAnswer.noKey }
+            else { return SignLinkResponse.noKey }
             return try self.secrets.sign(request.policy, with: newest)
         }
     }
 
     private func read(
         _ group: GroupID, _ query: some Query,
-        _ answer: (QueryAnswer) throws(UnwrapError) -> any WireMessage
+        _ answer: (QueryResponse) throws(UnwrapError) -> any WireMessage
     ) async -> Result<any WireMessage, SecretError> {
         await self.read(
             QueryRequest(group: group, freshness: .linearizable, query: AnyQuery(query)), answer)
@@ -178,7 +178,7 @@ struct SecretCalls: Sendable {
 
     private func read(
         _ request: QueryRequest,
-        _ answer: (QueryAnswer) throws(UnwrapError) -> any WireMessage
+        _ answer: (QueryResponse) throws(UnwrapError) -> any WireMessage
     ) async -> Result<any WireMessage, SecretError> {
         switch await self.meta.query(request) {
         case .success(let outcome):

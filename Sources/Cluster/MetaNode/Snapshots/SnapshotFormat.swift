@@ -76,7 +76,7 @@ package struct SnapshotWantedRequest: WireMessage, Equatable {
 }
 
 /// The leader's answer to `SnapshotWantedRequest`.
-package struct SnapshotWantedAnswer: WireMessage, Equatable {
+package struct SnapshotWantedResponse: WireMessage, Equatable {
     /// The offer, or `nil` while the snapshot is being created.
     package let offer: SnapshotOffer?
 

@@ -239,7 +239,7 @@ final class SnapshotInstaller {
                 leader, PeerRequest(kind: SnapshotFormat.wantedKind, head: request.encoded),
                 lane: .bulk, deadline: self.environment.now + SnapshotLimits.callTimeout)
             do throws(FormatError) {
-                let answer = try SnapshotWantedAnswer(decoding: response.head)
+                let answer = try SnapshotWantedResponse(decoding: response.head)
                 guard let offer = answer.offer, let driver = meta.groups[group] else { return true }
                 self.take(OfferedSnapshot(offer: offer, from: leader), driver, on: meta)
             } catch {

@@ -75,7 +75,7 @@ final class SnapshotSender: Sendable {
             driver.copying.isWanted = true
             self.copyIfWanted(driver, on: meta)
         }
-        return .response(PeerResponse(head: SnapshotWantedAnswer(offer: offer).encoded))
+        return .response(PeerResponse(head: SnapshotWantedResponse(offer: offer).encoded))
     }
 
     /// Returns an offer, or `nil` if the follower must wait for the next snapshot. An offer extends

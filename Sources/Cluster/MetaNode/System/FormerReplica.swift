@@ -48,7 +48,7 @@ struct FormerReplica: Sendable {
             }
         }
         guard meta.isRunning, let driver = meta.groups[self.group] else { return }
-        guard MayLeaveAnswer.allowRemoval(answers),
+        guard MayLeaveResponse.allowRemoval(answers),
             driver.membership.leaderlessSince == self.leaderlessSince
         else {
             // Ask again after another grace period.
@@ -71,17 +71,17 @@ struct FormerReplica: Sendable {
                 voter, request, deadline: services.environment.now + Self.callTimeout)
         } catch { return nil }
         do throws(FormatError) {
-            return try MayLeaveAnswer(decoding: response.head).members
+            return try MayLeaveResponse(decoding: response.head).members
         } catch { return nil }
     }
 }
 
 extension MayLeaveRequest {
     /// Answers with the local replica's members if they are certain, durable and exclude `peer`.
-    func answer(to peer: NodeID, on meta: isolated MetaNode) async -> MayLeaveAnswer {
+    func answer(to peer: NodeID, on meta: isolated MetaNode) async -> MayLeaveResponse {
         guard let driver = meta.groups[self.group], let members = driver.certainMembers,
             !members.members.contains(peer)
-        else { return MayLeaveAnswer(members: nil) }
+        else { return MayLeaveResponse(members: nil) }
         let state = driver.state
         let isDurable = await meta.environment.blocking(.metadata) { () -> Bool in
             do throws(StoreError) {
@@ -93,7 +93,7 @@ extension MayLeaveRequest {
             }
         }
         let isCertain = isDurable && driver.certainMembers == members
-        return MayLeaveAnswer(members: isCertain ? members : nil)
+        return MayLeaveResponse(members: isCertain ? members : nil)
     }
 }
 
@@ -130,7 +130,7 @@ package struct MayLeaveRequest: WireMessage, Equatable {
 
 /// The answer to `MayLeaveRequest`. A node that gets another version, such as the boolean version
 /// 1, keeps its replica.
-package struct MayLeaveAnswer: WireMessage, Equatable {
+package struct MayLeaveResponse: WireMessage, Equatable {
     private static let version: UInt8 = 2
 
     /// The voter's latest durable configuration, or `nil` if the caller may still be needed.

@@ -117,7 +117,7 @@ final class SignInCalls: Sendable {
         } catch { return .failure(.unreadable("cannot unwrap the two-factor secret: \(error)")) }
     }
 
-    private static func response(_ answer: SignInAnswer) -> PeerReply {
+    private static func response(_ answer: SignInResponse) -> PeerReply {
         .response(PeerResponse(head: answer.encoded))
     }
 }

@@ -87,8 +87,8 @@ extension CommandRefusal: CustomStringConvertible {
 // MARK: Without the command's type
 
 extension CommandResult: CustomStringConvertible {
-    /// The outcome in words, for logs. Outcomes with the same tag have the same name in every
-    /// command, so the command's type isn't needed.
+    /// The outcome in words, for logs. If commands share a tag, the first one in `CommandTable`
+    /// names it, so prefer the typed outcome where the command is known.
     package var description: String {
         if let refusal = self.read(as: CommandRefusal.self) { return "\(refusal)" }
         for type in CommandTable.commands {

@@ -112,7 +112,7 @@ extension DriveAccess {
     ) async -> Result<PutFiles.File, AccessError> {
         do throws(AccessError) {
             let (new, body) = try await self.write(
-                BytesSource(file.bytes), StatedBody(sizeBytes: UInt64(file.bytes.count)),
+                BytesSource(file.bytes), DeclaredBody(sizeBytes: UInt64(file.bytes.count)),
                 file.attributes, file.details, in: bucket, on: loop, deadline: deadline)
             // A body this small becomes a multipart upload only after a long wait for memory.
             guard case .row(let row) = body.content else { return .failure(.overloaded) }

@@ -83,7 +83,7 @@ package struct FileUploads: Sendable {
     /// - Returns: The chunk's MD5, and the file if it is complete. `nil` if the upload was already
     ///   completed with different content for this chunk.
     package func store(
-        _ chunk: PartNumber, of name: UploadName, _ source: any BodySource, stated: StatedBody,
+        _ chunk: PartNumber, of name: UploadName, _ source: any BodySource, stated: DeclaredBody,
         by subject: Subject, on loop: any EventLoop, deadline: Instant
     ) async throws(DriveError) -> (etag: ObjectETag, file: LocatedItem?)? {
         let sender = LiveSubject(subject, self.drives)

@@ -135,7 +135,7 @@ struct ChunkedUploads {
     private func store(_ name: String, in folder: Folder) async throws(DAVProblem) {
         let sums = try ClientChecksums(self.request.head.headers)
         let body = SHA1Body(ExchangeBody(self.request.exchange), expected: sums.sha1)
-        let stated = StatedBody(sizeBytes: self.request.head.contentLength, md5: sums.md5)
+        let stated = DeclaredBody(sizeBytes: self.request.head.contentLength, md5: sums.md5)
         let part = try await self.put(body, stated, as: name, in: folder)
         await self.request.respond(
             .created, extend: { $0.addChecked("ETag", "\"\(part.etag.text)\"") })
@@ -145,12 +145,12 @@ struct ChunkedUploads {
     /// its plan.
     private func delete(_ name: String, in folder: Folder) async throws(DAVProblem) {
         _ = try await self.put(
-            SHA1Body(BytesSource([])), StatedBody(sizeBytes: 0), as: name, in: folder)
+            SHA1Body(BytesSource([])), DeclaredBody(sizeBytes: 0), as: name, in: folder)
         await self.request.respond(.noContent)
     }
 
     private func put(
-        _ body: SHA1Body, _ stated: StatedBody, as name: String, in folder: Folder
+        _ body: SHA1Body, _ stated: DeclaredBody, as name: String, in folder: Folder
     ) async throws(DAVProblem) -> StoredPart {
         guard let number = folder.plan.number(of: name) else {
             throw .malformed(

@@ -205,7 +205,7 @@ final class ChunkReader: Sendable {
             return .failed(node, .unreachable(name, node), isStoreFailure: !error.isLocal)
         }
         do throws(FormatError) {
-            switch try ReadChunkAnswer(decoding: response.head) {
+            switch try ReadChunkResponse(decoding: response.head) {
             case .found(chunk.sealedLength, let lengths):
                 return .answered(node, lengths: lengths.map { Int($0) }, body: response.body)
             case .found:

@@ -134,7 +134,7 @@ final class ChunkWriter: Sendable {
             return .failed(node, "\(error)")
         }
         do throws(FormatError) {
-            let answer = try PutChunkAnswer(decoding: response.head)
+            let answer = try PutChunkResponse(decoding: response.head)
             switch answer {
             case .stored: break
             case .full: return .full(node)

@@ -3,7 +3,7 @@ import Cryptography
 import Primitives
 
 /// The size and digests that a client stated for a body. All are verified before it is committed.
-package struct StatedBody: Equatable, Sendable {
+package struct DeclaredBody: Equatable, Sendable {
     package var sizeBytes: UInt64?
     package var sha256: [UInt8]?
     package var md5: [UInt8]?
@@ -34,7 +34,7 @@ struct BodyDigests: Sendable {
 
     /// - Parameter wantsCRC32: Whether to compute a CRC-32 even if none was stated. ZIP archives of
     ///   a drive's files need it.
-    init(for stated: StatedBody, wantsCRC32: Bool = false) {
+    init(for stated: DeclaredBody, wantsCRC32: Bool = false) {
         self.wantsCRC32 = wantsCRC32 || stated.crc32 != nil
         self.wantsCRC32C = stated.crc32c != nil
     }
@@ -57,7 +57,7 @@ struct BodyDigests: Sendable {
     }
 
     /// Returns the digests, or throws if the body does not match `stated`.
-    func finish(_ stated: StatedBody) throws(AccessError) -> Finished {
+    func finish(_ stated: DeclaredBody) throws(AccessError) -> Finished {
         if let size = stated.sizeBytes, size != self.sizeBytes { throw .bodyIncomplete }
         let (md5, sha256) = self.whole.finish()
         if let wanted = stated.sha256, wanted != sha256 { throw .bodyMismatch(.sha256) }

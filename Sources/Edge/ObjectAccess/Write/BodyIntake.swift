@@ -12,7 +12,7 @@ import Telemetry
 /// waiting, a chunk that is slow to fill also ends early.
 struct BodyIntake {
     private let writer: BodyWriter
-    private let stated: StatedBody
+    private let stated: DeclaredBody
     private let loop: any EventLoop
     /// The number of bytes received so far.
     private var receivedBytes: UInt64 = 0
@@ -26,7 +26,7 @@ struct BodyIntake {
     /// If a step takes longer than this to fill, the next step is only one frame.
     private static let quickFill: Duration = .seconds(1)
 
-    init(_ writer: BodyWriter, _ stated: StatedBody, on loop: any EventLoop) {
+    init(_ writer: BodyWriter, _ stated: DeclaredBody, on loop: any EventLoop) {
         self.writer = writer
         self.stated = stated
         self.loop = loop

@@ -11,17 +11,17 @@ import Telemetry
 struct BodyUpload {
     private let writer: BodyWriter
     private let destination: BodyDestination
-    private let stated: StatedBody
+    private let stated: DeclaredBody
     private let loop: any EventLoop
     private var intake: BodyIntake
     private var digests: BodyDigests
     private var chunks = StoredChunks()
     private var rows: ImplicitUpload?
     /// The client's chunk list, or `nil` if it stated none.
-    private var statedChunks: StatedChunks?
+    private var statedChunks: DeclaredChunks?
 
     init(
-        _ writer: BodyWriter, _ destination: BodyDestination, _ stated: StatedBody,
+        _ writer: BodyWriter, _ destination: BodyDestination, _ stated: DeclaredBody,
         on loop: any EventLoop
     ) {
         self.writer = writer
@@ -42,7 +42,7 @@ struct BodyUpload {
         _ source: any BodySource, waitingUntil deadline: Instant
     ) async throws(AccessError) -> (WrittenBody.Content, BodyDigests.Finished) {
         if !self.destination.chunks.isEmpty {
-            self.statedChunks = try await StatedChunks(
+            self.statedChunks = try await DeclaredChunks(
                 self.destination.chunks, in: self.bucket, self.writer.metadata, deadline: deadline)
         }
         let first = try await self.nextChunk(from: source, waitingUntil: deadline)
@@ -176,7 +176,7 @@ struct BodyUpload {
 
     /// Hashes and verifies a deduplicated chunk without storing it.
     private mutating func feed(
-        _ arrived: BodyIntake.Arrived, _ stated: StatedChunks.Arrival?
+        _ arrived: BodyIntake.Arrived, _ stated: DeclaredChunks.Arrival?
     ) async throws(AccessError) {
         let (draft, before) = (arrived.draft, self.digests)
         let (digest, after) = await self.writer.environment.blocking(.compute) {
@@ -191,7 +191,7 @@ struct BodyUpload {
 
     /// Seals a chunk off the event loop, because that takes milliseconds.
     private mutating func seal(
-        _ arrived: BodyIntake.Arrived, _ stated: StatedChunks.Arrival?
+        _ arrived: BodyIntake.Arrived, _ stated: DeclaredChunks.Arrival?
     ) async throws(AccessError) -> SealedChunk {
         let name = try self.writer.makeChunkName()
         let (draft, key, before) = (arrived.draft, self.bucket.key, self.digests)

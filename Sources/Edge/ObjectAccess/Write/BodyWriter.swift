@@ -51,7 +51,7 @@ package final class BodyWriter: Sendable {
 
     /// Throws `.bodyTooLarge` if the stated size exceeds the limit, so that the client is refused
     /// before it sends the body.
-    package func checkSize(_ stated: StatedBody) throws(AccessError) {
+    package func checkSize(_ stated: DeclaredBody) throws(AccessError) {
         if let stated = stated.sizeBytes, stated > self.settings.maxBodyBytes {
             throw .bodyTooLarge(limitBytes: self.settings.maxBodyBytes)
         }
@@ -62,7 +62,7 @@ package final class BodyWriter: Sendable {
     ///
     /// - Parameter deadline: When to stop waiting for the first memory.
     func write(
-        _ source: any BodySource, _ stated: StatedBody, for destination: BodyDestination,
+        _ source: any BodySource, _ stated: DeclaredBody, for destination: BodyDestination,
         on loop: any EventLoop, deadline: Instant
     ) async throws(AccessError) -> WrittenBody {
         var upload = BodyUpload(self, destination, stated, on: loop)

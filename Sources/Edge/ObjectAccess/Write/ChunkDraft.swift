@@ -122,7 +122,7 @@ package struct ChunkDraft: Sendable {
     package mutating func seal(
         _ name: ChunkName, bucketKey: SymmetricKey, isCompressing: Bool
     ) -> SealedChunk {
-        var digests = BodyDigests(for: StatedBody())
+        var digests = BodyDigests(for: DeclaredBody())
         return self.seal(
             name, bucketKey: bucketKey, isCompressing: isCompressing, digests: &digests)
     }

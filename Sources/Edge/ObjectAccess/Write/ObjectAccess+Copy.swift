@@ -158,7 +158,7 @@ extension ObjectAccess {
         }
         reader.restrict(to: range)
         let body = ObjectBody(reader)
-        var stated = StatedBody()
+        var stated = DeclaredBody()
         stated.sizeBytes = UInt64(range.count)
         do throws(AccessError) {
             return .success(

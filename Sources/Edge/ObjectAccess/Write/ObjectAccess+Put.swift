@@ -7,11 +7,11 @@ import Telemetry
 /// The attributes to store with an object, and the checks to apply to it.
 package struct PutOptions: Sendable {
     package var attributes = ObjectAttributes()
-    package var stated = StatedBody()
+    package var stated = DeclaredBody()
     package var precondition = ObjectPrecondition.none
     /// The client's division of the body into chunks, with their hashes, or empty if it stated
     /// none. Chunks that the bucket already has are not stored again.
-    package var statedChunks: [StatedChunk] = []
+    package var statedChunks: [DeclaredChunk] = []
 
     package init() {}
 }
@@ -33,7 +33,7 @@ extension ObjectAccess {
     /// - Throws: The errors that `put` lists for the body, or `.forbidden` if the lease was
     ///   revoked.
     package func write(
-        _ source: any BodySource, _ stated: StatedBody, for destination: BodyDestination,
+        _ source: any BodySource, _ stated: DeclaredBody, for destination: BodyDestination,
         on loop: any EventLoop, deadline: Instant
     ) async throws(AccessError) -> WrittenBody {
         let body = try await self.bodies.write(

@@ -101,7 +101,7 @@ extension ObjectAccess {
     /// - Throws: `.noSuchUpload` if the upload isn't open, or the errors of `put`.
     package func putPart(
         _ number: PartNumber, of id: UploadID, of key: ObjectKey, in bucket: BucketName,
-        _ source: any BodySource, stated: StatedBody, chunks: [StatedChunk] = [],
+        _ source: any BodySource, stated: DeclaredBody, chunks: [DeclaredChunk] = [],
         on loop: any EventLoop, deadline: Instant
     ) async throws(AccessError) -> StoredPart {
         try self.bodies.checkSize(stated)

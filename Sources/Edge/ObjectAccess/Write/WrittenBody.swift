@@ -10,11 +10,11 @@ package struct BodyDestination: Sendable {
     /// Whether a small body may be stored inline.
     package let allowsInline: Bool
     /// The chunks that the client stated, if any.
-    package let chunks: [StatedChunk]
+    package let chunks: [DeclaredChunk]
 
     package init(
         key: ObjectKey, bucket: OpenBucket, attributes: ObjectAttributes = ObjectAttributes(),
-        allowsInline: Bool = true, chunks: [StatedChunk] = []
+        allowsInline: Bool = true, chunks: [DeclaredChunk] = []
     ) {
         self.key = key
         self.bucket = bucket

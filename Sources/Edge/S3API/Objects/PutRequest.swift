@@ -50,16 +50,16 @@ package struct PutRequest: Sendable {
     ///
     /// The edge splits the body there, verifies each chunk, and skips those that the bucket already
     /// has.
-    package static func statedChunks(_ headers: Headers) throws(S3Refusal) -> [StatedChunk] {
+    package static func statedChunks(_ headers: Headers) throws(S3Refusal) -> [DeclaredChunk] {
         guard let value = headers.joined("x-holdfast-chunk-sha256") else { return [] }
-        var chunks: [StatedChunk] = []
+        var chunks: [DeclaredChunk] = []
         for item in value.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false) {
             let words = item.filter { $0 != UInt8(ascii: " ") }
                 .split(separator: UInt8(ascii: "="), omittingEmptySubsequences: false)
             guard words.count == 2,
                 let size = Int(String(decoding: words[0], as: UTF8.self)),
                 let sha256 = Hex.decode(String(decoding: words[1], as: UTF8.self)),
-                let chunk = StatedChunk(sizeBytes: size, sha256: sha256)
+                let chunk = DeclaredChunk(sizeBytes: size, sha256: sha256)
             else {
                 throw S3Refusal(
                     .invalidArgument, "x-holdfast-chunk-sha256 must be a list of SIZE=HEX")
@@ -120,7 +120,7 @@ package struct PutRequest: Sendable {
         if let found { try self.state(found) }
     }
 
-    /// Assigns the verification of a checksum to `StatedBody` if that computes it anyway, and
+    /// Assigns the verification of a checksum to `DeclaredBody` if that computes it anyway, and
     /// otherwise to `S3RequestBody`.
     private mutating func state(_ checksum: ObjectChecksum) throws(S3Refusal) {
         switch checksum.algorithm {
@@ -225,7 +225,7 @@ package struct BodyFormat: Equatable, Sendable {
 
     package var encoding = Encoding.plain
     package var checksum: Checksum?
-    /// Checksums that `StatedBody` verifies, to be stored with the object.
+    /// Checksums that `DeclaredBody` verifies, to be stored with the object.
     package var verifiedElsewhere: [ObjectChecksum] = []
 
     package init() {}

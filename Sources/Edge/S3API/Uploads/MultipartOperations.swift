@@ -84,7 +84,7 @@ enum MultipartOperations {
         let precondition = try mappingRefusals { () throws(Refusal) in
             try ObjectPrecondition(request.headers)
         }
-        let stated = try StatedCompletion(request.headers)
+        let stated = try DeclaredCompletion(request.headers)
         // The checksum headers describe the object, not this request's body.
         let body = try await request.collectBody(
             limitBytes: CompleteDocument.limitBytes, statesChecksum: false)
@@ -154,7 +154,7 @@ enum MultipartOperations {
 }
 
 /// The object size and checksums that a client declares in CompleteMultipartUpload.
-struct StatedCompletion {
+struct DeclaredCompletion {
     private let sizeBytes: UInt64?
     private let checksums: [(algorithm: ChecksumAlgorithm, text: String)]
     private let kind: UploadChecksum.Kind?

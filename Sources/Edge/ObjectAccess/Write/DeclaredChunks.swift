@@ -4,7 +4,7 @@ import Primitives
 
 /// A chunk boundary and hash chosen by the client. Each becomes one chunk, and those that the
 /// bucket already has are not stored again.
-package struct StatedChunk: Equatable, Sendable {
+package struct DeclaredChunk: Equatable, Sendable {
     package let sizeBytes: Int
     package let sha256: [UInt8]
 
@@ -19,7 +19,7 @@ package struct StatedChunk: Equatable, Sendable {
 }
 
 /// Tracks an arriving body against the chunks that its client stated.
-struct StatedChunks: Sendable {
+struct DeclaredChunks: Sendable {
     /// All or part of a stated chunk.
     struct Arrival: Sendable {
         /// The fingerprint, or `nil` if the chunk was split and so can't be deduplicated.
@@ -39,7 +39,7 @@ struct StatedChunks: Sendable {
         }
     }
 
-    private let chunks: [StatedChunk]
+    private let chunks: [DeclaredChunk]
     private let fingerprints: [ChunkFingerprint]
     private let known: [ChunkFingerprint: ChunkReference]
     private var index = 0
@@ -50,7 +50,7 @@ struct StatedChunks: Sendable {
 
     /// Looks up which of the chunks the bucket already has.
     init(
-        _ chunks: [StatedChunk], in bucket: OpenBucket, _ metadata: Metadata, deadline: Instant
+        _ chunks: [DeclaredChunk], in bucket: OpenBucket, _ metadata: Metadata, deadline: Instant
     ) async throws(AccessError) {
         var fingerprints: [ChunkFingerprint] = []
         for chunk in chunks {
