@@ -49,7 +49,8 @@ struct ImportTests {
         for target in self.targets {
             // ClusterTests runs the program.
             let declared = target.dependencies.subtracting(["holdfast"])
-            #expect(try self.imports(of: target).intersection(ours) == declared, "\(target.name)")
+            let imported = try self.imports(of: target).intersection(ours)
+            #expect(imported.symmetricDifference(declared) == [], "\(target.name) in Package.swift")
         }
     }
 

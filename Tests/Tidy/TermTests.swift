@@ -33,8 +33,10 @@ struct TermTests {
         #expect(rows.count > 20)
         for row in rows {
             let pattern = Self.pattern(row[0].trimmingCharacters(in: .whitespaces))
-            let found = try SourceTree.search(pattern, in: Self.paths)
-            #expect(try found.filter { try !Self.isExempt($0) } == [], "write instead: \(row[1])")
+            for match in try SourceTree.search(pattern, in: Self.paths) {
+                guard try !Self.isExempt(match) else { continue }
+                Issue.record("\(match) (write instead: \(row[1]))")
+            }
         }
     }
 
