@@ -54,6 +54,8 @@ package struct OperatorIdentity: Sendable {
     }
 
     /// Reads the authority and one node's `node.conf`, and issues a certificate. Blocks.
+    ///
+    /// - Throws: `OperatorError` if a file can't be read or the certificate can't be issued.
     package init(
         identityDirectory: String, authorityDirectory: String, now: Timestamp,
         _ files: any FileSystem

@@ -92,6 +92,7 @@ package struct ChunkDraft: Sendable {
     /// Reads at least one byte and returns the count, or 0 at the end of the body.
     ///
     /// - Precondition: The draft is not full.
+    /// - Throws: The source's `BodyError`.
     package mutating func read(from source: any BodySource) async throws(BodyError) -> Int {
         invariant(!self.isFull, "a draft has free capacity before a read")
         let count = try await source.read(into: &self.current, at: self.nextPart)
