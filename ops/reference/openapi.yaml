@@ -69,7 +69,7 @@ paths:
                         expires_at: {type: string, format: date-time}
                         last_used_at: {type: string, format: date-time, description: Accurate to one hour}
                         scope: {$ref: "#/components/schemas/Scope"}
-                        current: {type: boolean, description: Whether this session sent the request}
+                        current: {type: boolean, description: Whether the request was sent with it}
         default: {$ref: "#/components/responses/Problem"}
   /v1/sessions/{id}:
     delete:

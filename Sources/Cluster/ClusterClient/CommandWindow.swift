@@ -27,7 +27,7 @@ package struct CommandWindow: Sendable {
 
     private var phase = Phase.closed
     private var next: UInt64 = 0
-    /// The numbers of this session's unfinished commands, in ascending order.
+    /// The numbers of the session's unfinished commands, in ascending order.
     private var pending: [UInt64] = []
 
     package init() {}

@@ -122,7 +122,7 @@ struct GroupScenarioTests {
                     } catch { return nil }
                 }
                 guard (answer ?? nil)?.found(by: BucketQuery.self) != nil else {
-                    Issue.record("\(asker.name) hears \(answer as Any)")
+                    Issue.record("\(asker.name) received \(answer as Any)")
                     continue
                 }
             }

@@ -14,7 +14,7 @@ package struct UserSession: Equatable, Sendable {
     /// The scope, or `nil` if the session has all of its user's permissions. A session with any
     /// scope, even `AccessScope.allFiles`, can't manage the account or the cluster.
     package var scope: AccessScope?
-    /// When the user last entered their password and two-factor code for this session.
+    /// When the user last entered their password and two-factor code for the session.
     package internal(set) var authenticated: Timestamp
     /// The last use, accurate to `CatalogLimits.sessionUseInterval`, or `nil` if none is recorded.
     package internal(set) var lastUsed: Timestamp?

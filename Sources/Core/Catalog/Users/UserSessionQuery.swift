@@ -49,7 +49,7 @@ package struct SignedInUser: Equatable, Sendable {
         self.user = user
     }
 
-    /// Whether the user is an administrator, and this session may act as one.
+    /// Whether the user is an administrator, and the session may act as one.
     package var actsAsAdministrator: Bool {
         self.user.isAdministrator && self.session.mayManageAccount
     }

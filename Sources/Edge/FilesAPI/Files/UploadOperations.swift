@@ -118,7 +118,7 @@ enum UploadOperations {
         await request.respond(.ok, .object([Member("uploads", .array(documents))]))
     }
 
-    /// Returns the user's uploads that this session may resume.
+    /// Returns the user's uploads that their session may resume.
     private static func uploads(
         of subject: Subject, in drive: BucketName, _ request: FilesRequest
     ) async throws(Refusal) -> [FileUpload] {
