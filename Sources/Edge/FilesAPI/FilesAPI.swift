@@ -149,7 +149,7 @@ package struct FilesAPI: EdgeAPI {
             withSession: session.token, in: session.user.slot, for: exchange,
             deadline: exchange.deadline)
         guard let signedIn, signedIn.user.name == session.user else { throw .notSignedIn }
-        let address = exchange.request.remoteAddress.host
+        let address = exchange.clientAddress
         var subject = signedIn.subject(at: address)
         subject.origin = RequestOrigin(address: address, label: "signed URL")
         return subject

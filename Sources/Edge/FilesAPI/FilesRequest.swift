@@ -36,7 +36,7 @@ struct FilesRequest {
         var accounts = accounts
         accounts.user = signedIn?.user.name
         accounts.origin = RequestOrigin(
-            address: exchange.request.remoteAddress.host, label: signedIn?.session.label ?? "")
+            address: exchange.clientAddress, label: signedIn?.session.label ?? "")
         self.accounts = accounts
         self.users = users
         self.signedIn = signedIn
@@ -132,7 +132,7 @@ struct FilesRequest {
     }
 
     /// The client's address.
-    var address: String { self.exchange.request.remoteAddress.host }
+    var address: String { self.exchange.clientAddress }
 
     /// The subject for permission checks in drives.
     var subject: Subject {

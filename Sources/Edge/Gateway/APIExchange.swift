@@ -86,6 +86,9 @@ package final class APIExchange {
         return headers
     }
 
+    /// The client's IP address.
+    package var clientAddress: String { self.request.remoteAddress.host }
+
     /// `/BUCKET` if the host names the bucket, and otherwise empty.
     package var bucketPrefix: ArraySlice<UInt8> {
         self.path.dropLast(self.request.head.path.count)

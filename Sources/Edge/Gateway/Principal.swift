@@ -45,6 +45,6 @@ extension ObjectAccess {
     ) {
         self.init(
             access, lease: exchange.lease,
-            for: principal.subject(at: exchange.request.remoteAddress.host))
+            for: principal.subject(at: exchange.clientAddress))
     }
 }

@@ -17,7 +17,7 @@ extension SignedURLAPI {
         try self.cluster.clock.requireSynchronized()
         let request = LinkRequest(
             method: link.policy.methods.names.first ?? "", rawPath: rawPath,
-            client: IPAddress(exchange.request.remoteAddress.host),
+            client: IPAddress(exchange.clientAddress),
             now: self.environment.wallClock)
         if let refusal = link.refusal(of: request) { throw Refusal(of: refusal) }
         let (bucket, _) = try Self.target(Self.anyName(under: rawPath))

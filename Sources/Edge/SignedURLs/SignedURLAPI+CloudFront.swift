@@ -59,7 +59,7 @@ extension SignedURLAPI {
         let now = self.environment.wallClock
         let request = CloudFrontRequest(
             method: head.method.description, host: Array(head.host ?? []), rawPath: head.path,
-            client: IPAddress(exchange.request.remoteAddress.host), now: now)
+            client: IPAddress(exchange.clientAddress), now: now)
         let (claim, signer) = try await self.authenticClaim(request, exchange)
         try self.cluster.clock.requireSynchronized()
         let policy: CloudFrontPolicy

@@ -96,7 +96,7 @@ package final class SignedURLAPI: EdgeAPI {
         let now = self.environment.wallClock
         let refusal = link.refusal(
             of: exchange.head.method.description,
-            from: IPAddress(exchange.request.remoteAddress.host), at: now)
+            from: IPAddress(exchange.clientAddress), at: now)
         if let refusal { throw self.refused(refusal) }
         // Check revocation last, because it may need a metadata query.
         if let refusal = try await self.revocation(

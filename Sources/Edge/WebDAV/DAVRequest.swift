@@ -40,7 +40,7 @@ package struct DAVRequest {
         self.recentUploads = recentUploads
         self.signedIn = signedIn
         self.deadline = exchange.deadline
-        self.subject = signedIn.subject(at: exchange.request.remoteAddress.host)
+        self.subject = signedIn.subject(at: exchange.clientAddress)
     }
 
     package var head: RequestHead { self.exchange.head }

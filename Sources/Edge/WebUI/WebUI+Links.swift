@@ -27,7 +27,7 @@ extension WebUI {
         }
         let found = try await self.hidingRefusals { () async throws(DriveError) in
             try await self.drives.link(
-                secret, address: exchange.request.remoteAddress.host, deadline: exchange.deadline)
+                secret, address: exchange.clientAddress, deadline: exchange.deadline)
         }
         guard let opened = found else { throw Self.linkNotFound }
         let link = opened.link
@@ -301,7 +301,7 @@ extension WebUI {
         if exchange.head.method == .post {
             let password = try await Self.password(in: exchange)
             let verdict = await self.drives.linkPasswords.check(
-                password, record, of: link, from: exchange.request.remoteAddress.host)
+                password, record, of: link, from: exchange.clientAddress)
             switch verdict {
             case .right(let key):
                 return await Self.redirect(to: "/s/\(secret)", exchange) { headers in

@@ -95,7 +95,7 @@ extension UserAuthenticator {
         guard BearerToken(password) == nil else {
             return try await self.user(withToken: password, for: exchange, deadline: deadline)
         }
-        let address = exchange.request.remoteAddress.host
+        let address = exchange.clientAddress
         let found = try await self.user(
             named: name, password: password, label: label, address: address,
             bypassCache: exchange.hasWaited, deadline: deadline)

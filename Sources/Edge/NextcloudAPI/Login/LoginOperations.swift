@@ -108,7 +108,7 @@ struct LoginOperations {
         var signIn = UserAuthenticator.SignIn(
             name: name, password: form["password"] ?? "",
             label: program,
-            address: exchange.request.remoteAddress.host)
+            address: exchange.clientAddress)
         signIn.code = form["code"]
         signIn.scope = .allFiles
         do throws(Refusal) {

@@ -27,7 +27,7 @@ struct DesktopDevice: SyncDevice {
         self.drive = drive
         self.seen = seen
         self.id = SyncStateCache.Device(
-            named: "\(request.exchange.request.remoteAddress.host) \(client)".utf8, in: drive)
+            named: "\(request.exchange.clientAddress) \(client)".utf8, in: drive)
     }
 
     func didList(_ folder: Item) {

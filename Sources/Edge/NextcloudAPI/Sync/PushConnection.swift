@@ -116,7 +116,7 @@ private final class TreeWatch {
         let user = try await mappingErrors { () throws(Refusal) in try await self.authenticate() }
         guard let user else { throw .notSignedIn }
         guard isDue else { return false }
-        let subject = user.subject(at: self.exchange.request.remoteAddress.host)
+        let subject = user.subject(at: self.exchange.clientAddress)
         let step = self.exchange.loop.now + Self.stepTimeout
         // Start watching before reading, so that no change is missed in between.
         try await self.follow(subject, step)
