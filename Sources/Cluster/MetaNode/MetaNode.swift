@@ -62,7 +62,17 @@ package actor MetaNode {
     var ticks: TickClock
     /// The next scheduled wake-up.
     var wakeUp: (tick: UInt64, task: SpawnedTask)?
-    private(set) var isStopped = false
+    var phase = Phase.running
+
+    enum Phase {
+        case running
+        /// Entered by `drain`. The node votes, but hands over its leaderships.
+        case draining
+        /// Entered by `stop`, and never left.
+        case stopped
+    }
+
+    var isStopped: Bool { self.phase == .stopped }
 
     nonisolated var environment: any Environment { self.services.environment }
     nonisolated var stores: any StoreFactory { self.services.stores }
@@ -203,7 +213,7 @@ package actor MetaNode {
 
     /// Stops sending, writing and applying, and fails all waiting callers.
     package func stop() {
-        self.isStopped = true
+        self.phase = .stopped
         for group in self.groupOrder { self.groups[group]?.giveUpAll() }
         self.logQueue.end()
     }

@@ -12,6 +12,9 @@ extension MetaNode {
     private static let groupCheckPeriod = Duration.seconds(1)
     /// The maximum lag at which leadership is returned to the preferred voter.
     private static let handBackLagEntries: UInt64 = 64
+    /// How long `drain` waits for successors to take over.
+    private static let drainTimeout = Duration.seconds(2)
+    private static let drainCheckPeriod = Duration.milliseconds(20)
 
     func checkGroupsIfDue(at now: Instant) {
         guard now >= self.nextGroupCheck else { return }
@@ -32,20 +35,29 @@ extension MetaNode {
 
     func setCandidacy(of group: GroupID) {
         guard let driver = self.groups[group] else { return }
-        let candidacy: Candidacy =
-            driver.isFenced ? .barred : self.clockWatch.isOff ? .reluctant : .eager
+        let isReluctant = self.clockWatch.isOff || self.phase == .draining
+        let candidacy: Candidacy = driver.isFenced ? .barred : isReluctant ? .reluctant : .eager
         self.step(group, .candidacy(candidacy))
     }
 
     // MARK: Leadership transfers
 
-    /// Starts transferring every leadership that another voter can take.
-    package func drain() {
-        for group in self.groupOrder {
-            guard let driver = self.groups[group], driver.replica.status.role == .leader,
-                let successor = driver.successor()
-            else { continue }
-            self.post(.transfer(group, to: successor))
+    /// Hands over every leadership that another voter can take, and declines new ones. Returns when
+    /// none is left, or after `drainTimeout`.
+    package func drain() async {
+        guard !self.isStopped else { return }
+        self.phase = .draining
+        for group in self.groupOrder { self.setCandidacy(of: group) }
+        let deadline = self.environment.now + Self.drainTimeout
+        while self.environment.now < deadline {
+            var isDone = true
+            for group in self.groupOrder where self.leads(group) {
+                guard let successor = self.groups[group]?.successor() else { continue }
+                self.post(.transfer(group, to: successor))
+                isDone = false
+            }
+            if isDone { return }
+            do { try await self.loop.sleep(for: Self.drainCheckPeriod) } catch { return }
         }
     }
 
