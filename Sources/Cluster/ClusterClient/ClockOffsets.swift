@@ -114,6 +114,9 @@ package struct ClockVerdict: Equatable, Sendable {
     /// Whether the skew is known to exceed `ClockOffsets.edgeLimit`.
     package var exceedsEdgeLimit: Bool { self.isOff(by: ClockOffsets.edgeLimit) }
 
+    /// The median of the voters' clocks, or `nil` if it is unknown.
+    package var clusterTime: Timestamp? { self.offset.map { self.wall + (.zero - $0) } }
+
     /// The wall clock clamped to within `leaderLimit` of the median, or `nil` if the median is
     /// unknown. Used for log timestamps and for periods of hours.
     package var boundedTime: Timestamp? {

@@ -17,12 +17,13 @@ extension ClusterClient {
     /// Submits a command to the group that owns its slot and returns its outcome. Retries carry the
     /// same identity, so the command is applied at most once.
     ///
+    /// - Parameter check: Decides before each attempt whether the command is still wanted.
     /// - Throws: `ClusterError.unavailable` or `.diskFull` if the command was not applied,
     ///   `.outcomeUnknown` if it may have been, or `.malformed` if the result is a refusal.
     package func submit<C: Command>(
-        _ command: C, deadline: Instant
+        _ command: C, deadline: Instant, check: CommandGuard? = nil
     ) async throws(ClusterError) -> C.Outcome {
-        let result = try await self.submit(AnyCommand(command), deadline: deadline)
+        let result = try await self.submit(AnyCommand(command), deadline: deadline, check: check)
         do throws(CommandRefusal) { return try result.outcome(of: C.self) } catch {
             throw .malformed("a command was refused: \(error)")
         }
@@ -30,14 +31,14 @@ extension ClusterClient {
 
     /// Submits a type-erased command. A refusal is returned as the result.
     package func submit(
-        _ command: AnyCommand, deadline: Instant
+        _ command: AnyCommand, deadline: Instant, check: CommandGuard? = nil
     ) async throws(ClusterError) -> CommandResult {
         invariant(command.slot != nil, "the command belongs to a slot")
         let slot = command.slot ?? Slot(rawValue: 0)
         self.counters.commands.add()
         while true {
             let group = try await self.owner(of: slot, deadline: deadline)
-            let result = try await self.submit(command, in: group, deadline: deadline)
+            let result = try await self.submit(command, in: group, deadline: deadline, check: check)
             guard case .slotNotOwned = result.read(as: CommandRefusal.self) else { return result }
             // The group does not own the slot, so the command was not applied.
             try await self.slotMoved(deadline: deadline)
@@ -65,13 +66,14 @@ extension ClusterClient {
     }
 
     private func submit(
-        _ operation: AnyCommand, in group: GroupID, deadline: Instant
+        _ operation: AnyCommand, in group: GroupID, deadline: Instant, check: CommandGuard?
     ) async throws(ClusterError) -> CommandResult {
         while true {
             let identity = try await self.beginCommand(in: group, deadline: deadline)
             defer { self.state.withLock { $0.windows[group]?.end(identity) } }
             let command = CatalogCommand(identity: identity, operation: operation)
-            let decision = try await self.decide(command, in: group, deadline: deadline)
+            let decision = try await self.decide(
+                command, in: group, deadline: deadline, check: check)
             guard decision.result == .refused(.sessionUnknown) else { return decision.result }
             self.state.withLock { $0.windows[group]?.sessionLost(with: identity) }
             if decision.mayHaveRunBefore {
@@ -124,15 +126,21 @@ extension ClusterClient {
     /// - Throws: `.outcomeUnknown` only for a command with an identity. Other commands are
     ///   idempotent, so they get the underlying error.
     func decide(
-        _ command: CatalogCommand, in group: GroupID, deadline: Instant
+        _ command: CatalogCommand, in group: GroupID, deadline: Instant, check: CommandGuard? = nil
     ) async throws(ClusterError) -> Decision {
-        let head = ProposeRequest(group: group, commands: [command.encoded]).encoded
-        let request = PeerRequest(kind: MetaCallKind.propose, head: head)
+        let commands = [command.encoded]
+        func request(timeouts: Int) async throws(ClusterError) -> PeerRequest {
+            try await check?()
+            let proposal = ProposeRequest(
+                group: group, commands: commands,
+                deadline: self.clock.commandDeadline(after: timeouts))
+            return PeerRequest(kind: MetaCallKind.propose, head: proposal.encoded)
+        }
         let isRepeatable = command.identity != nil || command.operation.isIdempotent
         invariant(isRepeatable, "a command has an identity or is idempotent")
         var mayHaveRun = false
         do throws(ClusterError) {
-            let result = try await self.callLeader(of: group, request, deadline: deadline) {
+            let result = try await self.callLeader(of: group, each: request, deadline: deadline) {
                 (answer: ProposeResponse) in
                 switch answer {
                 case .applied(_, let results):
@@ -274,8 +282,21 @@ extension ClusterClient {
         of group: GroupID, _ request: PeerRequest, deadline: Instant,
         _ read: (Answer) -> LeaderReply<Value>, onError: (CallError) -> Void = { _ in }
     ) async throws(ClusterError) -> Value {
-        var attempts = 0
+        try await self.callLeader(
+            of: group, each: { _ in request }, deadline: deadline, read, onError: onError)
+    }
+
+    /// Like `callLeader(of:_:deadline:_:onError:)`, with a new request for each attempt.
+    ///
+    /// - Parameter makeRequest: Receives the number of attempts that were refused with `.timedOut`.
+    func callLeader<Answer: WireMessage, Value>(
+        of group: GroupID, each makeRequest: (Int) async throws(ClusterError) -> PeerRequest,
+        deadline: Instant, _ read: (Answer) -> LeaderReply<Value>,
+        onError: (CallError) -> Void = { _ in }
+    ) async throws(ClusterError) -> Value {
+        var (attempts, timeouts) = (0, 0)
         while true {
+            let request = try await makeRequest(timeouts)
             let now = self.environment.now
             guard now < deadline else { throw .unavailable("no answer before the deadline") }
             let node = self.state.withLock { $0.routes.target(of: group, at: now) }
@@ -320,7 +341,9 @@ extension ClusterClient {
                 }
                 // Follow a hint at once. Without one, an election may be in progress.
                 if !isFollowed || attempts % 4 == 0 { try await self.pause(before: deadline) }
-            case .refused(.overloaded), .refused(.timedOut):
+            case .refused(.overloaded): try await self.pause(before: deadline)
+            case .refused(.timedOut):
+                timeouts += 1
                 try await self.pause(before: deadline)
             case .refused(.diskFull):
                 throw .diskFull("group \(group) is out of disk space")

@@ -105,12 +105,23 @@ extension ClusterClient {
         of slot: Slot, _ kind: UInt16, deadline: Instant,
         _ request: (GroupID) -> any WireMessage, _ read: (Answer) -> OwnerReply<Value>
     ) async throws(ClusterError) -> Value {
+        try await self.callOwner(
+            of: slot, kind, deadline: deadline, each: { group, _ in request(group) }, read)
+    }
+
+    /// Like `callOwner(of:_:deadline:_:_:)`, with a new request for each attempt. See `callLeader`.
+    func callOwner<Answer: WireMessage, Value>(
+        of slot: Slot, _ kind: UInt16, deadline: Instant,
+        each makeRequest: (GroupID, Int) async throws(ClusterError) -> any WireMessage,
+        _ read: (Answer) -> OwnerReply<Value>
+    ) async throws(ClusterError) -> Value {
         while true {
             let group = try await self.owner(of: slot, deadline: deadline)
-            let answer = try await self.callLeader(
-                of: group, PeerRequest(kind: kind, head: request(group).encoded),
-                deadline: deadline
-            ) { (answer: Answer) -> LeaderReply<Value?> in
+            func request(timeouts: Int) async throws(ClusterError) -> PeerRequest {
+                PeerRequest(kind: kind, head: try await makeRequest(group, timeouts).encoded)
+            }
+            let answer = try await self.callLeader(of: group, each: request, deadline: deadline) {
+                (answer: Answer) -> LeaderReply<Value?> in
                 switch read(answer) {
                 case .leader(.answer(let value)): .answer(value)
                 case .leader(.refused(let refusal)): .refused(refusal)

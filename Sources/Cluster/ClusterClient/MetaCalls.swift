@@ -43,16 +43,20 @@ package struct ProposeRequest: WireMessage, Equatable {
     package let group: GroupID
     /// Encoded `CatalogCommand`s.
     package let commands: [[UInt8]]
+    /// See `CommandDeadline`.
+    package let deadline: Timestamp?
 
-    package init(group: GroupID, commands: [[UInt8]]) {
+    package init(group: GroupID, commands: [[UInt8]], deadline: Timestamp? = nil) {
         self.group = group
         self.commands = commands
+        self.deadline = deadline
     }
 
     package func encode(into writer: inout ByteWriter) {
         writer.write(UInt8(1))
         writer.write(self.group.rawValue)
         writer.writeArray(self.commands) { $0.writeBytes($1) }
+        writer.write(deadline: self.deadline)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -61,6 +65,7 @@ package struct ProposeRequest: WireMessage, Equatable {
         self.commands = try reader.readArray(
             field: "commands", limit: Self.maxCommands
         ) { reader throws(FormatError) in Array(try reader.readBytes(field: "command")) }
+        self.deadline = try reader.readDeadline()
     }
 }
 
@@ -71,7 +76,7 @@ package enum GroupRefusal: WireMessage, Equatable {
     case overloaded
     /// This node has no replica of the group.
     case noSuchGroup
-    /// The read did not complete in time.
+    /// The read did not complete in time, or the command arrived after its deadline.
     case timedOut
     /// The command would grow the state, and too few voters have disk space left.
     case diskFull

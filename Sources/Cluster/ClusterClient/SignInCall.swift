@@ -22,6 +22,8 @@ package struct SignInRequest: WireMessage, Equatable {
     package var code: String?
     /// See `SessionTerms.isReauthentication`.
     package var isReauthentication = false
+    /// See `CommandDeadline`.
+    package fileprivate(set) var deadline: Timestamp?
 
     package static let codeLimitBytes = 64
 
@@ -50,6 +52,7 @@ package struct SignInRequest: WireMessage, Equatable {
         writer.write(self.isReauthentication)
         writer.writeOptional(self.scope) { $1.encode(into: &$0) }
         writer.writeOptional(self.code) { $0.writeString($1) }
+        writer.write(deadline: self.deadline)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -69,6 +72,7 @@ package struct SignInRequest: WireMessage, Equatable {
         self.code = try reader.readOptional { (reader) throws(FormatError) in
             try reader.readString(field: "code", limit: Self.codeLimitBytes)
         }
+        self.deadline = try reader.readDeadline()
     }
 }
 
@@ -127,8 +131,13 @@ extension ClusterClient {
     package func signIn(
         _ user: UserName, deadline: Instant, _ request: (GroupID) -> SignInRequest
     ) async throws(ClusterError) -> SignIn {
-        try await self.callOwner(
-            of: user.slot, MetaCallKind.signIn, deadline: deadline, { request($0) }
+        func attempt(group: GroupID, timeouts: Int) -> any WireMessage {
+            var request = request(group)
+            request.deadline = self.clock.commandDeadline(after: timeouts)
+            return request
+        }
+        return try await self.callOwner(
+            of: user.slot, MetaCallKind.signIn, deadline: deadline, each: attempt
         ) { (answer: SignInResponse) -> OwnerReply<SignIn> in
             switch answer {
             case .signedIn: .leader(.answer(.signedIn))

@@ -12,11 +12,14 @@ package struct UserCommandRequest: WireMessage, Equatable {
     package let secret: String
     /// An encoded `CatalogCommand`.
     package let command: [UInt8]
+    /// See `CommandDeadline`.
+    package let deadline: Timestamp?
 
-    package init(group: GroupID, secret: String, command: [UInt8]) {
+    package init(group: GroupID, secret: String, command: [UInt8], deadline: Timestamp?) {
         self.group = group
         self.secret = secret
         self.command = command
+        self.deadline = deadline
     }
 
     private static let secretLimitBytes = 256
@@ -26,6 +29,7 @@ package struct UserCommandRequest: WireMessage, Equatable {
         writer.write(self.group.rawValue)
         writer.writeString(self.secret)
         writer.writeBytes(self.command)
+        writer.write(deadline: self.deadline)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -33,6 +37,7 @@ package struct UserCommandRequest: WireMessage, Equatable {
         self.group = GroupID(try reader.read())
         self.secret = try reader.readString(field: "secret", limit: Self.secretLimitBytes)
         self.command = Array(try reader.readBytes(field: "command"))
+        self.deadline = try reader.readDeadline()
     }
 }
 
@@ -64,20 +69,27 @@ extension ClusterClient {
     /// Submits a command that needs a user's authorization. It must be idempotent and belong to a
     /// slot.
     ///
-    /// - Parameter secret: The user's session or invitation token.
+    /// - Parameters:
+    ///   - secret: The user's session or invitation token.
+    ///   - check: Decides before each attempt whether the command is still wanted.
     /// - Returns: The outcome, or `nil` if the user is not authorized.
     /// - Throws: `ClusterError.unavailable` at the deadline, `.diskFull` if the group has no space,
     ///   or `.malformed` if the result is a refusal.
     package func submit<C: Command>(
-        _ command: C, with secret: String, deadline: Instant
+        _ command: C, with secret: String, deadline: Instant, check: CommandGuard? = nil
     ) async throws(ClusterError) -> C.Outcome? {
         guard let slot = command.slot, C.rules.isIdempotent else {
             brokenInvariant("a user's command belongs to a slot and is idempotent")
         }
         let bytes = CatalogCommand(command).encoded
+        func request(group: GroupID, timeouts: Int) async throws(ClusterError) -> any WireMessage {
+            try await check?()
+            return UserCommandRequest(
+                group: group, secret: secret, command: bytes,
+                deadline: self.clock.commandDeadline(after: timeouts))
+        }
         return try await self.callOwner(
-            of: slot, MetaCallKind.userCommand, deadline: deadline,
-            { UserCommandRequest(group: $0, secret: secret, command: bytes) }
+            of: slot, MetaCallKind.userCommand, deadline: deadline, each: request
         ) { (answer: UserCommandAnswer) -> OwnerReply<C.Outcome?> in
             switch answer {
             case .forbidden: return .leader(.answer(nil))

@@ -54,7 +54,11 @@ import Wire
     static let samples: [Sample] = [
         Sample(
             "propose", ProposeRequest(group: GroupID(2), commands: [[1, 2], []]),
-            "01" + "02000000" + "02000000" + "020000000102" + "00000000"),
+            "01" + "02000000" + "02000000" + "020000000102" + "00000000" + "00"),
+        Sample(
+            "propose with a deadline",
+            ProposeRequest(group: GroupID(2), commands: [], deadline: Timestamp(milliseconds: 5)),
+            "01" + "02000000" + "00000000" + "01" + "0500000000000000"),
         Sample(
             "applied",
             ProposeResponse.applied(at: LogIndex(9), results: [.bucketCreated, .noSuchKey]),

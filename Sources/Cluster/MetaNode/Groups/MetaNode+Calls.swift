@@ -112,10 +112,11 @@ extension MetaNode {
         return .response(PeerResponse(head: answer.encoded))
     }
 
-    /// Proposes commands in one entry and waits for their results.
+    /// Proposes commands in one entry, unless their deadline has passed, and waits for the results.
     ///
     /// - Returns: `nil` if the outcome is unknown, as after cancellation or shutdown.
     package nonisolated func propose(_ request: ProposeRequest) async -> ProposeResponse? {
+        if self.clock.hasPassed(request.deadline) { return .refused(.timedOut) }
         let ticket = self.makeTicket()
         let group = request.group
         return await withTaskCancellationHandler {

@@ -12,6 +12,8 @@ final class SignInCalls: Sendable {
     private let attempts = Mutex(SignInAttempts())
 
     func answer(_ request: SignInRequest, on meta: MetaNode) async -> PeerReply {
+        // Checked first, so that a late attempt doesn't count as a guess.
+        if meta.clock.hasPassed(request.deadline) { return Self.response(.refused(.timedOut)) }
         let (user, address) = (request.user, request.address)
         // A repeated code is a new guess, since the correct one changes over time.
         let guess = request.code == nil ? GuessFingerprint(salted: request.passwordKey) : nil

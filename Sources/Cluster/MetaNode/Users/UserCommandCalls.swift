@@ -25,7 +25,8 @@ struct UserCommandCalls: Sendable {
         guard let proof, command.identity == nil, command.operation.isAllowed(to: proof) else {
             return .response(PeerResponse(head: UserCommandAnswer.forbidden.encoded))
         }
-        let proposal = ProposeRequest(group: request.group, commands: [request.command])
+        let proposal = ProposeRequest(
+            group: request.group, commands: [request.command], deadline: request.deadline)
         guard let answer = await self.meta.propose(proposal) else {
             return .refused(
                 code: MetaCallRefusal.outcomeUnknown,
