@@ -29,6 +29,7 @@ package final class HTTPExchange {
     private let settings: HTTPServerSettings
     private let date: [UInt8]
     private let server: ServerState
+    private let connection: ConnectionState
     /// The held request that this exchange resumes, if any.
     private let held: HeldRequest?
     private var phase = Phase.awaited
@@ -42,7 +43,7 @@ package final class HTTPExchange {
 
     init(
         _ head: RequestHead, _ messages: MessageStream, _ settings: HTTPServerSettings,
-        date: [UInt8], server: ServerState, held: HeldRequest? = nil
+        date: [UInt8], server: ServerState, connection: ConnectionState, held: HeldRequest? = nil
     ) {
         self.head = head
         self.held = held
@@ -54,11 +55,18 @@ package final class HTTPExchange {
         self.date = date
         self.needsContinue = head.expectsContinue
         self.server = server
+        self.connection = connection
         self.isLast = !head.keepsAlive
     }
 
     /// The loop that runs the connection and the responder.
     package var loop: any EventLoop { self.messages.loop }
+
+    /// Returns whether the client has disconnected, or shut down its sending side, which looks the
+    /// same. It can be called from any thread, also after the exchange.
+    package var hasClientClosed: @Sendable () -> Bool {
+        { [connection] in connection.stream.hasPeerClosed }
+    }
 
     // MARK: The request's body
 
@@ -243,11 +251,11 @@ package final class HTTPExchange {
     /// Suspends the request for long polling. The responder then returns without a response, and is
     /// called again when the request is woken, or at `limit`.
     ///
-    /// - Returns: `nil` if the request must be answered now, for example because it has a body or
-    ///   the client has pipelined another.
+    /// - Returns: `nil` if the request must be answered now, for example because it has a body, the
+    ///   client has pipelined another, or the server is draining.
     package func hold(until limit: Instant) -> HeldRequest? {
         guard case .awaited = self.phase, self.body == nil, self.messages.received.isEmpty,
-            !self.messages.hasPending
+            !self.messages.hasPending, !self.server.isDraining.load(ordering: .relaxed)
         else { return nil }
         let held = self.held ?? HeldRequest(self.head, until: limit)
         self.phase = .held(held)
@@ -268,14 +276,14 @@ package final class HTTPExchange {
         OutgoingResponse(.switchingProtocols, headers: headers).append(
             to: &self.messages.pending, date: [], framing: .none, connection: .upgrade)
         try await self.flush()
-        return WebSocketConnection(self.messages)
+        return WebSocketConnection(self.messages, server: self.server)
     }
 
     private func begin(
         _ response: OutgoingResponse, _ framing: OutgoingFraming
     ) throws(HTTPExchangeError) {
         guard case .awaited = self.phase, !response.status.isInterim else { throw .outOfOrder }
-        if self.server.isDraining.load(ordering: .relaxed) { self.isLast = true }
+        if !self.server.allowsKeepAlive.load(ordering: .relaxed) { self.isLast = true }
         // Some clients wait for 100 even without a body, and misread an earlier final response.
         if self.body == nil { self.grantContinue() }
         // A client that received no 100 may still send its body, so the connection is not reused.

@@ -58,11 +58,20 @@ package final class HTTPServer: Sendable {
     /// The number of open connections.
     package var connectionCount: Int { self.state.connections.load(ordering: .relaxed) }
 
-    /// Shuts down gracefully: stops accepting, closes each connection after its current request,
-    /// and aborts the rest at `deadline`. Returns when all are closed.
-    package func drain(by deadline: Instant) async {
+    /// Sends `Connection: close` with every further response, but keeps accepting connections.
+    package func disableKeepAlive() { self.state.allowsKeepAlive.store(false, ordering: .relaxed) }
+
+    /// Stops accepting, closes each connection after its current request, and aborts the rest at
+    /// `deadline`. The caller should then wake the requests that it holds, and its WebSockets.
+    package func beginDrain(by deadline: Instant) async {
+        self.disableKeepAlive()
         self.state.isDraining.store(true, ordering: .relaxed)
         for lane in self.lanes { await lane.beginDrain(by: deadline) }
+    }
+
+    /// Shuts down gracefully, as `beginDrain` describes. Returns when all connections are closed.
+    package func drain(by deadline: Instant) async {
+        await self.beginDrain(by: deadline)
         for lane in self.lanes { await lane.waitUntilEmpty() }
     }
 }
@@ -183,7 +192,6 @@ actor LoopServer {
         _ held: HeldRequest, _ channel: any ByteStream, _ state: ConnectionState,
         _ number: UInt64
     ) async {
-        state.isIdle.store(true, ordering: .relaxed)
         held.rest { self.loop.spawn { await self.answer(held, channel, state) } }
         var isExpired = false
         do throws(StreamError) { try await channel.readable(by: held.limit) } catch {
@@ -206,13 +214,13 @@ actor LoopServer {
     private nonisolated func answer(
         _ held: HeldRequest, _ channel: any ByteStream, _ state: ConnectionState
     ) async {
-        state.isIdle.store(false, ordering: .relaxed)
-        let end = await self.connection(channel, state).answer(held)
-        state.isIdle.store(true, ordering: .relaxed)
-        switch end {
+        switch await self.connection(channel, state).answer(held) {
         case .holding:
             held.rest { self.loop.spawn { await self.answer(held, channel, state) } }
-        case .idle: held.answered()
+        case .idle:
+            state.isIdle.store(true, ordering: .relaxed)
+            if self.server.isDraining.load(ordering: .relaxed) { channel.close() }
+            held.answered()
         case .closed:
             // The task waiting on the socket cleans up the connection.
             channel.close()

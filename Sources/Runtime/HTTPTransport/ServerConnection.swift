@@ -17,6 +17,7 @@ final class ConnectionState: Sendable {
 /// The state shared by all connections of a server.
 final class ServerState: Sendable {
     let connections = Atomic<Int>(0)
+    let allowsKeepAlive = Atomic<Bool>(true)
     let isDraining = Atomic<Bool>(false)
     private let connectionLimit: Int
     private let maxConnectionsPerClient: Int
@@ -210,7 +211,7 @@ final class ServerConnection {
         let exchange = HTTPExchange(
             head, self.messages, self.settings,
             date: self.date.text(at: self.environment.wallClock),
-            server: self.server, held: held)
+            server: self.server, connection: self.state, held: held)
         var request = HTTPRequest(
             head: head, remoteAddress: self.messages.stream.remoteAddress, isSecure: self.isSecure)
         request.heldUntil = held?.limit

@@ -1,6 +1,7 @@
 import HTTPSyntax
 import IORuntime
 import Primitives
+import Synchronization
 
 /// A connection that was upgraded to WebSocket. It is owned by the connection's task.
 package final class WebSocketConnection {
@@ -8,12 +9,16 @@ package final class WebSocketConnection {
     private static let sendTimeout: Duration = .seconds(10)
 
     private let messages: MessageStream
+    private let server: ServerState
     private var isOver = false
     /// Received text messages that have not been read. Most clients send none.
     private var texts: [String] = []
     private static let maxTexts = 16
 
-    init(_ messages: MessageStream) { self.messages = messages }
+    init(_ messages: MessageStream, server: ServerState) {
+        self.messages = messages
+        self.server = server
+    }
 
     /// Sends a text message.
     ///
@@ -32,10 +37,16 @@ package final class WebSocketConnection {
             frame.bytes[...], by: self.messages.loop.now + Self.sendTimeout)
     }
 
-    /// Handles the frames received so far. Returns false once the connection is closed.
+    /// Handles the frames received so far, and closes the connection if the server is draining.
+    /// Returns false once the connection is closed.
     ///
     /// - Throws: `StreamError` if a reply can't be sent.
     package func processIncoming() async throws(StreamError) -> Bool {
+        if !self.isOver, self.server.isDraining.load(ordering: .relaxed) {
+            self.isOver = true
+            // Status 1001 is "going away" (RFC 6455 §7.4.1).
+            try await self.send(WebSocketFrame(.close, [0x03, 0xe9]))
+        }
         while !self.isOver {
             switch WebSocketFrame.parse(self.messages.received.bytes) {
             case .frame(let frame, let consumed):

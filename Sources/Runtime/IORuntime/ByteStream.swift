@@ -61,10 +61,15 @@ package protocol ByteStream: AnyObject, Sendable {
     /// Sends a TCP ACK now. Otherwise Nagle's algorithm and delayed ACKs add 40 ms for a peer that
     /// writes a small message in two pieces (RFC 896, RFC 1122 §4.2.3.2).
     func acknowledge()
+
+    /// Whether the peer is known to have closed its side, even if unread bytes remain. Unlike the
+    /// other members, it can be read from any thread.
+    var hasPeerClosed: Bool { get }
 }
 
 extension ByteStream {
     package func acknowledge() {}
+    package var hasPeerClosed: Bool { false }
 }
 
 /// A listening socket.

@@ -1,6 +1,7 @@
 import CLinux
 import Glibc
 import Primitives
+import Synchronization
 
 /// A file descriptor registered with a loop, with its readiness and waiting tasks.
 ///
@@ -8,7 +9,7 @@ import Primitives
 /// descriptor clears it. A short read or write counts as exhausting it (epoll(7), "Questions and
 /// answers", 9), which saves a system call.
 ///
-/// `@unchecked Sendable`: except for `close`, it is used only on the loop's thread.
+/// `@unchecked Sendable`: except for `close` and `hasEnded`, it is used only on the loop's thread.
 final class Descriptor: TimerTarget, @unchecked Sendable {
     /// The bytes that a descriptor may transfer in each direction per loop turn, so that a fast
     /// peer cannot monopolize the loop.
@@ -43,7 +44,8 @@ final class Descriptor: TimerTarget, @unchecked Sendable {
     private var writing: Side
     /// Whether the peer has shut down or the descriptor has failed. No further event will arrive,
     /// so a short read must not clear readiness.
-    private(set) var hasEnded = false
+    var hasEnded: Bool { self.ended.load(ordering: .relaxed) }
+    private let ended = Atomic(false)
     /// The error that broke the stream. It is saved because the kernel reports it only once.
     var failure: StreamError?
     var timerPosition = TimerHeap.unarmed
@@ -155,7 +157,7 @@ extension Descriptor {
     func becameReady(_ events: UInt32) {
         let hasEnded = events & HOLDFAST_ENDED != 0
         let hasFailed = events & HOLDFAST_FAILED != 0
-        if hasEnded { self.hasEnded = true }
+        if hasEnded { self.ended.store(true, ordering: .relaxed) }
         if hasEnded || events & HOLDFAST_READABLE != 0 {
             self.reading.isReady = true
             self.reading.takeWaiter()?.resume(returning: .ready)

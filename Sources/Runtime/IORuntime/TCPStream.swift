@@ -49,6 +49,7 @@ final class TCPStream: ByteStream {
         try await self.descriptor.ready(.writing, by: deadline)
     }
 
+    var hasPeerClosed: Bool { self.descriptor.hasEnded }
     func acknowledge() { self.descriptor.acknowledge() }
     func finishWriting() { self.descriptor.finishWriting() }
     func close() { self.descriptor.close() }

@@ -27,6 +27,7 @@ final class SimulatedStream: ByteStream {
 
     func finishWriting() { self.end.finishWriting() }
     func close() { self.end.close() }
+    var hasPeerClosed: Bool { self.end.hasPeerClosed }
     var remoteAddress: SocketAddress { self.end.remoteAddress }
     var loop: any EventLoop { self.end.loop }
 }

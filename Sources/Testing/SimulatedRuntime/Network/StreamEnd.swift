@@ -142,6 +142,7 @@ final class StreamEnd: @unchecked Sendable {
 extension StreamEnd {
     /// Whether the endpoint is closed or reset.
     var isGone: Bool { self.state != .open }
+    var hasPeerClosed: Bool { self.hasPeerEnded || self.state == .reset }
 
     /// Closes the endpoint when its stream is released, unless that happens on another thread.
     func dropped() {
