@@ -28,7 +28,7 @@ struct FaultPlanTests {
                     .fullDisk(let node, _):
                     node
                 case .partition, .clog, .resetConnections, .slowDisk, .wallClockJump,
-                    .clockDrift:
+                    .clockDrift, .packetLoss:
                     nil
                 }
             }

@@ -86,6 +86,8 @@ package struct FaultInjector: Sendable {
         case .wallClockJump(let node, let span): self.nodes[node].jumpWallClock(by: span)
         case .clockDrift(let node, let drift):
             self.nodes[node].setClockDrift(partsPerMillion: drift)
+        case .packetLoss(let node, let probability):
+            network.setLoss(probability, at: self.nodes[node])
         }
     }
 
@@ -101,6 +103,7 @@ package struct FaultInjector: Sendable {
             self.restoreCapacity(node)
             self.revive(self.nodes[node])
         case .clockDrift(let node, _): self.nodes[node].setClockDrift(partsPerMillion: 0)
+        case .packetLoss(let node, _): self.simulator.network.setLoss(0, at: self.nodes[node])
         case .clog, .resetConnections, .wallClockJump: break
         }
     }

@@ -15,6 +15,7 @@ package enum Fault: Sendable, Equatable {
     case failedSync(Int)
     case wallClockJump(Int, by: Duration)
     case clockDrift(Int, partsPerMillion: Int64)
+    case packetLoss(Int, probability: Double)
 
     /// Returns whether the fault fills the disk of `node`, or any disk if `node` is `nil`.
     package func fillsDisk(of node: Int?) -> Bool {
@@ -26,7 +27,7 @@ package enum Fault: Sendable, Equatable {
         switch self {
         case .wallClockJump: true
         case .crash, .powerCut, .crashDuringIO, .pause, .partition, .clog, .resetConnections,
-            .slowDisk, .fullDisk, .failedSync, .clockDrift:
+            .slowDisk, .fullDisk, .failedSync, .clockDrift, .packetLoss:
             false
         }
     }
@@ -37,7 +38,9 @@ package enum Fault: Sendable, Equatable {
         case .crash(let node), .powerCut(let node), .crashDuringIO(let node, _, _),
             .pause(let node), .failedSync(let node), .fullDisk(let node, _):
             node
-        case .partition, .clog, .resetConnections, .slowDisk, .wallClockJump, .clockDrift: nil
+        case .partition, .clog, .resetConnections, .slowDisk, .wallClockJump, .clockDrift,
+            .packetLoss:
+            nil
         }
     }
 }
@@ -150,6 +153,8 @@ package struct FaultPlan: Sendable, Equatable {
         case .clockDrift:
             return one(
                 .clockDrift(node, partsPerMillion: Int64(generator.below(2001)) - 1000))
+        case .packetLoss:
+            return one(.packetLoss(node, probability: generator.number(in: 0.05...0.3)))
         }
     }
 

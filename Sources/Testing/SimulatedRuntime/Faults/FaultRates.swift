@@ -22,6 +22,8 @@ package enum FaultKind: String, Sendable, CaseIterable {
     case failedSync
     case wallClockJump
     case clockDrift
+    /// Makes one machine lose a share of the packets that it sends and receives.
+    case packetLoss
 }
 
 /// The cluster-wide rate of each kind of fault, and the baseline network and disk conditions.
@@ -81,7 +83,7 @@ package struct FaultRates: Sendable, Equatable {
         case .partition, .oneWayPartition, .isolation: .milliseconds(500)...(.seconds(20))
         case .clog, .swizzledClog: .milliseconds(10)...(.seconds(5))
         case .resetConnections, .wallClockJump: .zero...(.zero)
-        case .slowDisk, .fullDisk: .seconds(1)...(.seconds(30))
+        case .slowDisk, .fullDisk, .packetLoss: .seconds(1)...(.seconds(30))
         case .clockDrift: .seconds(10)...(.seconds(60))
         }
     }

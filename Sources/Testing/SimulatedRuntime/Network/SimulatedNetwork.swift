@@ -26,6 +26,8 @@ package final class SimulatedNetwork: @unchecked Sendable {
 
     private var blocked: Set<NetworkPath> = []
     private var cloggedUntil: [NetworkPath: Instant] = [:]
+    /// The loss probabilities of paths that lose more than `conditions` says.
+    private var losses: [NetworkPath: Double] = [:]
     private var busyUntil: [NetworkPath: Instant] = [:]
     private var machines: [String: SimulatedNode] = [:]
     private var listeners: [ListeningPoint: [ListeningSocket]] = [:]
@@ -99,8 +101,24 @@ extension SimulatedNetwork {
         self.pathsChanged()
     }
 
-    /// Removes all partitions and clogs.
+    /// Makes one path lose packets with a probability (0...1). Zero ends the fault.
+    package func setLoss(_ probability: Double, from: SimulatedNode, to: SimulatedNode) {
+        let path = NetworkPath(from: from.index, to: to.index)
+        self.losses[path] = probability > 0 ? probability : nil
+        self.simulator.note("network", "loss \(from.name) -> \(to.name): \(probability)")
+    }
+
+    /// Makes all paths from and to a machine lose packets. Zero ends the fault.
+    package func setLoss(_ probability: Double, at node: SimulatedNode) {
+        for other in self.simulator.nodes where other !== node {
+            self.setLoss(probability, from: node, to: other)
+            self.setLoss(probability, from: other, to: node)
+        }
+    }
+
+    /// Removes all partitions, clogs and injected packet loss.
     package func heal() {
+        self.losses = [:]
         self.blocked = []
         self.cloggedUntil = [:]
         self.simulator.note("network", "healed")
@@ -165,7 +183,11 @@ extension SimulatedNetwork {
     }
 
     private func conditions(of path: NetworkPath) -> LinkConditions {
-        path.from == path.to ? .loopback : self.conditions
+        guard path.from != path.to else { return .loopback }
+        guard !self.losses.isEmpty, let loss = self.losses[path] else { return self.conditions }
+        var conditions = self.conditions
+        conditions.lossProbability = max(conditions.lossProbability, loss)
+        return conditions
     }
 
     /// Returns how many of `count` bytes one call transfers: usually all, and at least one.
