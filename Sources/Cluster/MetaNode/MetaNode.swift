@@ -3,8 +3,8 @@
 //
 // Start with `MetaNode.turn` and `GroupDriver`; requests arrive in MetaNode+Calls.swift. Log/
 // stores and recovers the Raft logs, Snapshots/ transfers states, Duties/ has the leaders'
-// background tasks (`LeaderDuty`), System/ plans voters and layouts, Health/ watches disks, clocks
-// and divergence, and Secrets/ and Users/ handle master keys and sign-ins.
+// background tasks (`LeaderDuty`), System/ plans voters and layouts, Health/ watches disks, clocks,
+// links and divergence, and Secrets/ and Users/ handle master keys and sign-ins.
 
 import Catalog
 import ClusterClient
@@ -33,7 +33,6 @@ package actor MetaNode {
         self.loop.asUnownedSerialExecutor()
     }
 
-    package nonisolated let node: NodeID
     nonisolated let settings: MetaSettings
     nonisolated let services: MetaServices
     nonisolated let tables: RaftLogTables
@@ -50,6 +49,7 @@ package actor MetaNode {
     let systemPlanner: SystemPlanner
     let disk: DiskWatch
     let clockWatch: ClockWatch
+    var links: LinkHealth
 
     var groups: [GroupID: GroupDriver]
     /// The sorted keys of `groups`.
@@ -74,6 +74,7 @@ package actor MetaNode {
 
     var isStopped: Bool { self.phase == .stopped }
 
+    package nonisolated var node: NodeID { self.settings.node }
     nonisolated var environment: any Environment { self.services.environment }
     nonisolated var stores: any StoreFactory { self.services.stores }
     nonisolated var peers: any Peers { self.services.peers }
@@ -172,7 +173,6 @@ package actor MetaNode {
     ) {
         let now = services.environment.now
         self.loop = services.loop
-        self.node = settings.node
         self.settings = settings
         self.services = services
         self.tables = opened.tables
@@ -187,6 +187,7 @@ package actor MetaNode {
             settings, services, self.activity, self.dutyReports.repair)
         self.disk = DiskWatch(opened, settings.node, services, self.counters)
         self.clockWatch = ClockWatch(services)
+        self.links = LinkHealth(now: now)
         self.groups = Dictionary(
             uniqueKeysWithValues: opened.groups.map {
                 ($0.state.group, GroupDriver($0, settings, services.environment))
@@ -330,6 +331,9 @@ package actor MetaNode {
         self.disk.reported(envelope.space, by: peer)
         self.activity.heard(peer, at: received)
         if let clock = envelope.clock { self.clockWatch.take(clock, from: peer, at: received) }
+        if let report = envelope.link, let sent = envelope.clock?.sent {
+            self.links.heard(report, from: peer, sent: sent, received: received)
+        }
         self.comparison.take(envelope.claims, from: peer, on: self)
         if self.isStopped { return }
         for item in envelope.items {
@@ -464,6 +468,9 @@ package actor MetaNode {
 
     /// The state of the metadata disk.
     package var diskStatus: DiskSpaceRule { self.disk.rule }
+
+    /// The meta nodes whose links with this one lose packets, sorted.
+    package var lossyPeers: [NodeID] { self.links.lossyPeers }
 
     /// Returns each replica's Raft status, sorted by group.
     package func groupStatuses() -> [(group: GroupID, status: RaftStatus)] {

@@ -47,16 +47,18 @@ import Wire
         let envelope = RaftEnvelope(items: [Self.heartbeat(7, heldByAll: 0x0102)])
         #expect(
             Hex.encode(envelope.encoded)
-                == "01" + "01" + "00" + "00000000" + "01000000" + "07000000" + "0201000000000000"
+                == "01010000" + "00000000" + "01000000" + "07000000" + "0201000000000000"
                 + "01" + "08" + "0400000000000000" + "02000000"
                 + "0500000000000000" + "0600000000000000" + "0100")
         let stamp = ClockStamp(
             wall: Timestamp(milliseconds: 3), sent: Instant(nanoseconds: 4),
             echo: .init(sent: Instant(nanoseconds: 5), heldFor: .nanoseconds(6)))
+        let link = LinkReport(quality: .lossy, isWellConnected: false)
+        let round = RaftEnvelope(items: [], clock: stamp, link: link, claims: [Self.claim])
         #expect(
-            Hex.encode(RaftEnvelope(items: [], clock: stamp, claims: [Self.claim]).encoded)
+            Hex.encode(round.encoded)
                 == "01" + "01" + "01" + "0300000000000000" + "0400000000000000" + "01"
-                + "0500000000000000" + "0600000000000000" + "01000000" + "07000000"
+                + "0500000000000000" + "0600000000000000" + "010300" + "01000000" + "07000000"
                 + "0800000000000000" + "0900000000000000" + "0a00000000000000" + "00000000")
         #expect(RaftEnvelope.messagesKind == 0x0101)
         #expect(RaftEnvelope.heartbeatsKind == 0x0102)
@@ -75,9 +77,11 @@ import Wire
             let envelope = RaftEnvelope(
                 items: Array(items.prefix(count)), space: .exhausted,
                 clock: count == 1 ? nil : clock,
+                link: count == 1 ? nil : LinkReport(quality: .unsteady, isWellConnected: true),
                 claims: Array(repeating: Self.claim, count: count))
             let read = try RaftEnvelope(decoding: envelope.encoded)
             #expect(read.clock == envelope.clock)
+            #expect(read.link == envelope.link)
             #expect(read.claims == envelope.claims)
             #expect(read.items == envelope.items)
             #expect(read.space == .exhausted)
@@ -116,6 +120,7 @@ import Wire
         writer.write(UInt8(1))
         writer.write(DiskSpace.low.rawValue)
         writer.write(false)
+        writer.write(false)
         writer.write(UInt32(0))
         writer.write(UInt32(RaftEnvelope.maxMessages + 1))
         writer.writeRaw([UInt8](repeating: 0, count: RaftEnvelope.maxMessages + 1))
@@ -140,7 +145,7 @@ import Wire
             for run in runs {
                 let bytes = RaftEnvelope(items: run).encoded.count
                 // Allow for each item's group and index, and for the envelope's header.
-                #expect(bytes <= RaftEnvelope.runBytes + 12 * run.count + 11)
+                #expect(bytes <= RaftEnvelope.runBytes + 12 * run.count + 12)
             }
         }
         #expect(RaftEnvelope.runs(of: []).isEmpty)

@@ -24,10 +24,14 @@ extension MetaNode {
     /// Advances all groups by the ticks that have passed since the last turn.
     func countTicks() {
         let now = self.environment.now
+        let roundDue = self.ticks.time(of: self.ticks.nextHeartbeat)
         let passed = self.ticks.advance(to: now)
         guard passed.count > 0 || passed.isHeartbeat else { return }
         self.tick(passed.beforeHeartbeat)
-        if passed.isHeartbeat { self.beginHeartbeatRound() }
+        if passed.isHeartbeat {
+            self.judgeLinks(at: now, lateBy: now - roundDue)
+            self.beginHeartbeatRound()
+        }
         self.tick(passed.afterHeartbeat)
         for group in self.groupOrder { self.flushIfDue(group, at: now) }
         self.reclaimIfDue(at: now)
@@ -38,6 +42,16 @@ extension MetaNode {
         for group in self.groupOrder {
             for _ in 0..<count { self.step(group, .tick) }
         }
+    }
+
+    private func judgeLinks(at now: Instant, lateBy lateness: Duration) {
+        let didYield = self.links.mustYield
+        self.links.roundBegan(at: now, lateBy: lateness, peers: self.peerMembers)
+        guard self.links.mustYield != didYield else { return }
+        if didYield { return self.logger.info("packet loss has ended") }
+        self.logger.warning(
+            "losing packets; this node will avoid leading", ["peers": "\(self.links.lossyPeers)"])
+        self.nextGroupCheck = now
     }
 
     private func beginHeartbeatRound() {
@@ -113,7 +127,7 @@ extension MetaNode {
     }
 
     /// A round reaches every peer, even without heartbeats for it, because it also carries clock
-    /// stamps and replica digests.
+    /// stamps, link reports and replica digests.
     private func sendHeartbeats() {
         let receivers = self.outbox.isHeartbeat ? self.peerMembers : []
         let claims = self.outbox.isHeartbeat ? self.claims : []
@@ -125,6 +139,7 @@ extension MetaNode {
             for (place, run) in (runs.isEmpty ? [[]] : runs).enumerated() {
                 let envelope = RaftEnvelope(
                     items: run, space: self.disk.space, clock: self.clockWatch.stamp(for: node),
+                    link: self.links.report(for: node),
                     claims: self.outbox.isHeartbeat && place == 0 ? claims : [])
                 self.counters.heartbeatEnvelopes.add()
                 self.peers.sendUrgent(

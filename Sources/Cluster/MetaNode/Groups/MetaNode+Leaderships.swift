@@ -24,6 +24,7 @@ extension MetaNode {
             if self.rebuildIfLogDiverged(driver) || self.handOverIfFenced(driver)
                 || self.changeMembersIfDue(driver)
                 || self.handOverForClock(driver) || self.handOverForDiskSpace(driver)
+                || self.handOverForPacketLoss(driver)
             {
                 continue
             }
@@ -35,7 +36,7 @@ extension MetaNode {
 
     func setCandidacy(of group: GroupID) {
         guard let driver = self.groups[group] else { return }
-        let isReluctant = self.clockWatch.isOff || self.phase == .draining
+        let isReluctant = self.clockWatch.isOff || self.links.mustYield || self.phase == .draining
         let candidacy: Candidacy = driver.isFenced ? .barred : isReluctant ? .reluctant : .eager
         self.step(group, .candidacy(candidacy))
     }
@@ -98,6 +99,22 @@ extension MetaNode {
         else { return false }
         self.logger.info(
             "transferring leadership because disk space is low",
+            ["group": "\(driver.group)", "to": "\(successor)"])
+        self.post(.transfer(driver.group, to: successor))
+        return true
+    }
+
+    /// Transfers leadership to a well-connected voter if this node loses packets. Returns whether a
+    /// transfer started.
+    private func handOverForPacketLoss(_ driver: GroupDriver) -> Bool {
+        guard self.links.mustYield, driver.replica.role == .leader,
+            let successor = driver.successor(where: {
+                self.links.isWellConnected($0.node) && self.disk.hasFreeSpace($0.node)
+                    && driver.audit.isConsistent($0.node)
+            })
+        else { return false }
+        self.logger.info(
+            "transferring leadership because of packet loss",
             ["group": "\(driver.group)", "to": "\(successor)"])
         self.post(.transfer(driver.group, to: successor))
         return true

@@ -33,16 +33,19 @@ package struct RaftEnvelope: WireMessage {
     package let space: DiskSpace
     /// The sender's clock. Present only in heartbeat envelopes.
     package let clock: ClockStamp?
+    /// The state of the sender's links. Present only in heartbeat envelopes.
+    package let link: LinkReport?
     /// The digests of the sender's replicas. Present once per heartbeat round.
     package let claims: [StateClaim]
 
     package init(
         items: [Item], space: DiskSpace = .ample, clock: ClockStamp? = nil,
-        claims: [StateClaim] = []
+        link: LinkReport? = nil, claims: [StateClaim] = []
     ) {
         self.items = items
         self.space = space
         self.clock = clock
+        self.link = link
         self.claims = claims
     }
 
@@ -51,6 +54,8 @@ package struct RaftEnvelope: WireMessage {
         writer.write(self.space.rawValue)
         writer.write(self.clock != nil)
         if let clock = self.clock { clock.encode(into: &writer) }
+        writer.write(self.link != nil)
+        if let link = self.link { link.encode(into: &writer) }
         writer.writeArray(self.claims) { $1.encode(into: &$0) }
         writer.writeArray(self.items) { writer, item in
             writer.write(item.group.rawValue)
@@ -66,6 +71,7 @@ package struct RaftEnvelope: WireMessage {
         }
         self.space = space
         self.clock = try reader.readFlag("clock") ? try ClockStamp(from: &reader) : nil
+        self.link = try reader.readFlag("link") ? try LinkReport(from: &reader) : nil
         self.claims = try reader.readArray(field: "claims", limit: Self.maxMessages) {
             (reader: inout ByteReader) throws(FormatError) in try StateClaim(from: &reader)
         }
@@ -131,7 +137,7 @@ package struct ClockStamp: WireMessage, Equatable {
 }
 
 extension ByteReader {
-    fileprivate mutating func readFlag(_ field: String) throws(FormatError) -> Bool {
+    mutating func readFlag(_ field: String) throws(FormatError) -> Bool {
         let byte: UInt8 = try self.read()
         guard byte <= 1 else { throw .invalid(field: field, offset: self.offset - 1) }
         return byte == 1
