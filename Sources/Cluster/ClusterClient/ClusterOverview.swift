@@ -38,27 +38,24 @@ package struct ClusterOverview: Sendable {
 }
 
 extension ClusterOverview {
-    /// Queries all stores and groups concurrently. Those that miss the deadline are reported as
+    /// Queries all nodes and groups concurrently. Those that miss the deadline are reported as
     /// unreachable or silent.
     package static func read(
         from cluster: ClusterClient, by deadline: Instant
     ) async -> ClusterOverview {
         let records = cluster.nodes.filter { !$0.isRemoved }.sorted { $0.id < $1.id }
-        async let stores = Self.stores(of: records, in: cluster, by: deadline)
+        async let probes = Self.probe(records, in: cluster, by: deadline)
         let reports = await Self.repairs(in: cluster, by: deadline)
-        let statuses = await stores
+        let answers = await probes
         var repairs = RepairCount()
         for report in reports { repairs += report.ledger.count }
         return ClusterOverview(
             nodes: records.map { record in
-                let isStore = record.roles.contains(.store)
-                return ClusterOverview.Node(
+                ClusterOverview.Node(
                     id: record.id, zone: record.descriptor.zone, address: record.address,
                     roles: record.roles, isDraining: record.descriptor.state == .draining,
-                    isReachable: isStore
-                        ? statuses[record.id] != nil
-                        : record.id == cluster.node || cluster.isLive(record.id),
-                    store: statuses[record.id])
+                    isReachable: answers[record.id]?.isReachable ?? false,
+                    store: answers[record.id]?.store)
             },
             copies: cluster.layout?.minCopies, toleratedLosses: cluster.toleratedLosses,
             repairs: repairs,
@@ -67,19 +64,29 @@ extension ClusterOverview {
             silentGroups: cluster.dataGroups.count - reports.count)
     }
 
-    private static func stores(
-        of records: [NodeRecord], in cluster: ClusterClient, by deadline: Instant
-    ) async -> [NodeID: StoreStatus] {
-        await withTaskGroup(of: (NodeID, StoreStatus?).self) { group in
-            for record in records where record.roles.contains(.store) {
+    private struct Probe: Sendable {
+        let node: NodeID
+        let isReachable: Bool
+        let store: StoreStatus?
+    }
+
+    private static func probe(
+        _ records: [NodeRecord], in cluster: ClusterClient, by deadline: Instant
+    ) async -> [NodeID: Probe] {
+        await withTaskGroup(of: Probe.self) { group in
+            for record in records {
                 group.addTask {
+                    guard record.roles.contains(.store) else {
+                        let responds = await cluster.responds(record.id, by: deadline)
+                        return Probe(node: record.id, isReachable: responds, store: nil)
+                    }
                     let status = await cluster.storeStatus(of: record.id, by: deadline)
-                    return (record.id, status)
+                    return Probe(node: record.id, isReachable: status != nil, store: status)
                 }
             }
-            var statuses: [NodeID: StoreStatus] = [:]
-            for await (node, status) in group { statuses[node] = status }
-            return statuses
+            var probes: [NodeID: Probe] = [:]
+            for await probe in group { probes[probe.node] = probe }
+            return probes
         }
     }
 

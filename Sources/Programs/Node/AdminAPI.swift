@@ -7,6 +7,7 @@ import HTTPSyntax
 import HTTPTransport
 import IORuntime
 import MetaNode
+import PeerTransport
 import Primitives
 import Telemetry
 
@@ -16,16 +17,18 @@ final class AdminAPI: HTTPResponder {
     private let identity: NodeIdentity
     private let registry: MetricsRegistry
     private let cluster: ClusterClient
+    private let peers: PeerConnections
     private let meta: MetaNode?
     private let store: ChunkStore?
 
     init(
         identity: NodeIdentity, registry: MetricsRegistry, cluster: ClusterClient,
-        meta: MetaNode?, store: ChunkStore?
+        peers: PeerConnections, meta: MetaNode?, store: ChunkStore?
     ) {
         self.identity = identity
         self.registry = registry
         self.cluster = cluster
+        self.peers = peers
         self.meta = meta
         self.store = store
     }
@@ -37,8 +40,9 @@ final class AdminAPI: HTTPResponder {
             }
             switch String(decoding: request.head.path, as: UTF8.self) {
             case "/metrics":
+                let links = PeerLink.exposition(of: await self.links())
                 try await Self.send(
-                    exchange, "text/plain; version=0.0.4", self.registry.exposition)
+                    exchange, "text/plain; version=0.0.4", self.registry.exposition + links)
             case "/healthz":
                 let health = self.health
                 try await Self.send(
@@ -73,11 +77,19 @@ final class AdminAPI: HTTPResponder {
         return "clock offset is \(offset); rejecting signed requests and links"
     }
 
+    private func links() async -> [PeerLink] {
+        let lossy = await self.meta?.lossyPeers ?? []
+        return self.peers.reachability.map { node, isReachable in
+            PeerLink(node: node, state: !isReachable ? .down : lossy.contains(node) ? .lossy : .up)
+        }
+    }
+
     private func status() async -> String {
         StatusDocument(
             configuration: self.identity.configuration,
             isReady: self.cluster.incarnation != nil, toleratedLosses: self.cluster.toleratedLosses,
             members: self.cluster.nodes.filter { !$0.isRemoved }.map(\.id).sorted(),
+            links: await self.links(),
             groups: await self.meta?.groupStatuses() ?? [],
             audits: self.meta?.dutyReports.auditResults ?? [],
             repairs: self.meta?.dutyReports.repairProgress ?? [],

@@ -162,11 +162,11 @@ struct NodeStartup: Sendable {
     }
 
     func startAdmin(
-        _ cluster: ClusterClient, meta: MetaNode?, store: ChunkStore?
+        _ cluster: ClusterClient, peers: PeerConnections, meta: MetaNode?, store: ChunkStore?
     ) async throws(NodeError) -> HTTPServer {
         let responder = AdminAPI(
-            identity: self.identity, registry: self.registry, cluster: cluster, meta: meta,
-            store: store)
+            identity: self.identity, registry: self.registry, cluster: cluster, peers: peers,
+            meta: meta, store: store)
         let admin = HTTPServer(self.environment, responder: responder)
         do throws(StreamError) { _ = try await admin.start(on: self.configuration.admin) } catch {
             throw .cannotListen(self.configuration.admin, "\(error)")

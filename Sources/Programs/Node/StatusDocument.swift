@@ -19,6 +19,7 @@ package struct StatusDocument: Sendable {
     package let toleratedLosses: Int?
     /// The nodes of the cluster that this node knows, except removed ones.
     package let members: [NodeID]
+    package let links: [PeerLink]
     package let groups: [(group: GroupID, status: RaftStatus)]
     /// The results of the last reference audits, for the groups that this node led at the time.
     package let audits: [(group: GroupID, result: AuditResult)]
@@ -37,7 +38,8 @@ package struct StatusDocument: Sendable {
 
     package init(
         configuration: NodeConfiguration, isReady: Bool, toleratedLosses: Int?,
-        members: [NodeID] = [], groups: [(group: GroupID, status: RaftStatus)],
+        members: [NodeID] = [], links: [PeerLink] = [],
+        groups: [(group: GroupID, status: RaftStatus)],
         audits: [(group: GroupID, result: AuditResult)] = [],
         repairs: [(group: GroupID, result: RepairProgress)] = [], store: StoreStatus?,
         masterKeys: MasterKeyReport? = nil,
@@ -48,6 +50,7 @@ package struct StatusDocument: Sendable {
         self.isReady = isReady
         self.toleratedLosses = toleratedLosses
         self.members = members
+        self.links = links
         self.groups = groups
         self.audits = audits
         self.repairs = repairs
@@ -71,6 +74,7 @@ package struct StatusDocument: Sendable {
             .init("ready", .bool(self.isReady)),
             .init("durability", .text(self.durability)),
             .init("members", .array(self.members.map { .number("\($0)") })),
+            .init("links", .array(self.links.map(Self.describe))),
             .init("groups", .array(self.groups.map(Self.describe))),
             .init("audits", .array(self.audits.map(Self.describe))),
             .init("repairs", .array(self.repairs.map(Self.describe))),
@@ -102,6 +106,10 @@ package struct StatusDocument: Sendable {
                     ["current": .text("\(status.last.position)"), "previous": .text("\(end)")]))
         }
         return .object(members)
+    }
+
+    private static func describe(_ link: PeerLink) -> JSONValue {
+        ["node": .number("\(link.node)"), "state": .text("\(link.state)")]
     }
 
     private static func describe(_ store: StoreStatus) -> JSONValue {
@@ -183,7 +191,10 @@ package struct StatusDocument: Sendable {
 
     /// The current durability guarantee, in words.
     private var durability: String {
-        switch self.toleratedLosses {
+        guard !self.links.contains(where: { $0.state == .down }) else {
+            return "unknown: the node cannot reach all of its peers"
+        }
+        return switch self.toleratedLosses {
         case nil: "unknown: the node is still joining"
         case 0: "an acknowledged write survives a power cut, not the loss of a node"
         case 1: "an acknowledged write survives the loss of any one node"

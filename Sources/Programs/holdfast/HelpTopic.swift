@@ -121,7 +121,8 @@ struct HelpTopic: Sendable {
                       "sha256", "checksums": {"crc64nvme": …}, "headers": {…}}
                      {"bucket", "created"}
             du       {"name", "objects", "sizeBytes"}: each folder, then the total
-            status   {"address", "node": {…, as in /status}} or {"address", "error"}
+            status   {"address", "state", "node": {…, as in /status}} or {"address", "state",
+                     "error"} for each node, then {"degraded", "problems": […]}
             link     show: {"link": {"target", "expires", …}, "valid", "reason"}
                      PATH --list: {"id", "label", "created", "expires", "role", …}
             trash    {"id", "path", "isFolder", "sizeBytes", "deleted", "deletedBy"}

@@ -123,6 +123,14 @@ package final class PeerConnections: Peers {
         }
     }
 
+    /// Whether each peer is reachable, sorted by node. Peers that were never dialed are left out.
+    /// Pings reveal a broken link within `PeerLimits.idleTimeout`, even if it is idle.
+    package var reachability: [(node: NodeID, isReachable: Bool)] {
+        self.state.withLock { $0.peers }.sorted { $0.key < $1.key }.compactMap { node, peer in
+            (peer.control.isConnected ?? peer.bulk.isConnected).map { (node, $0) }
+        }
+    }
+
     /// Sets the addresses of all other nodes. Connections to unlisted nodes are closed. The others
     /// stay open, and use the new address at their next dial.
     package func setAddresses(_ addresses: [NodeID: SocketAddress]) {

@@ -26,6 +26,7 @@ final class PeerLane: Sendable {
         var task: SpawnedTask?
         var pause: SpawnedTask?
         var channel: (any SecureChannel)?
+        var hasFailed = false
         var isClosed = false
     }
 
@@ -44,6 +45,11 @@ final class PeerLane: Sendable {
     }
 
     var callsInFlight: Int { self.end.withLock { $0.callsInFlight } }
+
+    /// Whether the lane is connected, or `nil` until its first dial has ended.
+    var isConnected: Bool? {
+        self.dialing.withLock { $0.channel != nil ? true : $0.hasFailed ? false : nil }
+    }
 
     func call(_ request: PeerRequest, deadline: Instant) async -> CallResult {
         let id = self.lastCall.wrappingAdd(1, ordering: .relaxed).newValue
@@ -186,6 +192,7 @@ final class PeerLane: Sendable {
     }
 
     private func dialFailed(_ error: LinkError, isKnownGone: inout Bool) {
+        self.dialing.withLock { $0.hasFailed = true }
         self.change { $0.dialFailed(into: &$1) }
         if case .stream(.refused) = error, !isKnownGone, self.lane == .control {
             isKnownGone = true
@@ -206,7 +213,7 @@ final class PeerLane: Sendable {
         if self.lane == .control { self.events(.up(self.node)) }
         let link = FrameLink(channel: channel, end: self, limits: self.context.limits)
         let error = await link.run(decoder)
-        self.dialing.withLock { $0.channel = nil }
+        self.dialing.withLock { ($0.channel, $0.hasFailed) = (nil, true) }
         self.context.metrics.lostConnections.add()
         self.context.log.info(
             "connection lost", ["peer": self.node, "lane": self.lane, "error": "\(error)"])

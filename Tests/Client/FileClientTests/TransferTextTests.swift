@@ -144,7 +144,7 @@ import Testing
                     try #require(NodeStatus(json: Array(status(2, "follower", applied: 8).utf8))))),
             NodeStatusResult(address(3), .failure(.unreachable)),
         ])
-        #expect(!table.allAnswered)
+        #expect(table.health.isDegraded)
         #expect(
             table.lines == [
                 "NODE  ADDRESS        ZONE  STATE  LEADS  BEHIND  CHUNKS  STORED  FREE",
@@ -155,7 +155,7 @@ import Testing
                 "GROUP  LEADER  TERM  APPLIED  COPIES",
                 "0      1       3     8-10     2",
                 "",
-                "durability: any two of five; 1 down now",
+                "DEGRADED: 1 node down",
                 "2 of 3 nodes responding, running 1.0",
             ])
     }

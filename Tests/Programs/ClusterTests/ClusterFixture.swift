@@ -16,11 +16,15 @@ struct ClusterFixture: Sendable {
 
     /// Runs `holdfast` with the cluster's variables, and returns its standard output.
     func holdfast(_ arguments: [String]) async throws -> String {
-        try await self.run(self.cluster.plan.program, arguments)
+        // `holdfast status` exits with 1 while the cluster is degraded, and its output says why.
+        try await self.run(
+            self.cluster.plan.program, arguments, mayExitWithOne: arguments.first == "status")
     }
 
     /// Runs a program and returns its standard output. Throws with all its output if it fails.
-    func run(_ program: String, _ arguments: [String]) async throws -> String {
+    func run(
+        _ program: String, _ arguments: [String], mayExitWithOne: Bool = false
+    ) async throws -> String {
         var variables = ProgramEnvironment.variables
         variables.merge(self.cluster.variables.all) { $1 }
         let process = try await self.environment.start(
@@ -33,7 +37,7 @@ struct ClusterFixture: Sendable {
         }
         let errors = String(decoding: await process.capturedErrors(), as: UTF8.self)
         let output = String(decoding: await process.capturedOutput(), as: UTF8.self)
-        guard status == .exited(0) else {
+        guard status == .exited(0) || (mayExitWithOne && status == .exited(1)) else {
             throw TestError("\(program) \(arguments): \(status): \(errors)\n\(output)")
         }
         return output

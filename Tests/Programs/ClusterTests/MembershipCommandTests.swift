@@ -151,8 +151,7 @@ extension ClusterFixture {
         return try #require(ClusterVariables(text: text))
     }
 
-    /// Waits until `holdfast status` shows a leader for every group, using the addresses in the
-    /// updated `env`. Fails if one of those nodes doesn't respond.
+    /// Waits until `holdfast status` shows a healthy cluster at the addresses in the updated `env`.
     fileprivate func untilStatusIsHealthy(nodes: Int, without removed: NodeID) async throws {
         let variables = try self.currentVariables()
         let gone = self.cluster.variables.adminAddresses[Int(removed.rawValue) - 1]
@@ -163,7 +162,7 @@ extension ClusterFixture {
             let status = try await self.holdfast(
                 ["status", "--admin", addresses.joined(separator: ",")])
             let showsAll = addresses.allSatisfy { status.contains($0) }
-            if showsAll, status.contains("LEADER"), !status.contains("NONE") { return }
+            if showsAll, status.contains("LEADER"), !status.contains("DEGRADED") { return }
             guard self.environment.now < end else { throw TestError("timed out: \(status)") }
             try await self.environment.loops[0].sleep(for: .milliseconds(500))
         }

@@ -26,6 +26,16 @@ package struct NodeStatus: Codable, Equatable, Sendable {
         package let previous: String
     }
 
+    /// The state of the node's link to a peer.
+    package struct Link: Codable, Equatable, Sendable {
+        package enum State: String, Codable, Sendable {
+            case up, lossy, down
+        }
+
+        package let node: UInt32
+        package let state: State
+    }
+
     /// The usage of the node's chunk store.
     package struct Store: Codable, Equatable, Sendable {
         package let chunks: UInt64
@@ -88,6 +98,8 @@ package struct NodeStatus: Codable, Equatable, Sendable {
     package let ready: Bool?
     /// The node's roles, if reported. Otherwise they are inferred from `groups` and `store`.
     package let roles: [String]?
+    /// The links to the peers that the node has dialed, if reported.
+    package let links: [Link]?
     package let groups: [Group]?
     package let store: Store?
     /// Present only on nodes with the meta role.
@@ -137,7 +149,7 @@ package struct StatusClient: Sendable {
     private let http: HTTPClient
 
     /// The timeout per node.
-    package static let timeout: Duration = .seconds(5)
+    package static let timeout: Duration = .seconds(3)
     package static let maxResponseBytes = 4 << 20
 
     package init(_ environment: any Environment, loop: any EventLoop) {

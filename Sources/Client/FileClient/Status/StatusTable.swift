@@ -4,10 +4,12 @@ import Primitives
 /// Formats the status of all nodes for `holdfast status`.
 package struct StatusTable: Sendable {
     private let results: [NodeStatusResult]
+    package let health: ClusterHealth
 
-    package init(_ results: [NodeStatusResult]) { self.results = results }
-
-    package var allAnswered: Bool { self.results.allSatisfy { $0.status != nil } }
+    package init(_ results: [NodeStatusResult]) {
+        self.results = results
+        self.health = ClusterHealth(results)
+    }
 
     package var lines: [String] {
         self.nodeLines + [""] + self.groupLines + self.closingLines
@@ -28,7 +30,7 @@ package struct StatusTable: Sendable {
                         let number = self.number(ofSilentNodeAt: place).map { "\($0)" } ?? "-"
                         return [number, node.address.description, "-", "DOWN: \(error)"]
                     case .success(let status):
-                        return Self.row(status, at: node)
+                        return self.row(status, at: node)
                             + (roles ? [Self.roles(of: status)] : [])
                             + (versions ? [TransferText.printable(status.version)] : [])
                     }
@@ -61,13 +63,13 @@ package struct StatusTable: Sendable {
         return self.members.filter { !answering.contains($0) }
     }
 
-    private static func row(_ status: NodeStatus, at node: NodeStatusResult) -> [String] {
+    private func row(_ status: NodeStatus, at node: NodeStatusResult) -> [String] {
         let groups = status.groups ?? []
         let led = groups.filter { $0.role == "leader" }.map { "\($0.group)" }
         let behind = groups.reduce(0) { $0 + ($1.commit > $1.applied ? $1.commit - $1.applied : 0) }
         let store = status.store
         return [
-            "\(status.node)", node.address.description, status.zone, Self.state(of: status),
+            "\(status.node)", node.address.description, status.zone, self.state(of: node),
             led.isEmpty ? "-" : led.joined(separator: ","), groups.isEmpty ? "-" : "\(behind)",
             store.map { "\($0.chunks)" } ?? "-",
             store.map { TransferText.size($0.sealedBytes) } ?? "-",
@@ -75,9 +77,9 @@ package struct StatusTable: Sendable {
         ].map { TransferText.printable($0) }
     }
 
-    private static func state(of status: NodeStatus) -> String {
-        let state = status.ready == false ? "joining" : "up"
-        switch status.disk?.space {
+    private func state(of node: NodeStatusResult) -> String {
+        let state = self.health.state(of: node).rawValue
+        switch node.status?.disk?.space {
         case "low": return state + ", disk low"
         case "exhausted": return state + ", disk full"
         default: return state
@@ -109,7 +111,7 @@ package struct StatusTable: Sendable {
             let term = copies.map(\.group.term).max() ?? 0
             let applied = copies.map(\.group.applied)
             rows.append([
-                "\(group)", self.leader(of: group).map { "\($0)" } ?? "NONE", "\(term)",
+                "\(group)", self.health.leader(of: group).map { "\($0)" } ?? "NONE", "\(term)",
                 Self.range(applied),
                 "\(copies.count)",
             ])
@@ -132,13 +134,14 @@ package struct StatusTable: Sendable {
                 "WARNING: \(full.count) nodes are low on disk space; deletes still work, and "
                     + "writes resume once each has \(TransferText.size(needed)) free")
         }
-        lines += self.recoveringLines + self.leaderlessLines + self.copyLines
-        for durability in Self.distinct(self.statuses.map(\.durability)) {
-            // Durability is stated for the full cluster, so nodes that are down already count
-            // against it.
-            let down = self.downCount == 0 ? "" : "; \(self.downCount) down now"
-            lines.append("durability: \(TransferText.printable(durability))\(down)")
-        }
+        lines += self.linkLines + self.recoveringLines + self.leaderlessLines + self.copyLines
+        // The guarantee holds for a healthy cluster only.
+        lines +=
+            self.health.isDegraded
+            ? ["DEGRADED: " + self.health.problems.joined(separator: ", ")]
+            : Self.distinct(self.statuses.map(\.durability)).map {
+                "durability: \(TransferText.printable($0))"
+            }
         lines += self.masterKeyLines
         if self.downCount > 0, !self.silentMembers.isEmpty {
             let names = self.silentMembers.map(String.init).joined(separator: ", ")
@@ -203,29 +206,28 @@ package struct StatusTable: Sendable {
         return lines
     }
 
-    /// Returns a group's leader as reported by itself, or by a follower if the leader didn't
-    /// respond.
-    private func leader(of group: UInt32) -> UInt32? {
-        let all = self.statuses.flatMap { status in
-            (status.groups ?? []).filter { $0.group == group }
-                .map { (node: status.node, group: $0) }
+    /// Warnings that say who cannot reach whom, and which links lose packets.
+    private var linkLines: [String] {
+        func lines(_ state: NodeStatus.Link.State, _ verb: String) -> [String] {
+            self.health.peers(withLinks: state).map { node, peers in
+                "WARNING: node \(node) \(verb) node "
+                    + peers.map(String.init).joined(separator: ", ")
+            }
         }
-        let latest = all.filter { $0.group.term == all.map(\.group.term).max() }
-        return latest.first { $0.group.role == "leader" }?.node
-            ?? latest.compactMap(\.group.leader).first { $0 != 0 }
+        return lines(.down, "cannot reach") + lines(.lossy, "has a lossy link to")
     }
 
-    /// A warning about groups that lack a leader only because nodes are down.
+    /// A warning about groups that lack a leader only because nodes are down or cut off.
     private var leaderlessLines: [String] {
         let all = self.statuses.flatMap { $0.groups ?? [] }
-        let waiting = Set(all.map(\.group)).subtracting(
+        let waiting = Set(self.health.leaderlessGroups).subtracting(
             all.filter { $0.recovering != nil }.map(\.group)
-        ).filter { self.leader(of: $0) == nil }
+        )
         guard !waiting.isEmpty else { return [] }
         let groups = waiting.sorted().map(String.init).joined(separator: ", ")
         return [
             "WARNING: no leader in group \(groups)"
-                + ": its data is unavailable until a majority of its nodes is running"
+                + ": its data is unavailable until a majority of its nodes is connected"
         ]
     }
 
