@@ -146,7 +146,7 @@ let all: [Target] = [
     module(
         "Sources/Edge/NextcloudAPI",
         """
-        CachePolicy Catalog Cryptography DriveAccess Formats Gateway HTTPSyntax HTTPTransport
+        Catalog ClusterClient Cryptography DriveAccess Formats Gateway HTTPSyntax HTTPTransport
         IORuntime ObjectAccess Primitives Telemetry WebDAV Wire
         """),
     module(
@@ -287,8 +287,8 @@ let all: [Target] = [
     tests(
         "Tests/Edge/NextcloudAPITests",
         """
-        Catalog Cryptography Formats HTTPSyntax IORuntime NextcloudAPI Primitives SimulatedAPI
-        SimulatedRuntime WebDAV
+        Catalog ClusterClient Cryptography Formats HTTPSyntax IORuntime MetaNode NextcloudAPI Node
+        Primitives SimulatedAPI SimulatedRuntime Simulation WebDAV Wire
         """),
     tests(
         "Tests/Edge/ObjectAccessTests",

@@ -21,6 +21,7 @@ package enum MetaCallKind {
     package static let userCommand: UInt16 = 0x012a
     package static let follow: UInt16 = 0x0140
     package static let readIndex: UInt16 = 0x0141
+    package static let syncNotes: UInt16 = 0x0150
 }
 
 /// The codes with which a meta node refuses a call. The values are part of the wire protocol.

@@ -4,7 +4,8 @@
 // Start with `MetaNode.turn` and `GroupDriver`; requests arrive in MetaNode+Calls.swift. Log/
 // stores and recovers the Raft logs, Snapshots/ transfers states, Duties/ has the leaders'
 // background tasks (`LeaderDuty`), System/ plans voters and layouts, Health/ watches disks, clocks,
-// links and divergence, and Secrets/ and Users/ handle master keys and sign-ins.
+// links and divergence, Secrets/ and Users/ handle master keys and sign-ins, and Sync/ notes what
+// sync clients have seen.
 
 import Catalog
 import ClusterClient
@@ -441,6 +442,7 @@ package actor MetaNode {
                 "leader": change.leader.map { "\($0)" } ?? "none",
             ])
         if change.leader != nil { driver.membership.leaderlessSince = nil }
+        driver.syncNotes = change.role == .leader ? SyncNoteTable(term: change.term) : nil
         guard change.role == .leader else { return }
         self.counters.electionsWon.add()
         if let bootstrap = self.settings.bootstrap {

@@ -22,7 +22,6 @@ package struct NextcloudAPI: EdgeAPI {
     let links: RecentLinks
     let unknown: UnknownEndpoints
     private let logins: LoginOperations
-    private let seen = SyncStateCache()
 
     private static let prefixes = ["/remote.php", "/ocs", "/index.php", "/status.php"]
         .map { Array($0.utf8) }
@@ -61,7 +60,7 @@ package struct NextcloudAPI: EdgeAPI {
             if try await self.respondWithoutCredentials(to: exchange) { return }
             var request = try await self.dav.authenticate(exchange)
             if ClientQuirks(exchange.head).isDesktopSync {
-                request.makeDevice = { [seen] in DesktopDevice($0, in: $1, seen) }
+                request.makeDevice = { DesktopDevice($0, in: $1) }
             }
             if try await OCSOperations.handle(request, self) { return }
             if try await PreviewOperations.handle(request) { return }
@@ -128,7 +127,7 @@ package struct NextcloudAPI: EdgeAPI {
         request.deadline = request.stepDeadline
         func note(_ path: DAVPath?) async throws(DAVProblem) {
             guard case .item(let drive, let item) = path?.place else { return }
-            try await DesktopDevice(request, in: drive, self.seen).noteRefusal(at: item)
+            try await DesktopDevice(request, in: drive).noteRefusal(at: item)
         }
         try await note(path)
         if isMove { try await note(CopyMoveMethods.destination(request)) }

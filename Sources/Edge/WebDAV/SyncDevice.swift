@@ -4,14 +4,13 @@ import Catalog
 ///
 /// `NextcloudAPI` supplies one for desktop sync clients. An instance serves one request and drive.
 package protocol SyncDevice {
-    /// Records that the client listed a folder with ETags.
-    func didList(_ folder: Item)
+    /// Records a page of a listing with ETags, before the client gets it.
+    ///
+    /// - Returns: The ETags of those subfolders and mounts that differ for this client.
+    func willList(_ page: ListedPage) async throws(DAVProblem) -> [DriveItem: String]
 
-    /// Records that the client has the current state of an item, after a transfer or a move.
-    func didTransfer(_ place: LocatedItem)
-
-    /// Returns the ETag under which a subfolder appears in this client's listings.
-    func etag(ofSubfolder folder: Item) -> String
+    /// Records that the client has the current state of items, after a transfer or a move.
+    func didTransfer(_ places: [LocatedItem]) async
 
     /// Prepares for a file to be stored at `target`, and returns the target's new state.
     func prepareForFile(at target: DAVTarget) async throws(DAVProblem) -> DAVTarget
@@ -21,4 +20,14 @@ package protocol SyncDevice {
 
     /// Performs a `DELETE` that has no conditions. `place` is the item at `target`.
     func delete(_ place: LocatedItem, at target: DAVTarget) async throws(DAVProblem)
+}
+
+/// One page of a folder's listing.
+package struct ListedPage {
+    package let children: [Item]
+    /// The folder. Only the first page has it, and the members below.
+    package var folder: LocatedItem?
+    /// Whether the folder is the topmost one that the client syncs.
+    package var isSyncRoot = false
+    package var mounts: [FoundMount] = []
 }

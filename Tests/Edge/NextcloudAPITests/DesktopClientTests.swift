@@ -93,7 +93,7 @@ import Testing
         try DAVClient.run(.nextcloud) { dora, _ in
             let client = dora.desktop
             try await dora.create("top/", "top/notes/", "top/notes/old")
-            // The edge can't know what a device has before it has listed anything.
+            // The server can't know what a device has before it has listed anything.
             try await dora.with(agent: "mirall/3.7.4").expect(412, "DELETE top/notes")
             for folder in ["", "top", "top/notes"] {
                 try await client.expect(207, "PROPFIND \(folder)", headers: ["Depth": "1"])

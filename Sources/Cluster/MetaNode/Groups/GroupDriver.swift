@@ -46,6 +46,8 @@ final class GroupDriver {
     var lastEntryTime = Timestamp(milliseconds: 0)
     /// The last entry that every voter's log holds, as reported by the leader.
     var heldByAll = LogIndex.zero
+    /// What sync clients have done during this replica's term as leader.
+    var syncNotes: SyncNoteTable?
 
     init(
         group: GroupID, state: GroupState, replica: RaftReplica,

@@ -45,6 +45,9 @@ extension MetaNode {
             case MetaCallKind.userCommand:
                 return try await UserCommandCalls(self).answer(
                     try UserCommandRequest(decoding: request.head))
+            case MetaCallKind.syncNotes:
+                return await SyncNoteCalls.answer(
+                    try SyncNotesCall(decoding: request.head), on: self)
             case SnapshotFormat.manifestKind:
                 return self.snapshotSender.registry.answer(
                     try SnapshotManifestRequest(decoding: request.head), from: peer)

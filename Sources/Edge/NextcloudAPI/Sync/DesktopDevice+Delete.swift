@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -14,9 +15,6 @@ extension DesktopDevice {
         let folders: [ItemNumber]
     }
 
-    /// The maximum number of concurrent deletions.
-    private static let maxConcurrency = 16
-
     /// Deletes only what the device has seen.
     ///
     /// The user deleted the device's copy. Files that others have written since remain, with their
@@ -26,12 +24,11 @@ extension DesktopDevice {
     /// - Throws: Status 412 if the client must list the item again first.
     func delete(_ place: LocatedItem, at target: DAVTarget) async throws(DAVProblem) {
         let item = place.item
-        let verdict = self.seen.verdict(
-            on: SyncStateCache.State(item), at: place.ancestors, for: self.id)
-        switch verdict {
-        case nil:
-            throw DAVProblem(
-                .preconditionFailed, "The server restarted during the sync. Sync again")
+        let page = try await self.notes.send(
+            reading: Array(place.ancestors.suffix(2)), below: place.ancestors,
+            deadline: self.request.deadline)
+        guard let run = page.run, let notes = page.items.last else { throw .unknownRun }
+        switch SyncEvidence(run, page.items).verdict(on: ItemState(item), notes) {
         case .unseen:
             throw DAVProblem(.preconditionFailed, "The item has changed on the server. Sync again")
         case .seen: break
@@ -49,12 +46,12 @@ extension DesktopDevice {
     ///
     /// - Parameter ancestors: The path of item numbers that ends with the folder.
     private func collect(
-        _ parts: inout [Part], in ancestors: [ItemNumber], from evidence: SyncStateCache.Evidence
+        _ parts: inout [Part], in ancestors: [ItemNumber], from evidence: SyncEvidence
     ) async throws(DAVProblem) -> Bool {
         var isAllSeen = true
-        var children = self.children(of: ancestors[ancestors.count - 1])
-        while let child = try await children.next() {
-            switch self.seen.verdict(on: SyncStateCache.State(child), from: evidence) {
+        var children = Children(device: self, ancestors: ancestors, run: evidence.run)
+        while let (child, notes) = try await children.next() {
+            switch evidence.verdict(on: ItemState(child), notes) {
             case .unseen:
                 isAllSeen = false
                 continue

@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -10,36 +11,71 @@ import WebDAV
 /// The Nextcloud or ownCloud desktop client behind a request, in one drive.
 ///
 /// These clients delete and move without conditions, and record ETags for work that has failed.
-/// This type compensates, using what `SyncStateCache` knows about the device.
+/// This type compensates, using what the leader of the drive's group has noted about the device.
 struct DesktopDevice: SyncDevice {
     let request: DAVRequest
     let drive: BucketName
-    let seen: SyncStateCache
-    let id: SyncStateCache.Device
+    let notes: DeviceNotes
 
-    init(_ request: DAVRequest, in drive: BucketName, _ seen: SyncStateCache) {
-        // A password opens a new session every hour, so its session can't identify the device.
-        // The address separates machines that share a password or token.
-        let session = request.signedIn.session
-        let hasPassword = session.label == WebDAVAPI.sessionLabel(request.head)
-        let client = hasPassword ? "\(request.user) \(session.label)" : session.token.description
+    /// The maximum number of concurrent calls for one request.
+    static let maxConcurrency = 16
+    /// How long a completed transfer waits for its note.
+    private static let transferNoteTimeout: Duration = .seconds(2)
+
+    init(_ request: DAVRequest, in drive: BucketName) {
         self.request = request
         self.drive = drive
-        self.seen = seen
-        self.id = SyncStateCache.Device(
-            named: "\(request.exchange.clientAddress) \(client)".utf8, in: drive)
+        self.notes = DeviceNotes(request, in: drive)
     }
 
-    func didList(_ folder: Item) {
-        self.seen.noteListing(of: SyncStateCache.State(folder), by: self.id)
+    func willList(_ page: ListedPage) async throws(DAVProblem) -> [DriveItem: String] {
+        let roots = page.isSyncRoot ? page.folder.map { [$0.item] } ?? [] : []
+        let etags = try await self.notes.noteListing(
+            of: page.folder, entries: page.children.filter(\.isFolder), startingRunsAt: roots,
+            deadline: self.request.deadline)
+        return etags.merging(try await self.startRuns(in: page.mounts)) { $1 }
     }
 
-    func didTransfer(_ place: LocatedItem) {
-        self.seen.noteCopy(of: SyncStateCache.State(place.item), at: place.ancestors, on: self.id)
+    /// Starts a run in each mounted folder, and returns the ETags that differ for this device.
+    private func startRuns(
+        in mounts: [FoundMount]
+    ) async throws(DAVProblem) -> [DriveItem: String] {
+        typealias Outcome = Result<[DriveItem: String], DAVProblem>
+        let drives = Dictionary(grouping: mounts.filter(\.place.item.isFolder)) {
+            $0.mount.item.drive
+        }
+        .sorted { $0.key < $1.key }
+        let deadline = self.request.deadline
+        var etags: [DriveItem: String] = [:]
+        for start in stride(from: 0, to: drives.count, by: Self.maxConcurrency) {
+            let outcomes = await withTaskGroup(of: Outcome.self) { group in
+                for (drive, mounts) in drives[start...].prefix(Self.maxConcurrency) {
+                    let notes = DeviceNotes(self.request, in: drive)
+                    let folders = mounts.map(\.place.item)
+                    group.addTask {
+                        do throws(DAVProblem) {
+                            return .success(
+                                try await notes.noteListing(
+                                    of: nil, entries: folders, startingRunsAt: folders,
+                                    deadline: deadline))
+                        } catch { return .failure(error) }
+                    }
+                }
+                return await group.reduce(into: [Outcome]()) { $0.append($1) }
+            }
+            for outcome in outcomes { etags.merge(try outcome.get()) { $1 } }
+        }
+        return etags
     }
 
-    func etag(ofSubfolder folder: Item) -> String {
-        self.seen.etag(folder.davETag, of: folder.number, for: self.id)
+    func didTransfer(_ places: [LocatedItem]) async {
+        do throws(DAVProblem) {
+            try await self.notes.send(
+                places.map { .transferred(ItemState($0.item), ancestors: $0.ancestors) },
+                deadline: self.request.exchange.loop.now + Self.transferNoteTimeout)
+        } catch {
+            // The transfer has succeeded. Without its note, the items only count as unseen.
+        }
     }
 
     /// Makes the client list the folders above a refused change again in its next sync run.
@@ -51,7 +87,9 @@ struct DesktopDevice: SyncDevice {
         for count in path.names.indices.reversed() {
             let above = ItemPath(from: path.start, Array(path.names.prefix(count)))
             if let folder = try await self.request.find(above, in: self.drive) {
-                return self.seen.noteRefusal(below: folder.place.ancestors, on: self.id)
+                try await self.notes.send(
+                    [.refused(below: folder.place.ancestors)], deadline: self.request.deadline)
+                return
             }
         }
     }
@@ -62,8 +100,8 @@ struct DesktopDevice: SyncDevice {
     /// had not seen.
     func prepareForFile(at target: DAVTarget) async throws(DAVProblem) -> DAVTarget {
         guard let place = target.place, place.item.isFolder, !target.path.names.isEmpty,
-            self.seen.isListed(place.ancestors, by: self.id),
             ClientQuirks(self.request.head).matches(place, by: target.path),
+            try await self.run(thatListed: place) != nil,
             let name = ItemName(
                 place.item.name.description.prefix(bytes: 200)
                     + " (conflicted copy \(place.item.number))")
@@ -80,23 +118,29 @@ struct DesktopDevice: SyncDevice {
     /// move is refused, so after a failure it would never download them. It lists only folders that
     /// have changed, so most moves need no work here.
     func prepareToMove(_ place: LocatedItem) async throws(DAVProblem) {
-        _ = try await self.renewListedETags(from: place.item, at: place.ancestors)
+        guard place.item.isFolder, let run = try await self.run(thatListed: place) else { return }
+        try await self.renewListedETags(from: place.item, at: place.ancestors, in: run)
     }
 
-    /// Returns whether the folder, which `ancestors` ends with, got a new ETag.
+    /// Returns the client's current run, or `nil` unless it has listed the folder.
+    private func run(thatListed place: LocatedItem) async throws(DAVProblem) -> SyncRun? {
+        let page = try await self.notes.send(
+            reading: [place.item.number], below: place.ancestors, deadline: self.request.deadline)
+        return page.items.first?.listed == nil ? nil : page.run
+    }
+
+    /// Renews the ETag of a listed folder, which `ancestors` ends with, and of those below it.
     private func renewListedETags(
-        from folder: Item, at ancestors: [ItemNumber]
-    ) async throws(DAVProblem) -> Bool {
-        guard folder.isFolder, self.seen.isListed(ancestors, by: self.id) else { return false }
+        from folder: Item, at ancestors: [ItemNumber], in run: SyncRun
+    ) async throws(DAVProblem) {
         var isRenewed = false
-        var children = self.children(of: folder.number)
-        while let child = try await children.next() {
-            if try await self.renewListedETags(from: child, at: ancestors + [child.number]) {
-                isRenewed = true
-            }
+        var children = Children(device: self, ancestors: ancestors, run: run)
+        while let (child, notes) = try await children.next() {
+            guard notes.listed != nil else { continue }
+            try await self.renewListedETags(from: child, at: ancestors + [child.number], in: run)
+            isRenewed = true
         }
         if !isRenewed { try await self.renewETag(of: folder) }
-        return true
     }
 
     /// Gives a folder and its ancestors new ETags without changing its contents.
@@ -104,18 +148,53 @@ struct DesktopDevice: SyncDevice {
         let (subject, deadline) = (self.request.subject, self.request.stepDeadline)
         let drive = self.request.drives.drive(self.drive, for: subject, deadline: deadline)
         do throws(DriveError) {
-            self.didTransfer(
-                try await drive.setProperties(
-                    folder.properties, of: ItemPath(from: folder.number),
-                    precondition: .change(folder.change)))
+            let renewed = try await drive.setProperties(
+                folder.properties, of: ItemPath(from: folder.number),
+                precondition: .change(folder.change))
+            await self.didTransfer([renewed])
         } catch {
             guard error.isLostRace else { throw DAVProblem(error) }
         }
     }
 
-    func children(of folder: ItemNumber) -> DriveHandle<DAVProblem>.Children {
-        self.request.drive(self.drive, isStep: true).children(of: folder)
+    /// A folder's children, each with its notes. Pages are fetched on demand.
+    struct Children {
+        /// Small enough that reading a page's notes doesn't hold up the leader.
+        private static let pageItems = 1_000
+
+        let device: DesktopDevice
+        /// The path of item numbers that ends with the folder.
+        let ancestors: [ItemNumber]
+        let run: SyncRun
+        var buffered: ArraySlice<(Item, ItemNotes)> = []
+        var after: [UInt8]?
+        var hasMore = true
+
+        /// Returns the next child, or `nil` after the last one.
+        ///
+        /// - Throws: Status 412 if the leader no longer has the run.
+        mutating func next() async throws(DAVProblem) -> (Item, ItemNotes)? {
+            if self.buffered.isEmpty, self.hasMore, let folder = self.ancestors.last {
+                let request = self.device.request
+                let page = try await request.drive(self.device.drive, isStep: true)
+                    .page(of: ItemPath(from: folder), after: self.after, limit: Self.pageItems)
+                let notes = try await self.device.notes.send(
+                    reading: page.children.map(\.number), below: self.ancestors,
+                    deadline: request.stepDeadline)
+                guard notes.run == self.run else { throw .unknownRun }
+                self.buffered = Array(zip(page.children, notes.items))[...]
+                self.after = page.nextKey
+                self.hasMore = self.after != nil
+            }
+            return self.buffered.popFirst()
+        }
     }
+}
+
+extension DAVProblem {
+    /// The leader lacks some of the client's listings. The client lists again and retries.
+    static let unknownRun = DAVProblem(
+        .preconditionFailed, "The sync was interrupted on the server. Sync again")
 }
 
 extension DriveError {

@@ -155,9 +155,10 @@ struct BulkUpload {
             return results
         }
         var members: [JSONValue.Member] = []
+        var transferred: [BucketName: [LocatedItem]] = [:]
         for (place, file) in files.enumerated() {
             if case .success(let stored) = results[place] {
-                self.request.device(in: file.upload.drive)?.didTransfer(stored)
+                transferred[file.upload.drive, default: []].append(stored)
             }
             let result =
                 switch results[place] {
@@ -166,6 +167,9 @@ struct BulkUpload {
                 case nil: Self.describe(.failed)
                 }
             members.append(.init(file.path, result))
+        }
+        for (drive, places) in transferred.sorted(by: { $0.key < $1.key }) {
+            await self.request.device(in: drive)?.didTransfer(places)
         }
         return members
     }

@@ -33,7 +33,7 @@ package enum FileMethods {
                 modified: quirks.time(found.item.modified), etag: found.item.davETag)
         }
         if request.head.method == .get, request.exchange.cause == nil {
-            request.device(in: drive)?.didTransfer(found.place)
+            await request.device(in: drive)?.didTransfer([found.place])
         }
     }
 
@@ -146,7 +146,7 @@ package enum FileMethods {
     package static func respond(
         _ place: LocatedItem, in drive: BucketName, isNew: Bool, _ request: DAVRequest
     ) async {
-        request.device(in: drive)?.didTransfer(place)
+        await request.device(in: drive)?.didTransfer([place])
         let hasTime = request.head.headers.contains("x-oc-mtime")
         await request.respond(
             isNew ? .created : .noContent,

@@ -46,7 +46,7 @@ enum MountOperations {
 }
 
 /// A mount and the current state of its item.
-package struct FoundMount {
+package struct FoundMount: Sendable {
     package let mount: MountedItem
     package let place: LocatedItem
 }

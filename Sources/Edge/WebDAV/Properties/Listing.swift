@@ -26,9 +26,12 @@ struct Listing {
     var availableBytes: Int64?
     /// Overrides the item's name in `displayname`.
     var displayName: String?
+    /// Whether the folder is the topmost one that a sync client syncs.
+    var isSyncRoot = false
 
     private let quirks: ClientQuirks
-    private let device: (any SyncDevice)?
+    /// The ETags on the current page that differ for this client.
+    private var etags: [DriveItem: String] = [:]
     /// Whether the item is an entry in another folder's listing, as a mount is.
     private var isEntry = false
     private var after: [UInt8]?
@@ -48,7 +51,6 @@ struct Listing {
         self.hasChildren = hasChildren
         self.request = request
         self.quirks = ClientQuirks(request.head)
-        self.device = request.device(in: drive)
     }
 
     /// Adds the next page to the response.
@@ -56,6 +58,11 @@ struct Listing {
         let isFirst = self.after == nil
         let page = try await self.page()
         let (place, children, hasMore) = (page.place, page.children, page.hasMore)
+        try await self.note(
+            isFirst
+                ? ListedPage(
+                    children: children, folder: place, isSyncRoot: self.isSyncRoot,
+                    mounts: self.mounts.present) : ListedPage(children: children))
         if isFirst { try await self.describeTop(place, &response) }
         for child in children {
             // The item was just created. Given two entries with one name, a client would drop one.
@@ -76,7 +83,9 @@ struct Listing {
             self.listed.formUnion(children.map(\.number))
         }
         if self.isAtEnd, begun != place.item.change {
-            for item in try await self.missed(since: begun, in: place) {
+            let missed = try await self.missed(since: begun, in: place)
+            try await self.note(ListedPage(children: missed))
+            for item in missed {
                 self.describe(item, in: place, at: self.path(of: item, named: item.name), &response)
             }
         }
@@ -119,7 +128,6 @@ struct Listing {
         let isOpen = place.item.isFolder && !self.href.hasByteSuffix("/")
         self.describe(place.item, in: place, at: isOpen ? self.href + "/" : self.href, &response)
         guard self.hasChildren else { return }
-        self.noteListing(of: place)
         for found in self.mounts.present {
             let (mount, item) = (found.mount, found.place.item)
             var listing = Listing(
@@ -128,19 +136,21 @@ struct Listing {
                 hasChildren: false, request: self.request)
             listing.mount = mount
             listing.isEntry = true
+            listing.etags = self.etags
             listing.displayName = mount.name.description
             if self.wanted.needsQuota {
                 listing.availableBytes = try await PropertyMethods.availableBytes(
                     in: mount.item.drive, self.request)
             }
             listing.describe(item, in: found.place, at: listing.href, &response)
-            listing.noteListing(of: found.place)
         }
     }
 
-    private func noteListing(of place: LocatedItem) {
+    /// Reports a page to a sync client's hooks.
+    private mutating func note(_ page: ListedPage) async throws(DAVProblem) {
         // The client's folder pickers list folders too, but without ETags.
-        if self.wanted.includesETags { self.device?.didList(place.item) }
+        guard self.hasChildren, self.wanted.includesETags else { return }
+        self.etags = try await self.request.device(in: self.drive)?.willList(page) ?? [:]
     }
 
     private func path(of item: Item, named name: ItemName) -> String {
@@ -195,8 +205,8 @@ struct Listing {
         if isSelf, !self.isEntry {
             // Clients poll the ETag of their root folder, so a refused change must not alter it.
             view.etag = self.mounts.etag(of: item)
-        } else if item.isFolder, let device {
-            view.etag = device.etag(ofSubfolder: item)
+        } else if let etag = self.etags[DriveItem(item.number, in: self.drive)] {
+            view.etag = etag
         }
         view.modified = self.quirks.time(item.modified)
         self.wanted.describe(view, at: href, in: &response)

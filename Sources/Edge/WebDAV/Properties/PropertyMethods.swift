@@ -37,6 +37,7 @@ enum PropertyMethods {
             hasChildren: depth == .children, request: request)
         listing.mount = path.mount
         if path.isMount { listing.displayName = path.mount?.name.description }
+        listing.isSyncRoot = path.isTreeRoot || wanted.includesFingerprint
         if path.isTreeRoot { listing.mounts = try await FoundMounts(request) }
         if wanted.needsQuota {
             listing.availableBytes = try await self.availableBytes(in: drive, request)

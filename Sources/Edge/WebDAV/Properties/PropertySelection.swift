@@ -84,6 +84,12 @@ package enum PropertySelection: Equatable {
         }
     }
 
+    /// Whether `data-fingerprint` is requested. Desktop clients do so only for their sync root.
+    var includesFingerprint: Bool {
+        guard case .named(let names) = self else { return false }
+        return names.contains(.ownCloud("data-fingerprint"))
+    }
+
     var needsQuota: Bool {
         switch self {
         case .named(let names), .all(let names):

@@ -1,0 +1,161 @@
+import CachePolicy
+import Catalog
+import ClusterClient
+import Primitives
+
+/// What sync clients have listed and transferred, as a group's leader has noted it in one term.
+///
+/// This is soft state, in at most 20 MiB. A folder that a run has *not* listed counts as complete
+/// on the device, so a run with a gap would let a client delete files that it has never seen. The
+/// table therefore reports a run only while it has every listing since the run's start. Losing
+/// anything else makes an item count as unseen.
+package struct SyncNoteTable {
+    /// The slot's epoch is part of the key, so notes don't survive a move of the drive.
+    private struct Key: Hashable, Sendable {
+        let epoch: Epoch
+        let device: UInt64
+        let item: ItemNumber
+    }
+
+    private struct Listing {
+        let sequence: UInt64
+        let folder: ItemState
+    }
+
+    /// A folder's latest listing, and the latest run that has started at it.
+    private struct Folder {
+        var listing: Listing?
+        var run: SyncRun?
+    }
+
+    /// The device's copy of an item. See `ItemNotes` for the members.
+    private struct Copy: Sendable {
+        var revision = VersionID(rawValue: 0)
+        var complete = VersionID(rawValue: 0)
+        /// The last run that transferred something below the folder without having listed it.
+        var unlistedIn: SyncRun?
+        var refusal: UInt64?
+    }
+
+    /// The number of folders in a generation. Two generations are kept.
+    package static let generationCount = 16_384
+    /// The estimated size of a copy, which counts against the cache's capacity.
+    private static let copyBytes = 192
+
+    package let term: Term
+    /// The number of the current request.
+    private var sequence: UInt64
+    private var recent: [Key: Folder] = [:]
+    private var older: [Key: Folder] = [:]
+    /// The last request that may have added to `older`.
+    private var olderThrough: UInt64
+    /// The last request whose listings may be missing.
+    private var lostThrough: UInt64
+    private var copies = SieveCache<Key, Copy>(capacityBytes: 12 << 20)
+
+    package init(term: Term) {
+        self.term = term
+        // The requests of all earlier terms have lower numbers, and so count as lost.
+        self.sequence = term.rawValue << 40
+        self.olderThrough = self.sequence
+        self.lostThrough = self.sequence
+    }
+
+    /// Adds a request's notes, and returns those that it asks for.
+    ///
+    /// - Parameter epoch: The epoch in which the group owns the drive's slot.
+    package mutating func answer(_ request: SyncNotesRequest, in epoch: Epoch) -> SyncNotesPage {
+        self.sequence += 1
+        let key = { Key(epoch: epoch, device: request.device, item: $0) }
+        for note in request.notes {
+            switch note {
+            case .runStarted(let run, let folder): self.start(run, at: key(folder))
+            case .listed(let folder, let ancestors):
+                self.noteListing(of: folder, key(folder.number), in: self.run(ancestors.map(key)))
+            case .transferred(let item, let ancestors):
+                self.noteTransfer(of: item, at: ancestors.map(key))
+            case .refused(let folders):
+                let sequence = self.sequence
+                for folder in folders { self.updateCopy(key(folder)) { $0.refusal = sequence } }
+            }
+        }
+        let run = self.run(request.ancestors.map(key))
+        return SyncNotesPage(
+            position: SyncPosition(epoch: epoch, sequence: self.sequence), run: run,
+            items: request.items.map { self.notes(on: key($0), in: run) })
+    }
+
+    // MARK: Adding
+
+    private mutating func start(_ run: SyncRun, at key: Key) {
+        let latest = self.folder(key)?.run?.start.sequence ?? 0
+        guard run.start.epoch == key.epoch, run.start.sequence > latest else { return }
+        self.updateFolder(key) { $0.run = run }
+    }
+
+    private mutating func noteListing(of folder: ItemState, _ key: Key, in run: SyncRun?) {
+        let listing = Listing(sequence: self.sequence, folder: folder)
+        self.updateFolder(key) { $0.listing = listing }
+        // A client lists before it transfers, so that transfer was a late note of an earlier run.
+        if run != nil, self.copies.peek(key)?.unlistedIn == run {
+            self.updateCopy(key) { $0.unlistedIn = nil }
+        }
+    }
+
+    private mutating func noteTransfer(of item: ItemState, at ancestors: [Key]) {
+        let run = self.run(ancestors)
+        for key in ancestors {
+            let (isItem, listing) = (key.item == item.number, self.listing(key, in: run))
+            self.updateCopy(key) { copy in
+                if isItem { copy.revision = max(copy.revision, item.revision) }
+                if let listing {
+                    copy.revision = max(copy.revision, listing.folder.revision)
+                } else if let run, item.isFolder || !isItem, copy.unlistedIn != run {
+                    copy.complete = max(copy.complete, copy.unlistedIn?.change ?? copy.complete)
+                    copy.unlistedIn = run
+                }
+            }
+        }
+    }
+
+    private mutating func updateFolder(_ key: Key, _ change: (inout Folder) -> Void) {
+        var folder = self.folder(key) ?? Folder()
+        change(&folder)
+        if self.recent.count == Self.generationCount {
+            (self.lostThrough, self.olderThrough) = (self.olderThrough, self.sequence)
+            (self.older, self.recent) = (self.recent, [:])
+        }
+        self.recent[key] = folder
+    }
+
+    private mutating func updateCopy(_ key: Key, _ change: (inout Copy) -> Void) {
+        var copy = self.copies.peek(key) ?? Copy()
+        change(&copy)
+        self.copies.insert(copy, for: key, sizeBytes: Self.copyBytes)
+    }
+
+    // MARK: Reading
+
+    private func folder(_ key: Key) -> Folder? { self.recent[key] ?? self.older[key] }
+
+    private func run(_ ancestors: [Key]) -> SyncRun? {
+        ancestors.compactMap { self.folder($0)?.run }
+            .filter { $0.start.sequence > self.lostThrough }
+            .max { $0.start.sequence < $1.start.sequence }
+    }
+
+    private func listing(_ key: Key, in run: SyncRun?) -> Listing? {
+        guard let run, let listing = self.folder(key)?.listing else { return nil }
+        return listing.sequence >= run.start.sequence ? listing : nil
+    }
+
+    private mutating func notes(on key: Key, in run: SyncRun?) -> ItemNotes {
+        var notes = ItemNotes()
+        notes.listed = self.listing(key, in: run)?.folder.change
+        guard let copy = self.copies.value(for: key) else { return notes }
+        notes.revision = copy.revision
+        notes.complete = max(copy.complete, copy.unlistedIn?.change ?? copy.complete)
+        notes.refusal = copy.refusal
+        return notes
+    }
+}

@@ -1,0 +1,71 @@
+import Catalog
+import ClusterClient
+import Cryptography
+import DriveAccess
+import Gateway
+import IORuntime
+import ObjectAccess
+import Primitives
+import WebDAV
+
+/// The notes that the leader of a drive's group keeps on the sync client behind a request.
+struct DeviceNotes: Sendable {
+    private let metadata: Metadata
+    private let drive: BucketName
+    private let device: UInt64
+
+    init(_ request: DAVRequest, in drive: BucketName) {
+        // A password opens a session at each edge and every hour, so that can't identify a device.
+        // The address and the label separate machines that share a password or token.
+        let (session, label) = (request.signedIn.session, WebDAVAPI.sessionLabel(request.head))
+        let credential = session.label == label ? "password" : session.token.description
+        let name =
+            "\(drive) \(request.user) \(credential) \(request.exchange.clientAddress) \(label)"
+        self.metadata = request.drives.objects.metadata
+        self.drive = drive
+        // The client chooses its label, and must not be able to pass for another device.
+        self.device = SHA256.hash(Array(name.utf8)).prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
+    }
+
+    /// Adds notes, and then reads those on `items` and the run that covers `ancestors`.
+    @discardableResult
+    func send(
+        _ notes: [SyncNote] = [], reading items: [ItemNumber] = [],
+        below ancestors: [ItemNumber] = [], deadline: Instant
+    ) async throws(DAVProblem) -> SyncNotesPage {
+        let request = SyncNotesRequest(
+            notes, reading: items, below: ancestors, in: self.drive, of: self.device)
+        return try await mappingErrors { () throws(AccessError) in
+            try await self.metadata.mappingErrors { () throws(ClusterError) in
+                try await self.metadata.cluster.syncNotes(request, deadline: deadline)
+            }
+        }
+    }
+
+    /// Notes this drive's part of a listing.
+    ///
+    /// - Parameters:
+    ///   - folder: The listed folder, unless it is in another drive or was noted with an earlier
+    ///     page.
+    ///   - entries: The subfolders or mounts in the listing.
+    ///   - roots: The folders at which the listing starts a run.
+    /// - Returns: The ETags of those entries that have had a change refused below them.
+    func noteListing(
+        of folder: LocatedItem?, entries: [Item], startingRunsAt roots: [Item], deadline: Instant
+    ) async throws(DAVProblem) -> [DriveItem: String] {
+        let listed = folder.map { [SyncNote.listed(ItemState($0.item), ancestors: $0.ancestors)] }
+        guard listed != nil || !entries.isEmpty else { return [:] }
+        let page = try await self.send(
+            listed ?? [], reading: entries.map(\.number), deadline: deadline)
+        let runs = roots.map {
+            SyncNote.runStarted(SyncRun(start: page.position, change: $0.change), at: $0.number)
+        }
+        if !runs.isEmpty { try await self.send(runs, deadline: deadline) }
+        var etags: [DriveItem: String] = [:]
+        for (entry, notes) in zip(entries, page.items) {
+            guard let refusal = notes.refusal else { continue }
+            etags[DriveItem(entry.number, in: self.drive)] = "\(entry.davETag)-r\(refusal)"
+        }
+        return etags
+    }
+}
