@@ -7,6 +7,9 @@ import Telemetry
 /// Keeps the peer addresses and the revoked certificates in sync with the node records in group 0.
 struct AddressBook: Sendable {
     let node: NodeID
+    /// The addresses in `node.conf`. They take precedence over the records, which never change, so
+    /// that an operator can reach a peer at another address or through a tunnel.
+    let configured: [NodeID: SocketAddress]
     let peers: PeerConnections
     let known: KnownNodes
     let identityDirectory: String
@@ -20,7 +23,7 @@ struct AddressBook: Sendable {
     func update(by records: [NodeRecord]) {
         var addresses: [NodeID: SocketAddress] = [:]
         for record in records where !record.isRemoved && record.id != self.node {
-            guard let address = SocketAddress(record.address) else {
+            guard let address = self.configured[record.id] ?? SocketAddress(record.address) else {
                 self.logger.error(
                     "invalid peer address",
                     ["peer": "\(record.id)", "address": record.address])

@@ -122,9 +122,9 @@ struct NodeStartup: Sendable {
         }
         peers.setAddresses(self.security.known.addresses(besides: self.configuration))
         let book = AddressBook(
-            node: self.configuration.node, peers: peers, known: self.security.known,
-            identityDirectory: self.options.identityDirectory, environment: self.environment,
-            loop: self.loop, logger: self.logger)
+            node: self.configuration.node, configured: self.configuration.peers, peers: peers,
+            known: self.security.known, identityDirectory: self.options.identityDirectory,
+            environment: self.environment, loop: self.loop, logger: self.logger)
         cluster.onNodesChange { book.update(by: $0) }
     }
 
