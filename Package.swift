@@ -199,7 +199,13 @@ let all: [Target] = [
         OrderedStorage Primitives RocksStore Settings Telemetry
         """),
 
-    module("Sources/Testing/ChaosKit", "FileClient IORuntime Primitives Telemetry"),
+    module(
+        "Sources/Testing/ChaosKit",
+        """
+        Cryptography FileClient Formats HTTPSyntax HTTPTransport IORuntime Linearizability
+        Primitives Signing Telemetry
+        """),
+    module("Sources/Testing/Linearizability", ""),
     module(
         "Sources/Testing/SimulatedRuntime",
         "CSimulation Cryptography IORuntime OrderedStorage Primitives"),
@@ -207,8 +213,8 @@ let all: [Target] = [
         "Sources/Testing/Simulation",
         """
         Catalog ChunkStore ClusterClient Consensus Cryptography FileClient HTTPSyntax HTTPTransport
-        IORuntime MetaNode Node ObjectAccess OrderedStorage Placement Primitives SimulatedRuntime
-        StoreNode Telemetry Wire
+        IORuntime Linearizability MetaNode Node ObjectAccess OrderedStorage Placement Primitives
+        SimulatedRuntime StoreNode Telemetry Wire
         """),
     program(
         "Sources/Testing/holdfast-bench",
@@ -326,7 +332,10 @@ let all: [Target] = [
         "FileClient IORuntime Primitives Settings SimulatedRuntime Telemetry"),
     tests(
         "Tests/Programs/ClusterTests",
-        "ChaosKit FileClient HTTPSyntax HTTPTransport IORuntime Primitives TestSupport holdfast"),
+        """
+        ChaosKit FileClient HTTPSyntax HTTPTransport IORuntime Linearizability Primitives
+        TestSupport holdfast
+        """),
     tests(
         "Tests/Programs/NodeTests",
         """
@@ -341,9 +350,9 @@ let all: [Target] = [
         "Tests/Testing/SimulationTests",
         """
         Catalog CatalogNames ChunkProtocol ChunkStore ClusterClient Consensus Cryptography
-        DriveAccess FileClient Formats HTTPSyntax HTTPTransport IORuntime MetaNode Node ObjectAccess
-        OrderedStorage PeerTransport Placement Primitives SimulatedAPI SimulatedRuntime Simulation
-        StoreNode Telemetry TestSupport Wire
+        DriveAccess FileClient Formats HTTPSyntax HTTPTransport IORuntime Linearizability MetaNode
+        Node ObjectAccess OrderedStorage PeerTransport Placement Primitives SimulatedAPI
+        SimulatedRuntime Simulation StoreNode Telemetry TestSupport Wire
         """),
     tests("Tests/Tidy", "TestSupport", data: ["banned-terms.txt"]),
 ]

@@ -1,7 +1,7 @@
-// ChaosKit runs clusters of real `holdfast` processes and injects faults with signals, for
-// holdfast-chaos and for tests. Start with `ProcessCluster`, which manages the processes, and the
-// scenarios `KillNodes` and `Failover`. `WriteLedger` checks reads against acknowledged writes.
-// chaos/README.md lists the promises (P1, P2, …) that the scenarios check.
+// ChaosKit runs clusters of real `holdfast` processes and injects faults with signals and proxies,
+// for holdfast-chaos and for tests. Start with `ProcessCluster`, which manages the processes, and
+// the scenarios `KillNodes`, `Failover` and `Partitions`. chaos/README.md lists the promises (P1,
+// P2, …) that the scenarios check.
 
 import FileClient
 import IORuntime
@@ -31,7 +31,8 @@ package actor ProcessCluster {
     /// The candidate base ports, which are below Linux's ephemeral range (32768 and up).
     private static let basePorts: ClosedRange<UInt64> = 10_000...31_000
     /// The offsets of a node's listeners from the base port, before adding the node's ID.
-    private static let portOffsets = [0, 100, 200, 400]
+    private static let portOffsets = [0, 100, peerPortOffset, 400]
+    private static let peerPortOffset = 200
     private static let initTimeout: Duration = .seconds(30)
     private static let outputLimitBytes = 64 << 10
     /// Allows for a node's graceful shutdown of at most 10 s, and for closing its stores.
@@ -98,6 +99,49 @@ package actor ProcessCluster {
         var options = self.variables.clientOptions(edges: nodes?.map(Self.position))
         options.attempts = attempts
         return FileClient(self.environment, loop: self.loop, options: options)
+    }
+
+    /// Returns the address of a node's plain HTTP listener.
+    package nonisolated func edge(of node: NodeID) -> EdgeAddress {
+        self.variables.edges[Self.position(of: node)]
+    }
+
+    /// Returns the address at which a node listens for its peers.
+    package nonisolated func peerAddress(of node: NodeID) -> SocketAddress {
+        let edge = self.edge(of: node).address
+        return SocketAddress(host: edge.host, port: edge.port + UInt16(Self.peerPortOffset))
+    }
+
+    /// Returns the first user's password.
+    package func administratorPassword() async throws(ProcessClusterError) -> String {
+        let path = self.plan.directory + "/admin-password"
+        return try await Self.contents(of: path, self.environment).filter { !$0.isNewline }
+    }
+
+    /// Sets the addresses at which `node` dials the other nodes, from its next start.
+    package func setPeers(
+        of node: NodeID, to address: @Sendable (NodeID) -> SocketAddress
+    ) async throws(ProcessClusterError) {
+        let path = self.directory(of: node) + "/identity/node.conf"
+        let peers = self.nodes.map {
+            "\($0)@\($0 == node ? self.peerAddress(of: $0) : address($0))"
+        }
+        let text = try await Self.contents(of: path, self.environment).split(separator: "\n")
+            .map {
+                $0.hasPrefix("peers =") ? "peers = \(peers.joined(separator: ","))\n" : "\($0)\n"
+            }
+            .joined()
+        try await self.write(text, to: path)
+    }
+
+    /// Replaces a file's content.
+    func write(_ text: String, to path: String) async throws(ProcessClusterError) {
+        let files = self.environment.files
+        do throws(FileError) {
+            try await self.environment.blocking(.disk) { () throws(FileError) in
+                try files.replace(path, with: Array(text.utf8))
+            }
+        } catch { throw .file(error) }
     }
 
     private static func position(of node: NodeID) -> Int { Int(node.rawValue) - 1 }

@@ -8,6 +8,8 @@ package enum ProcessClusterError: Error, Equatable, Sendable, CustomStringConver
     case initFailed(String)
     case process(ProcessError)
     case file(FileError)
+    /// A proxy between two nodes cannot listen.
+    case proxy(StreamError)
     /// A node exited unexpectedly. `log` is the end of its log.
     case exited(NodeID, ChildProcess.ExitStatus, log: String)
     /// A node didn't exit in time.
@@ -24,6 +26,7 @@ package enum ProcessClusterError: Error, Equatable, Sendable, CustomStringConver
         case .initFailed(let message): "holdfast init failed: \(message)"
         case .process(let error): "\(error)"
         case .file(let error): "\(error)"
+        case .proxy(let error): "cannot start a proxy: \(error)"
         case .exited(let node, let status, let log):
             "node \(node) exited unexpectedly (\(status)); its log ends with:\n\(log)"
         case .didNotExit(let node): "node \(node) did not exit"

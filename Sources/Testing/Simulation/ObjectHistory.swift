@@ -1,56 +1,7 @@
 import Catalog
+import Linearizability
 import Primitives
 import Synchronization
-
-/// One client operation on an object, with its outcome.
-package struct ObjectOperation: Sendable, Equatable {
-    /// A put's precondition on the current value.
-    package enum Condition: Sendable, Equatable {
-        case none
-        case absent
-        case matches(UInt64)
-    }
-
-    /// The requested operation. All puts of a history write distinct values.
-    package enum Action: Sendable, Equatable, CustomStringConvertible {
-        case put(UInt64, Condition)
-        case delete
-        case get
-
-        package var description: String {
-            switch self {
-            case .put(let value, _): "put of body \(value)"
-            case .delete: "delete"
-            case .get: "get"
-            }
-        }
-    }
-
-    /// The result of an operation, as its client saw it.
-    package enum Outcome: Sendable, Equatable {
-        /// The put or delete took effect.
-        case done
-        /// The precondition failed.
-        case refused
-        /// The get returned this value, or `nil` if the object didn't exist.
-        case read(UInt64?)
-        /// The operation may take effect at any time after its call, or never.
-        case unknown
-    }
-
-    package let action: Action
-    package let outcome: Outcome
-    /// The sequence number of the call among all events of the run; `end` is that of the return.
-    package let call: Int
-    package let end: Int
-
-    package init(_ action: Action, _ outcome: Outcome, call: Int, end: Int) {
-        self.action = action
-        self.outcome = outcome
-        self.call = call
-        self.end = end
-    }
-}
 
 /// The history of all client operations, for the linearizability checker. The simulator runs one
 /// job at a time, so the order of calls and returns is exact regardless of the machines' clocks.

@@ -3,6 +3,7 @@ import ChunkStore
 import ClusterClient
 import Consensus
 import IORuntime
+import Linearizability
 import MetaNode
 import Node
 import ObjectAccess

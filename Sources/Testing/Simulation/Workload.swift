@@ -1,5 +1,6 @@
 import Catalog
 import IORuntime
+import Linearizability
 import ObjectAccess
 import Primitives
 import SimulatedRuntime

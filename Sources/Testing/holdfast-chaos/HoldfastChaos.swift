@@ -1,6 +1,6 @@
 // holdfast-chaos runs a fault scenario against a temporary cluster of real processes, and prints a
 // report. `HoldfastChaos` parses the options and manages the cluster's directory. The scenarios
-// themselves are `KillNodes` and `Failover` in ChaosKit, and chaos/README.md describes them.
+// themselves are in ChaosKit, and chaos/README.md describes them.
 
 import ChaosKit
 import IORuntime
@@ -12,6 +12,7 @@ enum HoldfastChaos {
     private static let help = """
         usage: holdfast-chaos kill-nodes [--minutes M] [--seed S] [--dir DIR]
                holdfast-chaos failover [--kills N] [--pauses N] [--dir DIR]
+               holdfast-chaos partitions [--faults NAME,…] [--seconds N] [--seed S] [--dir DIR]
 
         Runs a fault scenario against a new cluster of five processes on free local ports. Exits
         with 0 on success, 1 if a check failed, and 2 for a usage error.
@@ -28,7 +29,15 @@ enum HoldfastChaos {
           --kills N     the number of leaders to kill, 0 to 1000 (default 50)
           --pauses N    the number of leaders to pause afterwards, 0 to 1000 (default 10)
 
-        Both scenarios:
+        partitions cuts and delays the links between nodes while clients use all edges. It checks
+        that the history is linearizable, that healthy edges serve, and that the others refuse.
+
+          --faults NAME,…  the faults to inject, in order (default: all): minority, leader,
+                        one-way, link, bridge, ring, stalls, flapping, mixed
+          --seconds N   the duration of each fault, 8 to 60 (default 12)
+          --seed S      determines requests and faults, but not timing (default: random)
+
+        All scenarios:
 
           --dir DIR     the cluster's directory, which must not exist; it is kept after a failure
                         (default: a new directory in TMPDIR)
@@ -40,10 +49,13 @@ enum HoldfastChaos {
     private static let faultCountRange = 0...1000
     private static let defaultKills = 50
     private static let defaultPauses = 10
+    private static let secondsRange = 8...60
+    private static let defaultSeconds = 12
 
     private enum Scenario {
         case killNodes(minutes: Int, seed: UInt64?)
         case failover(Failover.Plan)
+        case partitions([Partitions.Fault], seconds: Int, seed: UInt64?)
     }
 
     static func main() {
@@ -58,6 +70,9 @@ enum HoldfastChaos {
                 options = try OptionParser(values: ["minutes", "seed", "dir"]).parse(Array(words))
             case "failover":
                 options = try OptionParser(values: ["kills", "pauses", "dir"]).parse(Array(words))
+            case "partitions":
+                options = try OptionParser(values: ["faults", "seconds", "seed", "dir"])
+                    .parse(Array(words))
             default:
                 Self.exit(2, "error: unknown scenario '\(name)'; see holdfast-chaos --help\n")
             }
@@ -86,9 +101,30 @@ enum HoldfastChaos {
                     pauses: try sources.number("pauses", in: Self.faultCountRange)
                         ?? Self.defaultPauses))
         }
+        if name == "partitions" {
+            return .partitions(
+                try Self.faults(options),
+                seconds: try sources.number("seconds", in: Self.secondsRange)
+                    ?? Self.defaultSeconds,
+                seed: try Self.seed(options))
+        }
         return .killNodes(
             minutes: try sources.number("minutes", in: Self.minutesRange) ?? Self.defaultMinutes,
             seed: try Self.seed(options))
+    }
+
+    private static func faults(
+        _ options: ParsedOptions
+    ) throws(SettingsError) -> [Partitions.Fault] {
+        let all = Partitions.Fault.allCases
+        guard let text = options.value("faults") else { return all }
+        let names = SettingSources.list(text)
+        let faults = names.compactMap(Partitions.Fault.init)
+        guard !faults.isEmpty, faults.count == names.count else {
+            let known = all.map(\.rawValue).joined(separator: ", ")
+            throw .malformed("--faults", value: text, expected: "some of \(known)")
+        }
+        return faults
     }
 
     private static func seed(_ options: ParsedOptions) throws(SettingsError) -> UInt64? {
@@ -124,19 +160,26 @@ enum HoldfastChaos {
         _ scenario: Scenario, on cluster: ProcessCluster, _ environment: RealEnvironment
     ) async -> Int32 {
         let log: @Sendable (String) -> Void = { Terminal.write($0 + "\n", to: .output) }
+        func announced(_ seed: UInt64?) -> UInt64 {
+            let seed = seed ?? environment.randomBytes(4).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
+            log("seed \(seed)")
+            return seed
+        }
         let lines: [String]
         let passed: Bool
         do throws(ChaosError) {
             switch scenario {
             case .killNodes(let minutes, let seed):
-                let seed =
-                    seed ?? environment.randomBytes(4).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
-                log("seed \(seed)")
-                let plan = KillNodes.Plan(seed: seed, span: .seconds(60 * minutes))
+                let plan = KillNodes.Plan(seed: announced(seed), span: .seconds(60 * minutes))
                 let report = try await KillNodes(plan, on: cluster, report: log).run()
                 (lines, passed) = (report.lines, report.passed)
             case .failover(let plan):
                 let report = try await Failover(plan, on: cluster, report: log).run()
+                (lines, passed) = (report.lines, report.passed)
+            case .partitions(let faults, let seconds, let seed):
+                let plan = Partitions.Plan(
+                    seed: announced(seed), faults: faults, span: .seconds(seconds))
+                let report = try await Partitions(plan, on: cluster, report: log).run()
                 (lines, passed) = (report.lines, report.passed)
             }
         } catch { return Self.failed("\(error)") }

@@ -52,9 +52,11 @@ struct TestError: Error, CustomStringConvertible {
 /// Starts a five-node cluster, runs `body` on an event loop, and always kills the nodes afterwards.
 /// If `body` throws, the end of each node's log is recorded.
 ///
-/// - Parameter arguments: Extra arguments for every node.
+/// - Parameters:
+///   - arguments: Extra arguments for every node.
+///   - startsNodes: Whether the nodes are running when `body` is called.
 func withCluster(
-    arguments: [String] = [],
+    arguments: [String] = [], startsNodes: Bool = true,
     _ body: @escaping @Sendable (ClusterFixture) async throws -> Void
 ) async throws {
     let program = try #require(HoldfastProgram.path)
@@ -73,7 +75,7 @@ func withCluster(
     try await on(environment.loops[0]) {
         let cluster = try await ProcessCluster.create(checked, in: environment)
         do {
-            try await cluster.startAll()
+            if startsNodes { try await cluster.startAll() }
             try environment.files.makeDirectory(directory + "/work")
             try await body(
                 ClusterFixture(
@@ -90,7 +92,7 @@ func withCluster(
 }
 
 /// Runs `body` as a task on `loop`.
-private func on<Value: Sendable>(
+func on<Value: Sendable>(
     _ loop: any EventLoop, _ body: @escaping @Sendable () async throws -> Value
 ) async throws -> Value {
     try await withThrowingTaskGroup(of: Value.self) { group in

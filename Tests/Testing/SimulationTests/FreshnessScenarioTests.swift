@@ -1,6 +1,7 @@
 import Catalog
 import CatalogNames
 import IORuntime
+import Linearizability
 import MetaNode
 import Node
 import ObjectAccess

@@ -1,6 +1,6 @@
+import Linearizability
 import Primitives
 import SimulatedRuntime
-import Simulation
 import Testing
 
 struct LinearizabilityCheckerTests {

@@ -1,4 +1,6 @@
-import Primitives
+// Linearizability checks histories of reads and writes, whether the simulator or a chaos scenario
+// recorded them. `ObjectOperation` is one entry of a history, and `LinearizabilityChecker` searches
+// for an order that explains them all.
 
 /// Checks whether one object's history is linearizable: whether a single register could have
 /// produced it, with each operation taking effect between its call and its return.
