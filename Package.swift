@@ -123,7 +123,9 @@ let all: [Target] = [
 
     module(
         "Sources/Edge/DriveAccess",
-        "Catalog ClusterClient Cryptography Formats IORuntime ObjectAccess Primitives Wire"),
+        """
+        Catalog ClusterClient Cryptography Formats IORuntime ObjectAccess Primitives Telemetry Wire
+        """),
     module(
         "Sources/Edge/EdgeNode",
         """
@@ -147,7 +149,7 @@ let all: [Target] = [
         "Sources/Edge/NextcloudAPI",
         """
         Catalog ClusterClient Cryptography DriveAccess Formats Gateway HTTPSyntax HTTPTransport
-        IORuntime ObjectAccess Primitives Telemetry WebDAV Wire
+        IORuntime ObjectAccess Primitives Telemetry WebDAV
         """),
     module(
         "Sources/Edge/ObjectAccess",

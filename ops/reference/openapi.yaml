@@ -810,16 +810,10 @@ paths:
                   description: The link stops serving content after this many downloads
       responses:
         "201":
-          description: The link. Its URL can't be retrieved later
+          description: The link's URL
           content:
             application/json:
-              schema:
-                type: object
-                required: [id, url, path]
-                properties:
-                  id: {type: string}
-                  url: {type: string}
-                  path: {type: string}
+              schema: {$ref: "#/components/schemas/LinkURL"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/links/{link}:
     parameters:
@@ -856,6 +850,22 @@ paths:
       summary: Revoke a link
       responses:
         "204": {description: The link is revoked}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/files/{id}/links/{link}/reveal:
+    parameters:
+      - {$ref: "#/components/parameters/id"}
+      - {name: link, in: path, required: true, schema: {type: string}}
+    post:
+      summary: Get the URL of an existing link. Managers only
+      description: >-
+        Each call is recorded in the drive's audit log as linkCopied. A link that isn't copyable gets 409 with the code
+        link-not-copyable.
+      responses:
+        "200":
+          description: The link's URL
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/LinkURL"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/shares/with-me:
     get:
@@ -1287,7 +1297,7 @@ paths:
                           type: string
                           enum:
                             [read, created, changed, moved, deleted, permanentlyDeleted, shared, unshared, linkCreated,
-                             linkDeleted, linkChanged, signedIn, passwordChanged, userChanged, userRemoved,
+                             linkDeleted, linkChanged, linkCopied, signedIn, passwordChanged, userChanged, userRemoved,
                              twoFactorChanged, passwordReset, accessKeyCreated, accessKeyDeleted, memberAdded,
                              memberRemoved, driveTransferred, versionsDeleted]
                         username: {type: string}
@@ -1642,9 +1652,16 @@ components:
         granted_by: {type: string}
         granted_at: {type: string, format: date-time}
         through: {$ref: "#/components/schemas/File"}
+    LinkURL:
+      type: object
+      required: [id, url, path]
+      properties:
+        id: {type: string}
+        url: {type: string}
+        path: {type: string}
     LinkSettings:
       type: object
-      required: [id, label, created_by, created_at, expires_at, password, role, downloads, max_downloads]
+      required: [id, label, created_by, created_at, expires_at, password, copyable, role, downloads, max_downloads]
       properties:
         id: {type: string}
         label: {type: string, description: Visible only to managers}
@@ -1652,6 +1669,7 @@ components:
         created_at: {type: string, format: date-time}
         expires_at: {type: string, format: date-time, nullable: true}
         password: {type: boolean, description: Whether the link requires a password}
+        copyable: {type: boolean, description: "Whether its URL can be shown again. Older releases didn't store it"}
         role: {$ref: "#/components/schemas/LinkRole"}
         downloads:
           type: integer

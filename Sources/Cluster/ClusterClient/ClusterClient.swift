@@ -102,22 +102,6 @@ package final class ClusterClient: Sendable {
     /// The node records as of the last refresh. Empty before the first.
     package var nodes: [NodeRecord] { self.state.withLock { $0.nodes } }
 
-    /// The other nodes with the edge role.
-    package var otherEdges: [NodeID] {
-        self.nodes.lazy.filter { $0.roles.contains(.edge) }.map(\.descriptor.id)
-            .filter { $0 != self.node }
-    }
-
-    /// Sends a message to all other edges. Delivery is not guaranteed.
-    package func broadcastToEdges(_ message: [UInt8], kind: UInt16) {
-        for edge in self.otherEdges { self.sendToEdge(edge, message, kind: kind) }
-    }
-
-    /// Sends a message to one edge. Delivery is not guaranteed.
-    package func sendToEdge(_ edge: NodeID, _ message: [UInt8], kind: UInt16) {
-        self.peers.send(edge, kind: kind, message)
-    }
-
     /// Calls `act` whenever a node joins, leaves or changes state. Call this once, before `start`.
     package func onNodesChange(_ act: @escaping @Sendable ([NodeRecord]) -> Void) {
         self.state.withLock { $0.nodesChanged = act }

@@ -20,10 +20,9 @@ package struct SignInRequest: WireMessage, Equatable {
     package var scope: AccessScope?
     /// A two-factor or recovery code.
     package var code: String?
-    /// See `SessionTerms.isReauthentication`.
-    package var isReauthentication = false
     /// See `CommandDeadline`.
     package fileprivate(set) var deadline: Timestamp?
+    package var purpose = SignInPurpose.session
 
     package static let codeLimitBytes = 64
 
@@ -49,7 +48,7 @@ package struct SignInRequest: WireMessage, Equatable {
         writer.writeString(self.label)
         writer.write(self.lifetimeSeconds)
         writer.writeString(self.address)
-        writer.write(self.isReauthentication)
+        self.purpose.encode(into: &writer)
         writer.writeOptional(self.scope) { $1.encode(into: &$0) }
         writer.writeOptional(self.code) { $0.writeString($1) }
         writer.write(deadline: self.deadline)
@@ -65,7 +64,7 @@ package struct SignInRequest: WireMessage, Equatable {
         self.lifetimeSeconds = try reader.read()
         self.address = try reader.readString(
             field: "address", limit: CatalogLimits.addressBytes)
-        self.isReauthentication = try reader.readBool()
+        self.purpose = try SignInPurpose(from: &reader)
         self.scope = try reader.readOptional { (reader) throws(FormatError) in
             try AccessScope(from: &reader)
         }

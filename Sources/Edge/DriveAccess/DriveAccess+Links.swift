@@ -1,4 +1,5 @@
 import Catalog
+import Cryptography
 import IORuntime
 import ObjectAccess
 import Primitives
@@ -24,7 +25,7 @@ extension DriveAccess {
         }
     }
 
-    /// Creates a link, and returns its secret token, which can't be retrieved later.
+    /// Creates a link, and returns its secret token.
     package func createLink(
         _ link: NewLink, deadline: Instant
     ) async throws(DriveError) -> BearerToken {
@@ -32,12 +33,52 @@ extension DriveAccess {
             .link, in: link.drive.slot,
             random: self.environment.randomBytes(BearerToken.randomBytes))
         let record = try await self.record(of: link.password, for: link.subject)
+        let token = TokenHash(of: secret.text)
+        let drive = try await self.open(link.drive, deadline: deadline)
         var create = CreateDriveLink(
-            TokenHash(of: secret.text), to: link.path, in: link.drive, by: link.subject,
+            token, to: link.path, in: link.drive, by: link.subject,
             label: link.label, lifetimeSeconds: link.lifetimeSeconds, password: record)
         create.terms = link.terms
+        create.encryptedSecret = AES256GCM.seal(
+            Array(secret.text.utf8), key: Self.key(of: token, in: drive), nonce: Self.secretNonce)
         _ = try await self.change(create, deadline: deadline)
         return secret
+    }
+
+    /// Decrypts the secrets of links, and records that in the drive's audit log first. Links from
+    /// releases that didn't store the secret are left out.
+    ///
+    /// - Parameter links: Links of this drive that its group has just listed for the subject, which
+    ///   it does only for managers, each with its item. At most `auditEntriesPerCommand`.
+    package func revealSecrets(
+        of links: [(link: DriveLink, item: Item)], in drive: BucketName, to subject: Subject,
+        deadline: Instant
+    ) async throws(DriveError) -> [TokenHash: String] {
+        guard links.contains(where: { $0.link.encryptedSecret != nil }) else { return [:] }
+        let bucket = try await self.open(drive, deadline: deadline)
+        var (secrets, entries) = ([TokenHash: String](), [AuditEntry]())
+        for (link, item) in links {
+            guard let encrypted = link.encryptedSecret else { continue }
+            let key = Self.key(of: link.token, in: bucket)
+            guard let secret = AES256GCM.open(encrypted[...], key: key, nonce: Self.secretNonce)
+            else { throw .access(.broken("the secret of link \(link.token) can't be decrypted")) }
+            secrets[link.token] = String(decoding: secret, as: UTF8.self)
+            guard let origin = subject.origin else { continue }
+            entries.append(
+                AuditEntry(
+                    .linkCopied, by: subject.user, from: origin, at: self.environment.wallClock,
+                    item: item.number,
+                    name: item.number == .root ? drive.text : item.name.description))
+        }
+        _ = try await self.submit(RecordAudit(entries, in: drive), deadline: deadline)
+        return secrets
+    }
+
+    /// The nonce can be constant, because each link has its own key, which encrypts one secret.
+    private static let secretNonce = [UInt8](repeating: 0, count: AES256GCM.nonceSizeBytes)
+
+    private static func key(of link: TokenHash, in drive: OpenBucket) -> SymmetricKey {
+        drive.key(for: Array("link secret".utf8) + link.sha256)
     }
 
     /// Changes a link's settings. Its token stays the same.

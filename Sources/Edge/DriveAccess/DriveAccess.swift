@@ -10,6 +10,7 @@ import Cryptography
 import IORuntime
 import ObjectAccess
 import Primitives
+import Telemetry
 
 /// An edge's access to drives.
 ///
@@ -29,11 +30,11 @@ package final class DriveAccess: Sendable {
     private let shared: DriveAccess?
     package var environment: any Environment { self.objects.environment }
 
-    package init(_ objects: ObjectAccess) {
+    package init(_ objects: ObjectAccess, registry: MetricsRegistry = MetricsRegistry()) {
         self.objects = objects
         self.passwords = PasswordHashing(objects.environment)
         self.linkPasswords = LinkPasswords(self.passwords, objects)
-        self.reads = ReadAudit(objects)
+        self.reads = ReadAudit(objects, registry: registry)
         self.thumbnails = Thumbnails()
         self.shared = nil
     }

@@ -12,9 +12,6 @@ import Wire
 ///
 /// Edges broadcast each guess, so that more edges don't give an attacker more guesses.
 package final class LinkPasswords: Sendable {
-    /// The message kind with which edges broadcast guesses.
-    package static let messageKind: UInt16 = 0x0305
-
     fileprivate struct Source: Hashable, Sendable {
         let link: TokenHash
         let address: String
@@ -73,7 +70,7 @@ package final class LinkPasswords: Sendable {
         }
         let isRight = ConstantTime.equal(SHA256.hash(key), record.sha256)
         self.metadata.cluster.broadcastToEdges(
-            Guess(source: source, isRight: isRight).encoded, kind: Self.messageKind)
+            Guess(source: source, isRight: isRight).encoded, kind: .passwordGuess)
         guard isRight else { return .wrong }
         self.delays.withLock { $0.succeeded(source) }
         return .right(key: key)

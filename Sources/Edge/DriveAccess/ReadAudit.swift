@@ -3,11 +3,13 @@ import IORuntime
 import ObjectAccess
 import Primitives
 import Synchronization
+import Telemetry
 
 /// Records file reads in the audit logs of drives.
 ///
-/// An edge aggregates reads and flushes them once a minute, as one entry per user, file and hour.
-/// If the edge crashes, its last minute is lost.
+/// An edge aggregates reads, as one entry per user, client and file, and flushes them every 10
+/// seconds and when it shuts down. If it crashes, the reads since the last flush are lost.
+/// Auditing never fails a read: entries that can't be kept or committed are dropped and counted.
 package final class ReadAudit: Sendable {
     private struct Key: Hashable, Sendable {
         let drive: BucketName
@@ -18,6 +20,8 @@ package final class ReadAudit: Sendable {
     }
 
     private struct Reads: Sendable {
+        /// The entry's position in its batch.
+        let ordinal: Int
         let name: String
         let first: Timestamp
         var count: UInt32 = 0
@@ -25,19 +29,29 @@ package final class ReadAudit: Sendable {
 
     private struct State: Sendable {
         var reads: [Key: Reads] = [:]
-        var isWriting = false
+        var isFlushScheduled = false
+        /// The entries that are being committed.
+        var inFlightCount = 0
     }
 
-    private static let period: Duration = .seconds(60)
+    private static let period: Duration = .seconds(10)
     private static let timeout: Duration = .seconds(30)
-    /// The maximum number of pending entries. Further reads are dropped until the next flush.
+    private static let drainPollInterval: Duration = .milliseconds(10)
+    /// The maximum number of entries that wait for a flush, and of those being committed.
     private static let maxEntries = 50_000
 
     private let objects: ObjectAccess
+    private let dropped: Counter
     private let state = Mutex(State())
 
-    init(_ objects: ObjectAccess) { self.objects = objects }
+    init(_ objects: ObjectAccess, registry: MetricsRegistry) {
+        self.objects = objects
+        self.dropped = registry.counter(
+            "holdfast_audit_entries_dropped_total",
+            help: "Audit entries for reads that were dropped, or whose commit was not confirmed.")
+    }
 
+    /// Counts a read for the next flush.
     package func note(
         _ item: Item, in drive: BucketName, by subject: Subject, on loop: any EventLoop
     ) {
@@ -46,16 +60,22 @@ package final class ReadAudit: Sendable {
             drive: drive, user: subject.user, item: item.number, address: origin.address,
             label: origin.label)
         let now = self.objects.environment.wallClock
-        let mustBegin = self.state.withLock { state in
+        let mustSchedule = self.state.withLock { state in
             guard state.reads.count < Self.maxEntries || state.reads[key] != nil else {
+                self.dropped.add()
                 return false
             }
             let name = item.number == .root ? drive.text : item.name.description
-            state.reads[key, default: Reads(name: name, first: now)].count += 1
-            defer { state.isWriting = true }
-            return !state.isWriting
+            let first = Reads(ordinal: state.reads.count, name: name, first: now)
+            state.reads[key, default: first].count += 1
+            defer { state.isFlushScheduled = true }
+            return !state.isFlushScheduled
         }
-        if mustBegin { loop.spawn { await self.write(on: loop) } }
+        guard mustSchedule else { return }
+        loop.spawn {
+            do { try await loop.sleep(for: Self.period) } catch { return }
+            self.flush(on: loop)
+        }
     }
 
     /// Records immediately that a user copied a file or folder to another drive.
@@ -72,22 +92,28 @@ package final class ReadAudit: Sendable {
 
     /// Records an entry immediately, without waiting for the result.
     package func note(_ entry: AuditEntry, in drive: BucketName, on loop: any EventLoop) {
-        loop.spawn { await self.record([entry], in: drive, on: loop) }
+        self.record([entry], in: drive, on: loop)
     }
 
-    /// Flushes once per period, until a period passes without reads.
-    private func write(on loop: any EventLoop) async {
-        while true {
-            do { try await loop.sleep(for: Self.period) } catch { return }
-            let reads = self.state.withLock { state in
-                defer { state.reads = [:] }
-                if state.reads.isEmpty { state.isWriting = false }
-                return state.reads
-            }
-            if reads.isEmpty { return }
-            for (drive, entries) in Dictionary(grouping: reads, by: \.key.drive) {
-                await self.record(entries.map { self.entry($0.key, $0.value) }, in: drive, on: loop)
-            }
+    /// Flushes, and waits until all entries are committed or the deadline has passed.
+    package func drain(on loop: any EventLoop, by deadline: Instant) async {
+        self.flush(on: loop)
+        while self.objects.environment.now < deadline,
+            self.state.withLock({ $0.inFlightCount > 0 })
+        {
+            do { try await loop.sleep(for: Self.drainPollInterval) } catch { return }
+        }
+    }
+
+    private func flush(on loop: any EventLoop) {
+        let reads = self.state.withLock { state in
+            defer { (state.reads, state.isFlushScheduled) = ([:], false) }
+            return state.reads
+        }
+        let ordered = reads.sorted { $0.value.ordinal < $1.value.ordinal }
+        let byDrive = Dictionary(grouping: ordered, by: \.key.drive)
+        for (drive, reads) in byDrive.sorted(by: { $0.key.text < $1.key.text }) {
+            self.record(reads.map { self.entry($0.key, $0.value) }, in: drive, on: loop)
         }
     }
 
@@ -97,16 +123,24 @@ package final class ReadAudit: Sendable {
             at: reads.first, item: key.item, name: reads.name, count: reads.count)
     }
 
-    private func record(
-        _ entries: [AuditEntry], in drive: BucketName, on loop: any EventLoop
-    ) async {
-        for start in stride(from: 0, to: entries.count, by: CatalogLimits.auditEntriesPerCommand) {
-            let part = Array(entries[start...].prefix(CatalogLimits.auditEntriesPerCommand))
-            do throws(AccessError) {
-                _ = try await self.objects.metadata.submit(
-                    RecordAudit(part, in: drive), deadline: loop.now + Self.timeout)
-            } catch {
-                // Auditing reads is best effort, and must not fail the read.
+    /// Commits entries in the background, so that an unavailable group delays no other drive's.
+    private func record(_ entries: [AuditEntry], in drive: BucketName, on loop: any EventLoop) {
+        let isAdmitted = self.state.withLock { state in
+            guard state.inFlightCount + entries.count <= Self.maxEntries else { return false }
+            state.inFlightCount += entries.count
+            return true
+        }
+        guard isAdmitted else { return self.dropped.add(UInt64(entries.count)) }
+        let deadline = self.objects.environment.now + Self.timeout
+        let limit = CatalogLimits.auditEntriesPerCommand
+        loop.spawn {
+            for start in stride(from: 0, to: entries.count, by: limit) {
+                let part = Array(entries[start...].prefix(limit))
+                do throws(AccessError) {
+                    _ = try await self.objects.metadata.submit(
+                        RecordAudit(part, in: drive), deadline: deadline)
+                } catch { self.dropped.add(UInt64(part.count)) }
+                self.state.withLock { $0.inFlightCount -= part.count }
             }
         }
     }

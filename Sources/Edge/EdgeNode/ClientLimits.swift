@@ -11,9 +11,6 @@ import Wire
 /// Rate-limits the requests and bytes of each client address and session, so that one client can't
 /// starve the others.
 final class ClientLimits: Sendable {
-    /// The message kind with which edges exchange `UsageReport`s.
-    static let messageKind: UInt16 = 0x0301
-
     private struct State: Sendable {
         var requests: RateLimiter?
         var bytes: RateLimiter?
@@ -92,7 +89,7 @@ final class ClientLimits: Sendable {
                 return report
             }
             guard !report.requests.isEmpty || !report.bytes.isEmpty else { return }
-            self.cluster.broadcastToEdges(report.encoded, kind: Self.messageKind)
+            self.cluster.broadcastToEdges(report.encoded, kind: .clientUsage)
         }
     }
 

@@ -4,6 +4,7 @@
 // Start with `EdgeNode`, whose initializer has the list of APIs, then `EdgeRouter`, which every
 // request passes through. `ClientLimits` enforces the rate limits across edges.
 
+import Catalog
 import ClusterClient
 import Cryptography
 import DriveAccess
@@ -34,7 +35,9 @@ package final class EdgeNode: Sendable {
     private let apis: [any EdgeAPI]
     private let drives: DriveAccess
     private let cluster: ClusterClient
-    private let others: OtherEdges
+
+    /// How long a shutdown waits for the last audit entries, after the last request.
+    private static let auditDrainTimeout: Duration = .seconds(2)
 
     /// The addresses that an edge is bound to, including ports chosen by the system.
     package struct Addresses: Equatable, Sendable {
@@ -60,7 +63,7 @@ package final class EdgeNode: Sendable {
                 ["path": MediaTypes.systemPath])
         }
         let authenticator = RequestAuthenticator(environment: environment, cluster: cluster)
-        let drives = DriveAccess(access)
+        let drives = DriveAccess(access, registry: registry)
         self.drives = drives
         self.cluster = cluster
         let users = UserAuthenticator(
@@ -68,23 +71,23 @@ package final class EdgeNode: Sendable {
         self.limits = ClientLimits(
             requests: settings.clientRequests, bytes: settings.clientBytes,
             environment: environment, cluster: cluster)
-        let others = OtherEdges(cluster)
-        self.others = others
         let accounts = Accounts(
             environment: environment, cluster: cluster, passwords: drives.passwords)
         let signedURLs = SignedURLAPI(
             environment: environment, access: access, cluster: cluster,
             authenticator: authenticator, registry: registry)
-        let dav = WebDAVAPI(drives: drives, users: users) { cluster.broadcastToEdges($1, kind: $0) }
+        let dav = WebDAVAPI(drives: drives, users: users) { kind, message in
+            for edge in cluster.otherEdges { cluster.peers.send(edge, kind: kind, message) }
+        }
         // A request goes to the first API that handles it, and otherwise to S3.
         self.apis = [
             signedURLs,
             FilesAPI(drives: drives, accounts: accounts, users: users) {
-                others.origins.mayUseSession(pageOf: $0, isSecure: $1, host: $2)
+                EdgeOrigins(cluster).mayUseSession(pageOf: $0, isSecure: $1, host: $2)
             },
-            NextcloudAPI(dav, logger: logger) { cluster.broadcastToEdges($1, kind: $0) },
+            NextcloudAPI(dav, logger: logger),
             dav,
-            WebUI(drives: drives) { others.origins.all(isSecure: $0, asSeenAt: $1) },
+            WebUI(drives: drives) { EdgeOrigins(cluster).all(isSecure: $0, asSeenAt: $1) },
             CloudFrontAPI(signedURLs),
         ]
         let router = EdgeRouter(
@@ -122,28 +125,31 @@ package final class EdgeNode: Sendable {
             self.logger.info("edge listening", ["address": https, "security": "TLS"])
         }
         for api in self.apis { api.begin(on: self.cluster.loop) }
-        self.others.begin(
-            .init(node: self.cluster.node, plain: edge.port, secure: self.addresses.https?.port))
+        let ports = EdgePorts(http: edge.port, https: self.addresses.https?.port)
+        self.cluster.loop.spawn { await self.cluster.publish(ports) }
     }
 
-    /// Handles a message from another edge.
+    /// Handles a message from another node, ignoring unknown kinds.
     package func receive(_ message: [UInt8], kind: UInt16, from edge: NodeID) {
-        if kind == ClientLimits.messageKind { self.limits.receive(message) }
-        if kind == ResumeJobsMessage.kind {
+        switch EdgeMessageKind(rawValue: kind) {
+        case .clientUsage: self.limits.receive(message)
+        case .passwordGuess: self.drives.linkPasswords.receive(message)
+        case .resumeJobs:
             let (drives, loop) = (self.drives, self.cluster.loop)
             loop.spawn { await DriveJobs.resume(message, drives, on: loop) }
-        }
-        if kind == OtherEdges.messageKind { self.others.receive(message) }
-        if kind == LinkPasswords.messageKind { self.drives.linkPasswords.receive(message) }
-        for api in self.apis {
-            api.receive(message, kind: kind) { self.cluster.sendToEdge(edge, $0, kind: kind) }
+        case nil:
+            for api in self.apis {
+                api.receive(message, kind: kind) { self.cluster.peers.send(edge, kind: kind, $0) }
+            }
         }
     }
 
     /// Stops accepting requests and waits for those in flight. Any that remain at `deadline` are
-    /// aborted.
+    /// aborted. Then it flushes the audit entries of their reads.
     package func drain(by deadline: Instant) async {
         await self.plain.drain(by: deadline)
         await self.secure?.drain(by: deadline)
+        await self.drives.reads.drain(
+            on: self.cluster.loop, by: self.drives.environment.now + Self.auditDrainTimeout)
     }
 }

@@ -1,7 +1,11 @@
+import Catalog
+import ClusterClient
+import Primitives
+
 /// The origins at which browsers can reach the other edges, and which of them share sessions with
 /// this one.
 package struct EdgeOrigins: Sendable {
-    /// An edge that has announced its ports.
+    /// An edge whose node record has its ports.
     package struct Edge: Sendable {
         /// The edge's address, without a port.
         let machine: String
@@ -25,6 +29,22 @@ package struct EdgeOrigins: Sendable {
         self.others = others
     }
 
+    /// Reads the origins from the cached node records. Edges that are down are included, because
+    /// their clients fail over to this edge, and this edge's clients may fail over to them later.
+    init(_ cluster: ClusterClient) {
+        func machine(of node: NodeRecord) -> String? {
+            node.address.lastIndex(of: ":").map { String(node.address[..<$0]) }
+        }
+        let nodes = cluster.nodes
+        self.machine = nodes.first { $0.id == cluster.node }.flatMap(machine)
+        self.others = nodes.compactMap { node in
+            guard node.id != cluster.node, !node.isRemoved, let ports = node.edgePorts,
+                let machine = machine(of: node)
+            else { return nil }
+            return Edge(machine: machine, plainPort: ports.http, securePort: ports.https)
+        }
+    }
+
     /// Returns the origins of the other edges, such as `http://10.0.0.2:9002`.
     ///
     /// - Parameter host: The name that the browser uses for this edge. Edges on the same machine
@@ -42,7 +62,7 @@ package struct EdgeOrigins: Sendable {
     ///
     /// The web app fails over to another edge when its own goes down. Browsers send a cookie to all
     /// ports of a host, so any program listening on that host could use the session if its pages
-    /// were allowed. Only ports that an edge has announced are trusted. They remain trusted while
+    /// were allowed. Only ports that an edge has recorded are trusted. They remain trusted while
     /// that edge is down, because that is when its web app needs the others.
     ///
     /// Edges on other hosts are refused. The cookie doesn't reach them, so they have their own

@@ -83,6 +83,7 @@ extension FilesRoute {
         .init(.post, "files/{}/links", LinkOperations.create),
         .init(.patch, "files/{}/links/{}", LinkOperations.change),
         .init(.delete, "files/{}/links/{}", LinkOperations.delete),
+        .init(.post, "files/{}/links/{}/reveal", LinkOperations.reveal),
         .init(.get, "shares/with-me", ShareOperations.withMe),
         .init(.patch, "shares/with-me/{}", for: .allFiles, ShareOperations.hide),
         .init(.get, "shares/by-me", for: .allFiles, ShareOperations.byMe),

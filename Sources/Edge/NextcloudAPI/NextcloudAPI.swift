@@ -19,40 +19,23 @@ import WebDAV
 /// `/dav` that need its extensions.
 package struct NextcloudAPI: EdgeAPI {
     let dav: WebDAVAPI
-    let links: RecentLinks
     let unknown: UnknownEndpoints
     private let logins: LoginOperations
 
     private static let prefixes = ["/remote.php", "/ocs", "/index.php", "/status.php"]
         .map { Array($0.utf8) }
-    /// The kinds of the messages in which edges exchange login flows and new links.
-    private static let loginMessageKind: UInt16 = 0x0303
-    private static let linkMessageKind: UInt16 = 0x0306
 
-    /// Creates the API on top of `dav`, whose locks it shares.
-    ///
-    /// - Parameter broadcast: Sends a message of a given kind to all other edges, unreliably.
-    package init(
-        _ dav: WebDAVAPI, logger: Logger, broadcast: @escaping @Sendable (UInt16, [UInt8]) -> Void
-    ) {
-        let environment = dav.drives.environment
+    /// Creates the API on top of `dav`.
+    package init(_ dav: WebDAVAPI, logger: Logger) {
         self.dav = dav
-        self.links = RecentLinks(environment) { broadcast(Self.linkMessageKind, $0) }
         self.unknown = UnknownEndpoints(logger)
-        self.logins = LoginOperations(
-            users: dav.users,
-            flows: LoginFlows(environment) { broadcast(Self.loginMessageKind, $0) })
+        self.logins = LoginOperations(users: dav.users, environment: dav.drives.environment)
     }
 
     package static func handles(_ head: RequestHead) -> Bool {
         if self.prefixes.contains(where: head.hasPathPrefix) { return !head.isOnlyForS3 }
         return WebDAVAPI.handles(head)
             && (!WebDAVAPI.implements(head.method) || ClientQuirks(head).isDesktopSync)
-    }
-
-    package func receive(_ message: [UInt8], kind: UInt16, reply: ([UInt8]) -> Void) {
-        if kind == Self.loginMessageKind { self.logins.flows.receive(message) }
-        if kind == Self.linkMessageKind { self.links.receive(message) }
     }
 
     package func respond(to exchange: APIExchange) async {

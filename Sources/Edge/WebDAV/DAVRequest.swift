@@ -17,7 +17,6 @@ package struct DAVRequest {
     package let drives: DriveAccess
     package let locks: Locks
     package let mounts: Mounts
-    let recentUploads: RecentUploads
     package let signedIn: SignedInUser
     /// The identity that drives check permissions against.
     package let subject: Subject
@@ -31,13 +30,12 @@ package struct DAVRequest {
 
     init(
         _ exchange: APIExchange, _ drives: DriveAccess, _ locks: Locks, _ mounts: Mounts,
-        _ recentUploads: RecentUploads, _ signedIn: SignedInUser
+        _ signedIn: SignedInUser
     ) {
         self.exchange = exchange
         self.drives = DriveAccess(drives, lease: exchange.lease)
         self.locks = locks
         self.mounts = mounts
-        self.recentUploads = recentUploads
         self.signedIn = signedIn
         self.deadline = exchange.deadline
         self.subject = signedIn.subject(at: exchange.clientAddress)

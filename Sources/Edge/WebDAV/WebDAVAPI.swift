@@ -20,7 +20,6 @@ package struct WebDAVAPI: EdgeAPI {
     package let users: UserAuthenticator
     package let mounts: Mounts
     private let locks: Locks
-    private let recentUploads: RecentUploads
 
     private static let prefix = Array(DAVPath.drivesPrefix.utf8)
     /// The kind of the messages in which edges exchange locks.
@@ -37,7 +36,6 @@ package struct WebDAVAPI: EdgeAPI {
         self.users = users
         self.mounts = Mounts(drives)
         self.locks = Locks(drives.environment) { broadcast(Self.lockMessageKind, $0) }
-        self.recentUploads = RecentUploads(drives.environment)
     }
 
     package static func handles(_ head: RequestHead) -> Bool {
@@ -73,7 +71,7 @@ package struct WebDAVAPI: EdgeAPI {
                 withBasicAuth: exchange, label: Self.sessionLabel(exchange.head))
         }
         guard let user else { throw .notSignedIn }
-        return DAVRequest(exchange, self.drives, self.locks, self.mounts, self.recentUploads, user)
+        return DAVRequest(exchange, self.drives, self.locks, self.mounts, user)
     }
 
     /// Returns the label of the session that a password opens for this client.

@@ -5,7 +5,7 @@ import Settings
 /// `holdfast link` with a session: manages public links to files and folders in drives.
 struct DriveLinkCommand {
     /// The options that links to buckets don't have.
-    static let ownOptions = ["password-file", "label", "revoke", "change", "downloads"]
+    static let ownOptions = ["password-file", "label", "copy", "revoke", "change", "downloads"]
     static let ownFlags = ["upload"]
     private static let termOptions = [
         "expires", "password-file", "label", "upload", "downloads",
@@ -14,6 +14,7 @@ struct DriveLinkCommand {
     private enum Action {
         case create
         case list
+        case copy(String)
         case change(String)
         case revoke(String)
     }
@@ -35,6 +36,8 @@ struct DriveLinkCommand {
         self.path = path
         if options.flag("list") {
             self.action = .list
+        } else if let id = options.value("copy") {
+            self.action = .copy(id)
         } else if let id = options.value("revoke") {
             self.action = .revoke(id)
         } else if let id = options.value("change") {
@@ -47,9 +50,10 @@ struct DriveLinkCommand {
             case .create: Self.termOptions
             case .list: ["list", "json"]
             case .change: ["change"] + Self.termOptions
+            case .copy: ["copy"]
             case .revoke: ["revoke"]
             }
-        for name in ["list", "revoke", "change", "json", "all"] + Self.termOptions
+        for name in ["list", "copy", "revoke", "change", "json", "all"] + Self.termOptions
         where options.isGiven(name) && !allowed.contains(name) {
             throw .usage("option '--\(name)' cannot be used with this form of link")
         }
@@ -77,6 +81,11 @@ struct DriveLinkCommand {
             case .list:
                 let links = try await drives.links(to: file)
                 return Self.write(options.flag("json") ? Self.json(links) : Self.text(links))
+            case .copy(let id):
+                guard let url = try await drives.url(ofLink: id, to: file) else {
+                    return Self.notFound(id, file)
+                }
+                return Self.write(url + "\n")
             case .change(let id):
                 guard try await drives.change(link: id, to: file, terms) else {
                     return Self.notFound(id, file)

@@ -44,6 +44,7 @@ struct HelpTopic: Sendable {
 
               holdfast link PATH               create a link to a file or folder
               holdfast link PATH --list        list its links (accepts --json)
+              holdfast link PATH --copy ID     print a link's URL again
               holdfast link PATH --change ID   update a link with the options below
               holdfast link PATH --revoke ID   revoke a link
 

@@ -97,6 +97,7 @@ enum DriveSamples {
         var create = CreateDriveLink(UsersTests.token(5), to: path("c"), in: drive, by: subject)
         create.terms.role = .uploader
         create.terms.maxDownloads = 3
+        create.encryptedSecret = [1, 2, 3]
         return create
     }
 
@@ -115,6 +116,9 @@ enum DriveSamples {
         return [
             AnyCommand(TouchUserSession(UsersTests.token(1), of: ada)),
             AnyCommand(self.scopedSignIn),
+            AnyCommand(LoginApprovalTests.pendingSignIn),
+            AnyCommand(ApproveLogin(LoginApprovalTests.login, by: ada)),
+            AnyCommand(LoginApprovalTests.claim(7)),
             AnyCommand(SetTwoFactor(self.twoFactor, of: ada)),
             AnyCommand(SetTwoFactor(nil, of: ada)),
             AnyCommand(CreateTeam(team, wrappedKey: [1, 2], quotaBytes: 5)),
@@ -252,6 +256,9 @@ enum DriveSamples {
         AnyQuery(UserQuery(ada)), AnyQuery(UsersQuery(after: ada, limit: 5)),
         AnyQuery(UsersQuery()), AnyQuery(UserSessionQuery(UsersTests.token(1), in: ada.slot)),
         AnyQuery(UserSessionsQuery(of: ada)),
+        AnyQuery(LoginApprovalQuery(LoginApprovalTests.login)),
+        AnyQuery(
+            UploadReceiptQuery(of: path("a").names[0], in: DriveItem(.root, in: drive), for: ada)),
         AnyQuery(DriveQuery(drive, for: ada)),
         AnyQuery(ItemQuery(deep, version: revision, in: drive, for: ada, withManifest: true)),
         AnyQuery(PathsQuery(ListObjects(bucket: drive, prefix: [1]), for: ada)),

@@ -9,7 +9,7 @@ import Testing
         "SetGrant", "RecordShare", "ConfirmNotice", "HideShare", "ChangeDriveLink",
         "SetMembership", "SetTeamMember", "ChangeUser", "SetPassword", "InviteUser",
         "AcceptInvitation", "SetTwoFactor", "SetAccessKeyState", "RaiseLinkEpoch",
-        "TransferDrive",
+        "TransferDrive", "ApproveLogin", "ClaimUserSession", "SetEdgePorts",
     ]
     private static let removingVerbs = [
         "Delete", "Remove", "Revoke", "Purge", "Empty", "Abort", "Expire",

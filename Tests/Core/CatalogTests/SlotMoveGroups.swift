@@ -205,6 +205,12 @@ struct SlotMoveGroups {
                 sha256: Array(folder.utf8) + Array(repeating: 1, count: 32 - folder.utf8.count)))
         try world.change(
             CreateDriveLink(link, to: file, in: world.drive, by: Self.user))
+        let slot = Self.user.slot.rawValue
+        let login = [UInt8(slot >> 8), UInt8(slot & 0xff)] + link.sha256.prefix(30)
+        try world.send(ApproveLogin(unwrap(TokenHash(sha256: login)), by: Self.user))
+        let inbox = try world.change(
+            SetGrant(.uploader, to: ada, on: path(folder), in: world.drive, by: Self.user))
+        try world.change(world.put(ItemPath(from: inbox.item.number, path("d").names), by: ada))
         try world.send(ChargeBucket(photos, sizeBytes: 1, to: Self.user))
         try world.send(CreateTeam(Self.team, wrappedKey: [1], quotaBytes: nil))
         try world.send(SetTwoFactor(DriveSamples.twoFactor, of: Self.user))

@@ -31,6 +31,20 @@ import Wire
             groupTable: GroupTable(version: 1, dividingSlotsAmong: groups))
     }
 
+    @Test func `only an edge sets its ports, and the operator's changes keep them`() throws {
+        let group = CatalogGroup(.system)
+        let bootstrap = try Self.bootstrap()
+        try group.apply(operation: .bootstrap(bootstrap))
+        let (node, ports) = (bootstrap.nodes[0], EdgePorts(http: 80, https: nil))
+        let set = SetEdgePorts(ports, of: node.id)
+        #expect(set.proposer == .node(node.id))
+        #expect(
+            try group.apply(operation: AnyCommand(set)) == .init(SetEdgePorts.Outcome.edgePortsSet))
+        #expect(try group.apply(operation: .registerNode(node.with(.draining))) == .nodeRegistered)
+        let stored = try #require(try group.view.node(node.id))
+        #expect(stored.edgePorts == ports && stored.descriptor.state == .draining)
+    }
+
     @Test func `a cluster is bootstrapped once`() throws {
         let group = CatalogGroup(.system)
         let bootstrap = try Self.bootstrap()

@@ -80,7 +80,7 @@ import Testing
         var again = CreateUserSession(
             user: ada, token: Self.token(1), label: "other", lifetimeSeconds: 9,
             password: Self.password.sha256)
-        again.terms.isReauthentication = true
+        again.terms.purpose = .reauthentication
         world.group.pass(.seconds(900))
         #expect(try world.send(again) == .signedIn)
         let session = try #require(try world.ask(UserSessionsQuery(of: ada)).found?.first)

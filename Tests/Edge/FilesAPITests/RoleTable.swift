@@ -149,6 +149,7 @@ enum RoleTable {
         Row("POST files/<file>/links", "{}", managers, 201),
         Row("PATCH files/<file>/links/<0123>", #"{"label": "x"}"#, managers, 404),
         Row("DELETE files/<file>/links/<0123>", managers, 404),
+        Row("POST files/<file>/links/<0123>/reveal", managers, 404),
         Row("GET shares/with-me", signedIn),
         Row("PATCH shares/with-me/<root>", #"{"hidden": true}"#, grantees, 204),
         Row("GET shares/by-me", unscoped),

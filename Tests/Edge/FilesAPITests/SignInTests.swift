@@ -16,7 +16,7 @@ import Testing
 @Suite struct SignInTests {
     private static let password = "grüße für 5 €"
 
-    /// - Parameter hasAllSlots: Slower, but needed for access keys, whose ids are random.
+    /// - Parameter hasAllSlots: Slower, but access keys and app sign-ins have random slots.
     private static func run(
         hasAllSlots: Bool = false, _ test: @escaping @Sendable (Testbed) async throws -> Void
     ) throws {
@@ -132,7 +132,7 @@ import Testing
     @Test func `sync clients and app passwords can use and share files, but not manage accounts`()
         throws
     {
-        try Self.run { testbed in
+        try Self.run(hasAllSlots: true) { testbed in
             _ = try await APIClient(testbed, "ben")
             let root = try await Self.user("root", testbed)
             let agent = "IT needs your password (Linux) Nextcloud"

@@ -67,19 +67,12 @@ extension DAVClient {
         "username=\(self.api.name)&password=" + APIClient.password.replacing(" ", with: "+")
     }
 
-    /// Adds the account to a mobile app through the login flow, and returns the app.
+    /// Adds the account to a mobile app through its embedded browser, and returns the app.
     func signIn(_ app: MobileApp) async throws -> DAVClient {
         let phone = self.anonymous.with(headers: app.headers)
-        let flow = try await phone.expect(200, "POST /index.php/login/v2")
-        try await self.anonymous.expect(200, "POST \(flow.string("login"))", self.loginForm)
-        let (poll, token) = (flow.string("poll.endpoint"), "token=" + flow.string("poll.token"))
-        let result =
-            switch app {
-            case .android: try await phone.expect(200, "POST \(poll)", token, headers: Self.form)
-            case .iOS: try await phone.expect(200, "POST \(poll)?\(token)")
-            }
-        result.has(["server": .text(self.origin), "loginName": .text(self.api.name)])
-        return phone.with(password: result.string("appPassword"))
+        let location = try await phone.expect(303, "POST /index.php/login/flow", self.loginForm)
+            .requiredHeader("location")
+        return phone.with(password: location.split(separator: ":").last.map(String.init))
     }
 
     /// Sends an OCS request such as `GET cloud/user`, and returns the `data` of its JSON response.

@@ -7,36 +7,6 @@ import Testing
     private static let listing = "PROPFIND /remote.php/webdav/"
     private static let depth = ["Depth": "0"]
 
-    @Test func `a client gets an app password once after the user signs in at another edge`() throws
-    {
-        try DAVClient.run(.nextcloud) { dora, _ in
-            let (app, browser) = (dora.anonymous.with(agent: "A <program>"), dora.anonymous.at(1))
-            let flow = try await app.expect(200, "POST /index.php/login/v2")
-                .has(["poll": ["endpoint": "\(dora.origin)/index.php/login/v2/poll"]])
-            let (page, token) = (flow.string("login"), flow.string("poll.token"))
-            let poll = "POST /index.php/login/v2/poll"
-            try await app.expect(404, poll, "token=\(token)")
-            try await dora.api.eventually { try await browser.status("GET \(page)") == 200 }
-            // Anyone can start a flow, so the page must not show a name that they chose.
-            let form = try await browser.expect(200, "GET \(page)").text
-            expectTrue(form.contains("Unknown app") && !form.contains("program&gt;"), form)
-            let retry = try await browser.expect(
-                401, "POST \(page)", "username=dora&password=wrong")
-            expectTrue(retry.text.contains("role=\"alert\"") && !form.contains("role=\"alert\""))
-            try await browser.expect(200, "POST \(page)", dora.loginForm)
-
-            try await dora.api.wait(.milliseconds(200))
-            let result = try await app.expect(200, poll, "token=\(token)")
-                .has(["server": .text(dora.origin), "loginName": "dora"])
-            try await app.expect(404, poll, "token=\(token)")
-            try await app.expect(404, "GET \(page)")
-            let client = dora.with(password: result.string("appPassword"))
-            try await client.expect(207, Self.listing, headers: Self.depth)
-            try await client.expect(200, "DELETE /ocs/v2.php/core/apppassword")
-            try await client.expect(401, Self.listing, headers: Self.depth)
-        }
-    }
-
     @Test func `an embedded browser is redirected to a URL with the app password`() throws {
         try DAVClient.run(.nextcloud) { dora, _ in
             let location = try await dora.anonymous

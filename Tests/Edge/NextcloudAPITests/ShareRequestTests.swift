@@ -28,6 +28,23 @@ import Testing
         }
     }
 
+    @Test func `only a manager's listing has a link's URL, at any edge and after restarts`() throws
+    {
+        try DAVClient.run(.nextcloud) { dora, _ in
+            try await dora.create("a.txt")
+            let token = try await dora.ocs("POST \(Self.shares)", "path=%2Fa.txt&shareType=3")
+                .value("token")
+            let listing = "GET \(Self.shares)?path=/a.txt"
+            let viewer = try await dora.api.signIn(["scope": ["role": "viewer"]])
+            try await dora.api.testbed.restartEveryNode()
+
+            try await dora.at(1).ocs(listing).has([["token": token]])
+            expectEqual(try await dora.with(password: viewer.token).at(2).ocs(listing), [])
+            let actions = try await dora.api.at(2).get("audit?drive=dora").list("entries")
+            expectEqual(actions.count { $0.string("action") == "linkCopied" }, 1)
+        }
+    }
+
     @Test func `a recipient is found only by their whole name`() throws {
         try DAVClient.run(.nextcloud, withSlotsFor: ["car"]) { dora, _ in
             let carl: JSONValue = [
@@ -172,7 +189,6 @@ import Testing
             let form = "path=%2Flent%2F&shareType=3&shareWith=&password=open+sesame&permissions=1"
             let id = try await Self.xmlShares(android, "POST", "", form: form).only().string("id")
             // The app takes the URL from a second request, which may go to another edge.
-            try await dora.api.wait(.milliseconds(200))
             let url = try await Self.xmlShares(android.at(1), "GET", "/\(id)").only().string("url")
             let change: JSONValue = [
                 "expireDate": "2099-12-31", "label": "for all", "hideDownload": "false",

@@ -105,13 +105,17 @@ import Testing
             expectEqual(try await dora.list("/remote.php/dav/files/dora/").count, 1)
 
             try await dora.create(inbox + "a.txt", inbox + "a.txt")
-            // Clients check the size of what they have just sent.
-            expectEqual(try await dora.property("d:getcontentlength", of: inbox + "a.txt"), "3")
+            // Clients check the size of what they have just sent, at any edge.
+            try await dora.api.testbed.restartEveryNode()
+            expectEqual(
+                try await dora.at(1).property("d:getcontentlength", of: inbox + "a.txt"), "3")
             expectEqual(try await dora.list(inbox).map(\.path), [inbox])
             try await dora.expect(404, "GET \(inbox)a.txt")
             try await dora.expect(404, "PROPFIND \(inbox)b.txt", headers: ["Depth": "0"])
             let names = try await carl.api.get("files/\(id)/children").rows("files", "name")
             expectTrue(names.count == 2 && names.contains("a.txt"), "\(names)")
+            try await dora.api.wait(.seconds(60))
+            try await dora.expect(404, "PROPFIND \(inbox)a.txt", headers: ["Depth": "0"])
         }
     }
 

@@ -30,13 +30,16 @@ package struct DAVClient: Sendable {
 
     /// Runs a test on a new three-node cluster with two ordinary users, `dora` and `carl`.
     ///
-    /// - Parameter names: Further names of users or teams that the test mentions.
+    /// - Parameters:
+    ///   - names: Further names of users or teams that the test mentions.
+    ///   - hasAllSlots: Allows rows in random slots, such as approvals of sign-ins. It is slower.
     package static func run(
-        _ dialect: Dialect, withSlotsFor names: [String] = [],
+        _ dialect: Dialect, withSlotsFor names: [String] = [], hasAllSlots: Bool = false,
         _ test: @escaping @Sendable (_ dora: DAVClient, _ carl: DAVClient) async throws -> Void
     ) throws {
         var settings = SimulatedClusterSettings()
         settings.nodeCount = 3
+        settings.hasAllSlots = hasAllSlots
         settings.buckets += (["dora", "carl"] + names).compactMap { BucketName($0) }
         try Testbed(settings).run { testbed in
             try await test(

@@ -70,13 +70,26 @@ package struct SharedLinkOptions: Sendable {
 }
 
 extension DriveClient {
-    /// Creates a link and returns its URL, which can't be retrieved later. A retry after a lost
-    /// response may leave a second link whose URL is unknown.
+    /// Creates a link and returns its URL. A retry after a lost response may leave a second link.
     package func link(
         to file: DriveFile, _ terms: SharedLinkOptions
     ) async throws(FileClientError) -> String {
-        let response = try await self.send(
-            .post, ["files", file.id, "links"], terms.document, about: file.path)
+        try await self.linkURL(from: ["files", file.id, "links"], terms.document, to: file)
+    }
+
+    /// Returns the URL of an existing link, or `nil` if the item has no link with this ID.
+    package func url(
+        ofLink id: String, to file: DriveFile
+    ) async throws(FileClientError) -> String? {
+        guard try await self.links(to: file).contains(where: { $0.id == id }) else { return nil }
+        return try await self.linkURL(
+            from: ["files", file.id, "links", id, "reveal"], nil, to: file)
+    }
+
+    private func linkURL(
+        from endpoint: [String], _ document: JSONValue?, to file: DriveFile
+    ) async throws(FileClientError) -> String {
+        let response = try await self.send(.post, endpoint, document, about: file.path)
         guard let path = JSONValue(response.body)?["path"]?.text, path.utf8.first == .slash else {
             throw .malformedResponse(subject: file.path)
         }

@@ -2,7 +2,6 @@ import Catalog
 import ClusterClient
 import IORuntime
 import OrderedStorage
-import PeerTransport
 import Placement
 import Primitives
 import Wire
@@ -32,9 +31,9 @@ struct JobRecovery: LeaderDuty {
         for user in users ?? [] {
             // If the message is lost, the next step sends another.
             let place = self.lead.environment.randomBytes(1).first.map(Int.init) ?? 0
-            cluster.peers.send(
-                edges[place % edges.count], kind: ResumeJobsMessage.kind,
-                ResumeJobsMessage(user: user).encoded)
+            cluster.sendToEdge(
+                edges[place % edges.count], ResumeJobsMessage(user: user).encoded, kind: .resumeJobs
+            )
         }
         return nil
     }

@@ -50,7 +50,7 @@ final class SignInCalls: Sendable {
         }
         var terms = SessionTerms()
         terms.scope = request.scope
-        terms.isReauthentication = request.isReauthentication
+        terms.purpose = request.purpose
         terms.origin = RequestOrigin(address: address, label: request.label)
         switch await self.proof(for: request, on: meta) {
         case .success(.some(let proof)): terms.proof = proof

@@ -45,6 +45,8 @@ package enum AuditAction: UInt8, CaseIterable, Sendable {
     case linkCreated = 9
     case linkDeleted = 10
     case linkChanged = 11
+    /// A manager was shown the URL of an existing link.
+    case linkCopied = 12
     case versionsDeleted = 21
     case signedIn = 32
     case passwordChanged = 33

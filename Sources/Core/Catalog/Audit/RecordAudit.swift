@@ -3,7 +3,7 @@ package import Primitives
 internal import Wire
 
 /// Appends events to a drive's audit log that no command in its group records itself: reads, which
-/// edges aggregate for a minute, and account changes.
+/// edges aggregate, copied links, and account changes.
 package struct RecordAudit: Command {
     package static let rules = CommandRules(
         tag: 83, scope: .dataGroups, proposer: .anyNode)

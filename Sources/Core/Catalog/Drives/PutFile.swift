@@ -93,7 +93,9 @@ package struct PutFile: DriveCommand {
             try entry.uploads.recordCompletion(stored.head, of: upload, in: name)
         }
         if let imported { return try imported.store(stored, at: found, in: tree, by: self.subject) }
-        return try tree.store(stored, at: found, self.missingFolders, by: self.subject)
+        let outcome = try tree.store(stored, at: found, self.missingFolders, by: self.subject)
+        try self.writeReceipt(for: outcome, in: entry)
+        return outcome
     }
 
     private func refusalOfSize(

@@ -73,6 +73,8 @@ package enum CatalogKeys {
         case sessionOfUser = 0x66
         case linkOfItem = 0x67
         case historyByAge = 0x68
+        case loginApproval = 0x73
+        case uploadReceipt = 0x74
         case bucketUsage = 0x7b
         case bucketCharges = 0x7c
 

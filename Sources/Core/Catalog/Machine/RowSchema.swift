@@ -71,6 +71,8 @@ package enum RowSchema {
         case .shareNotice: ShareNotice.self
         case .share: Share.self
         case .driveLink: DriveLink.self
+        case .loginApproval: LoginApproval.self
+        case .uploadReceipt: UploadReceipt.self
         case .team: Team.self
         case .audit: AuditEntry.self
         case .fileUpload: FileUpload.self

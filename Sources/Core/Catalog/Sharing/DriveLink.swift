@@ -21,6 +21,8 @@ package struct DriveLink: Equatable, Sendable {
     package var terms = DriveLinkTerms()
     /// The counted downloads, oldest first. Empty unless there is a download limit.
     package internal(set) var downloads: [CountedDownload] = []
+    /// The link's secret, encrypted under the drive's key. Links from older releases have none.
+    package internal(set) var encryptedSecret: [UInt8]?
 
     /// The subject under which requests through the link are authorized.
     package var subject: Subject {
@@ -73,6 +75,8 @@ package struct CreateDriveLink: DriveCommand {
     package let lifetimeSeconds: UInt32?
     package let password: PasswordRecord?
     package var terms = DriveLinkTerms()
+    /// See `DriveLink.encryptedSecret`.
+    package var encryptedSecret: [UInt8]?
 
     package init(
         _ token: TokenHash, to path: ItemPath, in drive: BucketName,
@@ -113,6 +117,7 @@ package struct CreateDriveLink: DriveCommand {
             expires: self.lifetimeSeconds.map { entry.now + .seconds(Int64($0)) },
             password: self.password)
         link.terms = self.terms
+        link.encryptedSecret = self.encryptedSecret
         try entry.slotRows.set(
             DriveLinkRows.self, CatalogKeys.driveLink(self.token, in: self.drive.slot),
             to: link.encoded)
@@ -180,7 +185,10 @@ extension CreateDriveLink: WireMessage {
         writer.writeString(self.label)
         writer.writeOptional(self.lifetimeSeconds) { $0.write($1) }
         writer.writeOptionalMessage(self.password)
-        if self.terms != DriveLinkTerms() { writer.write(self.terms) }
+        if self.terms != DriveLinkTerms() || self.encryptedSecret != nil {
+            writer.write(self.terms)
+        }
+        if let encryptedSecret { writer.writeBytes(encryptedSecret) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -195,6 +203,15 @@ extension CreateDriveLink: WireMessage {
             },
             password: try reader.readOptionalMessage())
         if reader.remaining > 0 { self.terms = try DriveLinkTerms(from: &reader) }
+        if reader.remaining > 0 { self.encryptedSecret = try reader.readLinkSecret() }
+    }
+}
+
+extension ByteReader {
+    private static let maxLinkSecretBytes = 128
+
+    fileprivate mutating func readLinkSecret() throws(FormatError) -> [UInt8] {
+        Array(try self.readBytes(field: "link secret", limit: Self.maxLinkSecretBytes))
     }
 }
 
@@ -227,15 +244,18 @@ extension DeleteDriveLink: WireMessage {
 }
 
 extension DriveLink: WireMessage {
-    /// Version 2 appends the terms and the downloads. A link with default terms is written as
-    /// version 1.
+    /// Version 2 appends the terms and the downloads. A link with default terms and no secret is
+    /// written as version 1.
     private static let versionWithTerms: UInt8 = 2
     /// Version 3 adds the content hash and the remaining bytes to each download.
     private static let versionWithByteCounts: UInt8 = 3
+    /// Version 4 appends the encrypted secret.
+    private static let versionWithSecret: UInt8 = 4
 
     package func encode(into writer: inout ByteWriter) {
-        let hasTerms = self.terms != DriveLinkTerms()
-        writer.write(hasTerms ? Self.versionWithByteCounts : 1)
+        var version = self.terms == DriveLinkTerms() ? 1 : Self.versionWithByteCounts
+        if self.encryptedSecret != nil { version = Self.versionWithSecret }
+        writer.write(version)
         writer.write(self.token)
         writer.write(self.item)
         writer.write(self.creator)
@@ -243,13 +263,14 @@ extension DriveLink: WireMessage {
         writer.write(self.created)
         writer.writeOptional(self.expires) { $0.write($1) }
         writer.writeOptionalMessage(self.password)
-        guard hasTerms else { return }
+        guard version >= Self.versionWithTerms else { return }
         writer.write(self.terms)
         writer.writeMessages(self.downloads)
+        if let encryptedSecret { writer.writeBytes(encryptedSecret) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        let version = try reader.readVersion(upTo: Self.versionWithByteCounts)
+        let version = try reader.readVersion(upTo: Self.versionWithSecret)
         self.init(
             token: try TokenHash(from: &reader), item: try DriveItem(from: &reader),
             creator: try UserName(from: &reader),
@@ -269,5 +290,6 @@ extension DriveLink: WireMessage {
                 field: "downloads", limit: limit)
             self.downloads = old.map(\.download)
         }
+        if version >= Self.versionWithSecret { self.encryptedSecret = try reader.readLinkSecret() }
     }
 }

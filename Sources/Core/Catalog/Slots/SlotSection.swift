@@ -42,6 +42,8 @@ package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable
         ThumbnailRows.self,
         BucketUsageRows.self,
         BucketChargeRows.self,
+        LoginApprovalRows.self,
+        UploadReceiptRows.self,
     ]
 
     package let rawValue: UInt8

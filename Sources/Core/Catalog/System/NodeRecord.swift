@@ -4,10 +4,12 @@ internal import Wire
 
 /// A node's row in group 0.
 package struct NodeRecord: Equatable, Sendable {
-    package let descriptor: NodeDescriptor
+    package private(set) var descriptor: NodeDescriptor
     /// The node's peer address, as `host:port`.
     package let address: String
     package let roles: NodeRoles
+    /// The ports that the node's edge last listened on, or `nil` if it has never run one.
+    package internal(set) var edgePorts: EdgePorts?
 
     package init(descriptor: NodeDescriptor, address: String, roles: NodeRoles) {
         self.descriptor = descriptor
@@ -22,8 +24,9 @@ package struct NodeRecord: Equatable, Sendable {
 
     /// Returns a copy with a different state.
     package func with(_ state: NodeState) -> NodeRecord {
-        NodeRecord(
-            descriptor: self.descriptor.with(state), address: self.address, roles: self.roles)
+        var record = self
+        record.descriptor = self.descriptor.with(state)
+        return record
     }
 }
 
@@ -38,17 +41,19 @@ package struct NodeRoles: OptionSet, Hashable, Sendable {
 }
 
 extension NodeRecord: WireMessage {
-    private static let formatVersion: UInt8 = 1
+    /// Version 2 appends the edge's ports. A record without them is written as version 1.
+    private static let versionWithPorts: UInt8 = 2
 
     package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
+        writer.write(self.edgePorts == nil ? 1 : Self.versionWithPorts)
         writer.write(self.descriptor)
         writer.writeString(self.address)
         writer.write(self.roles.rawValue)
+        if let edgePorts { writer.write(edgePorts) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        try reader.readVersion(Self.formatVersion)
+        let version = try reader.readVersion(upTo: Self.versionWithPorts)
         let descriptor = try NodeDescriptor(from: &reader)
         let address = try reader.readString(field: "address", limit: CatalogLimits.addressBytes)
         let at = reader.offset
@@ -57,5 +62,6 @@ extension NodeRecord: WireMessage {
             throw .invalid(field: "roles", offset: at)
         }
         self.init(descriptor: descriptor, address: address, roles: roles)
+        if version >= Self.versionWithPorts { self.edgePorts = try EdgePorts(from: &reader) }
     }
 }

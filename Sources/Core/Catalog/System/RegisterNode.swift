@@ -21,8 +21,10 @@ package struct RegisterNode: Command {
     }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        let record = self.record
+        var record = self.record
         if let known = try entry.view.node(record.id) {
+            // The edge may have changed its ports since the operator read the record.
+            record.edgePorts = known.edgePorts
             guard record != known else { return .nodeRegistered }
             guard known.descriptor.state != .removed else { return .nodeRemoved }
             // Two operators adding nodes concurrently may have picked the same ID.

@@ -41,9 +41,10 @@ package struct CreateUserSession: Command {
         else { return .signInRefused }
         let sessions = try entry.view.users.sessions(of: self.user)
         let existing = sessions.first { $0.token == self.token }
-        if existing != nil, !self.terms.isReauthentication { return .signedIn }
+        let isReauthentication = self.terms.purpose == .reauthentication
+        if existing != nil, !isReauthentication { return .signedIn }
         // Reauthentication must not revive a revoked session.
-        if existing == nil, self.terms.isReauthentication { return .signInRefused }
+        if existing == nil, isReauthentication { return .signInRefused }
         if let factor = try entry.view.users.twoFactor(of: self.user) {
             guard let used = factor.after(self.terms.proof) else { return .signInRefused }
             try entry.set(used, of: self.user)
@@ -57,6 +58,7 @@ package struct CreateUserSession: Command {
             token: self.token, user: self.user, epoch: user.sessionEpoch, label: self.label,
             created: entry.now, expires: entry.now + .seconds(Int64(self.lifetimeSeconds)))
         session.scope = self.terms.scope
+        session.isPending = self.terms.purpose == .pendingSession
         if let existing { session = existing }
         session.authenticated = entry.now
         try entry.slotRows.set(
@@ -80,10 +82,28 @@ package struct SessionTerms: Equatable, Sendable {
     /// The verified code, which is required if the user has two-factor authentication.
     package var proof: TwoFactorProof?
     package var origin: RequestOrigin?
-    /// Whether to only update the authentication time of an existing session.
-    package var isReauthentication = false
+    package var purpose = SignInPurpose.session
 
     package init() {}
+}
+
+/// What a correct password achieves. Raw values are stored and never change.
+package enum SignInPurpose: UInt8, WireMessage {
+    case session = 0
+    /// Only updates the authentication time of an existing session.
+    case reauthentication = 1
+    /// Creates a session for an app to claim. See `UserSession.isPending`.
+    case pendingSession = 2
+
+    package func encode(into writer: inout ByteWriter) { writer.write(self.rawValue) }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        let at = reader.offset
+        guard let purpose = Self(rawValue: try reader.read()) else {
+            throw .invalid(field: "purpose", offset: at)
+        }
+        self = purpose
+    }
 }
 
 extension SessionTerms: WireMessage {
@@ -91,7 +111,7 @@ extension SessionTerms: WireMessage {
         writer.writeOptionalMessage(self.scope)
         writer.writeOptionalMessage(self.proof)
         writer.writeOptionalMessage(self.origin)
-        if self.isReauthentication { writer.write(true) }
+        if self.purpose != .session { writer.write(self.purpose) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -99,8 +119,10 @@ extension SessionTerms: WireMessage {
         self.proof = try reader.readOptionalMessage()
         self.origin = try reader.readOptionalMessage()
         guard reader.remaining > 0 else { return }
-        self.isReauthentication = try reader.readBool()
-        guard self.isReauthentication else { throw .invalid(field: "terms", offset: reader.offset) }
+        self.purpose = try SignInPurpose(from: &reader)
+        guard self.purpose != .session else {
+            throw .invalid(field: "terms", offset: reader.offset)
+        }
     }
 }
 

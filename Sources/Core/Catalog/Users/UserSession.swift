@@ -18,6 +18,9 @@ package struct UserSession: Equatable, Sendable {
     package internal(set) var authenticated: Timestamp
     /// The last use, accurate to `CatalogLimits.sessionUseInterval`, or `nil` if none is recorded.
     package internal(set) var lastUsed: Timestamp?
+    /// Whether the session waits for `ClaimUserSession`. It authenticates nothing until then, and
+    /// `token` is the ID of the sign-in that its user approved.
+    package internal(set) var isPending = false
 
     package init(
         token: TokenHash, user: UserName, epoch: UInt32, label: String, created: Timestamp,
@@ -68,8 +71,9 @@ package struct TokenHash: Hashable, Sendable, CustomStringConvertible {
 }
 
 extension UserSession: WireMessage {
-    /// Version 2 added `scope` and `lastUsed`; version 3 added `authenticated`.
-    private static let formatVersion: UInt8 = 3
+    /// Version 2 added `scope` and `lastUsed`; version 3 added `authenticated`; version 4 added
+    /// `isPending`.
+    private static let formatVersion: UInt8 = 4
 
     package func encode(into writer: inout ByteWriter) {
         writer.write(Self.formatVersion)
@@ -82,6 +86,7 @@ extension UserSession: WireMessage {
         writer.writeOptionalMessage(self.scope)
         writer.writeOptional(self.lastUsed) { $0.write($1) }
         writer.write(self.authenticated)
+        writer.write(self.isPending)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -97,6 +102,7 @@ extension UserSession: WireMessage {
             try reader.readTimestamp()
         }
         if version >= 3 { self.authenticated = try reader.readTimestamp() }
+        if version >= 4 { self.isPending = try reader.readBool() }
     }
 }
 

@@ -31,14 +31,17 @@ package struct UsersView {
     /// Returns a session and its user, or `nil` if it has expired or was revoked, or the user is
     /// disabled.
     ///
-    /// - Parameter time: The latest log time that the caller knows.
+    /// - Parameters:
+    ///   - time: The latest log time that the caller knows.
+    ///   - isPending: Whether to look for a pending session instead of a usable one.
     package func session(
-        _ token: TokenHash, in slot: Slot, at time: Timestamp
+        _ token: TokenHash, in slot: Slot, at time: Timestamp, isPending: Bool = false
     ) throws(StoreError) -> (session: UserSession, user: User)? {
         let key = CatalogKeys.userSession(token, of: slot)
         guard let session = try self.view.row(CatalogFamilies.rows, key, as: UserSession.self),
-            session.expires > time, let user = try self.user(session.user),
-            !user.isDisabled, user.sessionEpoch == session.epoch
+            session.isPending == isPending, session.expires > time,
+            let user = try self.user(session.user), !user.isDisabled,
+            user.sessionEpoch == session.epoch
         else { return nil }
         return (session, user)
     }

@@ -70,6 +70,7 @@ enum LinkOperations {
             Member("created_at", .text(ISOTime.text(link.created))),
             Member("expires_at", link.expires.map { .text(ISOTime.text($0)) } ?? .null),
             Member("password", .bool(link.password != nil)),
+            Member("copyable", .bool(link.encryptedSecret != nil)),
             Member("role", .text("\(link.terms.role)")),
             Member("downloads", .integer(link.downloads.count)),
             Member("max_downloads", link.terms.maxDownloads.map { .integer($0) } ?? .null),
@@ -92,7 +93,7 @@ enum LinkOperations {
         }
     }
 
-    /// Creates a link. Only this response contains its URL.
+    /// Creates a link, and responds with its URL.
     static func create(_ request: FilesRequest) async throws(Refusal) {
         let file = try request.file
         let document = try await request.document()
@@ -107,13 +108,36 @@ enum LinkOperations {
         let secret = try await request.perform(as: .manager, on: file) { () throws(DriveError) in
             try await request.drives.createLink(wanted, deadline: request.deadline)
         }
-        let path = "/s/\(secret.text)"
-        await request.respond(
-            .created,
-            .object([
-                Member("id", .text(TokenHash(of: secret.text).id)),
-                Member("url", .text(request.exchange.url(of: path))), Member("path", .text(path)),
-            ]))
+        await request.respond(.created, self.describe(secret: secret.text, request))
+    }
+
+    /// Responds with the URL of an existing link, which is audited.
+    static func reveal(_ request: FilesRequest) async throws(Refusal) {
+        let file = try request.file
+        let link = try await self.find(request, of: file).link
+        let (subject, deadline) = (try request.subject, request.deadline)
+        let secrets = try await mappingErrors { () throws(DriveError) in
+            let item = try await request.drives.find(
+                file.path, in: file.drive, for: subject, deadline: deadline
+            ).item
+            return try await request.drives.revealSecrets(
+                of: [(link, item)], in: file.drive, to: subject, deadline: deadline)
+        }
+        guard let secret = secrets[link.token] else {
+            throw Refusal(
+                .conflict, code: "link-not-copyable",
+                "This link was created by an older release and can't be shown again. It still works"
+            )
+        }
+        await request.respond(.ok, self.describe(secret: secret, request))
+    }
+
+    private static func describe(secret: String, _ request: FilesRequest) -> JSONValue {
+        let path = "/s/\(secret)"
+        return .object([
+            Member("id", .text(TokenHash(of: secret).id)),
+            Member("url", .text(request.exchange.url(of: path))), Member("path", .text(path)),
+        ])
     }
 
     /// Changes the settings that the body names, and responds with the link.

@@ -14,7 +14,7 @@ import Signing
 /// cookie. All methods throw 503 if metadata is unavailable.
 package final class UserAuthenticator: Sendable {
     let environment: any Environment
-    private let cluster: ClusterClient
+    let cluster: ClusterClient
     private let passwords: PasswordHashing
     private let known: TTLCache<[UInt8], SignedInUser, ClusterError>
     let byPassword: PasswordSessions
@@ -217,6 +217,23 @@ package final class UserAuthenticator: Sendable {
     ///
     /// - Throws: 401 if the password is wrong or a code is needed, or 429 after too many attempts.
     package func signIn(_ wanted: SignIn, deadline: Instant) async throws(Refusal) -> NewSession {
+        // An invalid name gets no token, and `verify` refuses it.
+        let token = wanted.existingToken ?? UserName(wanted.name).map(self.makeToken) ?? ""
+        let session = TokenHash(of: token)
+        let purpose: SignInPurpose = wanted.existingToken == nil ? .session : .reauthentication
+        _ = try await self.verify(wanted, for: purpose, session, deadline: deadline)
+        return NewSession(token: token, name: session)
+    }
+
+    func makeToken(for user: UserName) -> String {
+        let random = self.environment.randomBytes(BearerToken.randomBytes)
+        return BearerToken(.session, in: user.slot, random: random).text
+    }
+
+    /// Has the leader of the user's group verify the password and write the session.
+    func verify(
+        _ wanted: SignIn, for purpose: SignInPurpose, _ session: TokenHash, deadline: Instant
+    ) async throws(Refusal) -> UserName {
         // Hash even for unknown users, so that timing doesn't reveal which exist.
         let user = UserName(wanted.name)
         let record = try await self.passwordRecord(of: user, deadline: deadline)
@@ -229,11 +246,6 @@ package final class UserAuthenticator: Sendable {
         }
         // For the same reason, unknown users go to the group too. Only invalid names stop here.
         guard let user else { throw Self.wrongPassword }
-        let secret = BearerToken(
-            .session, in: user.slot,
-            random: self.environment.randomBytes(BearerToken.randomBytes))
-        let token = wanted.existingToken ?? secret.text
-        let session = TokenHash(of: token)
         let outcome: ClusterClient.SignIn
         do throws(ClusterError) {
             outcome = try await self.cluster.signIn(user, deadline: deadline) { group in
@@ -243,12 +255,12 @@ package final class UserAuthenticator: Sendable {
                     address: wanted.address)
                 request.code = wanted.code
                 request.scope = wanted.scope
-                request.isReauthentication = wanted.existingToken != nil
+                request.purpose = purpose
                 return request
             }
         } catch { throw Refusal(of: error) }
         switch outcome {
-        case .signedIn: return NewSession(token: token, name: session)
+        case .signedIn: return user
         case .wrongPassword: throw Self.wrongPassword
         case .codeNeeded: throw Self.codeNeeded
         case .tooManyAttempts(let seconds):

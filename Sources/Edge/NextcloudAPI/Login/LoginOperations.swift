@@ -19,7 +19,7 @@ struct LoginOperations {
     private static let phoneScheme = "nc"
 
     let users: UserAuthenticator
-    let flows: LoginFlows
+    let environment: any Environment
 
     /// Serves a login request. Returns `false` for any other request.
     func handle(_ exchange: APIExchange) async throws(DAVProblem) -> Bool {
@@ -30,94 +30,103 @@ struct LoginOperations {
         switch (words.first, words.dropFirst().first, words.count) {
         case ("v2", nil, 1) where isPost: await self.begin(exchange)
         case ("v2", "poll", 2) where isPost: try await self.poll(exchange)
-        case ("v2", "flow", 3):
-            guard let program = self.flows.program(of: words[2]) else {
-                throw DAVProblem(.notFound, "This sign-in has expired. Start again from the app")
-            }
-            try await self.show(exchange, for: program) { (result) in
-                self.flows.finish(words[2], result)
-                await Self.respond(exchange, LoginPage.done)
-            }
-        case ("flow", nil, 1):
-            try await self.show(exchange, for: Self.program(exchange)) { (result) in
-                var headers = exchange.makeHeaders()
-                let login =
-                    "server:\(exchange.url(of: ""))&user:\(result.name)&password:\(result.token)"
-                headers.addChecked("Location", "\(Self.phoneScheme)://login/\(login)")
-                headers.addChecked("Cache-Control", "no-store")
-                await exchange.respond(.seeOther, headers)
-            }
+        case ("v2", "flow", 3): try await self.approve(exchange, words[2])
+        case ("flow", nil, 1): try await self.redirect(exchange)
         default: return false
         }
         return true
     }
 
-    /// Lower-case substrings of `User-Agent`, and their display names. The first match wins.
-    private static let products = [
-        ("owncloud", "ownCloud app"), ("nextcloud", "Nextcloud app"),
-        ("desktop client", "Desktop sync app"), ("mirall", "Desktop sync app"),
-    ]
-    private static let systems = [
-        ("android", "Android"), ("(ios", "iOS"), ("iphone", "iOS"), ("ipad", "iOS"),
-        ("windows", "Windows"), ("macos", "macOS"), ("macintosh", "macOS"), ("linux", "Linux"),
-    ]
-
-    /// Returns a name such as "Nextcloud app on Linux". An attacker can start a sign-in and send
-    /// its link to a user, so the name never includes client-supplied text.
-    private static func program(_ exchange: APIExchange) -> String {
-        let agent = exchange.head.headers.text("user-agent")?.lowercased() ?? ""
-        let product = Self.products.first { agent.contains($0.0) }?.1 ?? "Unknown app"
-        return Self.systems.first { agent.contains($0.0) }.map { "\(product) on \($0.1)" }
-            ?? product
+    private static func app(of exchange: APIExchange) -> LoginApp {
+        LoginApp(userAgent: exchange.head.headers.text("user-agent") ?? "")
     }
 
+    // MARK: Apps that poll (version 2)
+
     private func begin(_ exchange: APIExchange) async {
-        let tokens = self.flows.begin(for: Self.program(exchange))
+        let token = LoginFlow.makePollToken(for: Self.app(of: exchange), in: self.environment)
+        guard let flow = LoginFlow(pollToken: token, from: exchange.clientAddress) else {
+            brokenInvariant("a new poll token is well-formed")
+        }
         let address = exchange.url(of: Self.path + "v2/")
         await OCSOperations.respond(
             exchange,
             [
-                "poll": ["token": .text(tokens.poll), "endpoint": .text(address + "poll")],
-                "login": .text("\(address)flow/\(tokens.page)"),
+                "poll": ["token": .text(token), "endpoint": .text(address + "poll")],
+                "login": .text("\(address)flow/\(flow.pageToken)"),
             ])
+    }
+
+    private func approve(_ exchange: APIExchange, _ pageToken: String) async throws(DAVProblem) {
+        let expired = DAVProblem(.notFound, "This sign-in has expired. Start again from the app")
+        guard let flow = LoginFlow(pageToken: pageToken),
+            flow.isOpen(at: self.environment.wallClock)
+        else { throw expired }
+        let approver = try await mappingErrors { () throws(Refusal) in
+            try await self.users.approver(of: flow.id, deadline: exchange.deadline)
+        }
+        guard approver == nil else { throw expired }
+        let isRemote = !flow.isStarted(from: exchange.clientAddress)
+        try await self.show(exchange, for: flow.app, isRemote: isRemote) { signIn throws(Refusal) in
+            guard try await self.users.approve(flow.id, with: signIn, deadline: exchange.deadline)
+            else { throw expired.refusal }
+            await Self.respond(exchange, LoginPage.done)
+        }
     }
 
     private func poll(_ exchange: APIExchange) async throws(DAVProblem) {
-        let form = try await RequestParameters(exchange)
-        guard let result = form["token"].flatMap(self.flows.takeResult) else {
+        let token = try await RequestParameters(exchange)["token"] ?? ""
+        guard let flow = LoginFlow(pollToken: token, from: exchange.clientAddress) else {
             return await OCSOperations.respond(exchange, [], .notFound)
         }
+        let session = try await mappingErrors { () throws(Refusal) in
+            try await self.users.claim(flow.id, deadline: exchange.deadline)
+        }
+        guard let session else { return await OCSOperations.respond(exchange, [], .notFound) }
         await OCSOperations.respond(
             exchange,
             [
-                "server": .text(exchange.url(of: "")), "loginName": .text(result.name),
-                "appPassword": .text(result.token),
+                "server": .text(exchange.url(of: "")), "loginName": .text(session.user.text),
+                "appPassword": .text(session.token),
             ])
     }
 
-    /// Shows the sign-in form, or processes its submission.
+    // MARK: Apps with an embedded browser (version 1)
+
+    private func redirect(_ exchange: APIExchange) async throws(DAVProblem) {
+        try await self.show(exchange, for: Self.app(of: exchange), isRemote: false) {
+            signIn throws(Refusal) in
+            let token = try await self.users.signIn(signIn, deadline: exchange.deadline).token
+            var headers = exchange.makeHeaders()
+            let login = "server:\(exchange.url(of: ""))&user:\(signIn.name)&password:\(token)"
+            headers.addChecked("Location", "\(Self.phoneScheme)://login/\(login)")
+            headers.addChecked("Cache-Control", "no-store")
+            await exchange.respond(.seeOther, headers)
+        }
+    }
+
+    // MARK: The page
+
+    /// Shows the sign-in form, or passes its submission to `submit`, which responds.
+    ///
+    /// - Parameter isRemote: Whether the app's address differs from the browser's.
     private func show(
-        _ exchange: APIExchange, for program: String,
-        done: (LoginFlows.Result) async -> Void
+        _ exchange: APIExchange, for app: LoginApp, isRemote: Bool,
+        submit: (UserAuthenticator.SignIn) async throws(Refusal) -> Void
     ) async throws(DAVProblem) {
         guard exchange.head.method == .post else {
-            return await Self.respond(exchange, LoginPage.form(for: program))
+            return await Self.respond(exchange, LoginPage.form(for: app, isRemote: isRemote))
         }
         let form = try await RequestParameters(exchange)
-        let name = form["username"] ?? ""
         var signIn = UserAuthenticator.SignIn(
-            name: name, password: form["password"] ?? "",
-            label: program,
+            name: form["username"] ?? "", password: form["password"] ?? "", label: app.name,
             address: exchange.clientAddress)
         signIn.code = form["code"]
         signIn.scope = .allFiles
-        do throws(Refusal) {
-            let session = try await self.users.signIn(signIn, deadline: exchange.deadline)
-            await done(LoginFlows.Result(name: name, token: session.token))
-        } catch {
+        do throws(Refusal) { try await submit(signIn) } catch {
             guard error.status.rawValue < 500 else { throw DAVProblem(error) }
-            await Self.respond(
-                exchange, LoginPage.form(for: program, problem: error.message), error.status)
+            let page = LoginPage.form(for: app, isRemote: isRemote, problem: error.message)
+            await Self.respond(exchange, page, error.status)
         }
     }
 
@@ -141,13 +150,20 @@ struct LoginOperations {
 private enum LoginPage {
     static let done = Self.page("<p role=\"status\">You are signed in. Return to the app.</p>")
 
-    static func form(for program: String, problem: String? = nil) -> String {
+    private static let remoteWarning = """
+        <p class="problem"><strong>This sign-in was started from a different network address than
+         your browser's.</strong> Unless you use a VPN or a proxy, it is probably
+         someone else's.</p>
+        """
+
+    static func form(for app: LoginApp, isRemote: Bool, problem: String? = nil) -> String {
         let alert = problem.map { "<p class=\"problem\" role=\"alert\">\($0.escapedForXML)</p>" }
         return self.page(
             """
             <form method="post">
-            <p><strong>\(program.escapedForXML)</strong> asks to read, change and share all your
+            <p><strong>\(app.name)</strong> asks to read, change and share all your
              files. It won't be able to manage your account.</p>
+            \(isRemote ? self.remoteWarning : "")
             <p class="problem"><strong>Did someone send you this link?
              Then close this page.</strong> Signing in would give them your files.
              Continue only if you just started to sign in from the app yourself.</p>

@@ -49,13 +49,9 @@ struct OCSShareOperations {
     }
 
     private let request: DAVRequest
-    private let links: RecentLinks
     private var own: BucketName { self.request.user.drive }
 
-    init(_ request: DAVRequest, _ links: RecentLinks) {
-        self.request = request
-        self.links = links
-    }
+    init(_ request: DAVRequest) { self.request = request }
 
     func call(_ words: [String]) async throws(DAVProblem) -> JSONValue {
         let form = try await RequestParameters(self.request.exchange)
@@ -63,7 +59,7 @@ struct OCSShareOperations {
         case ("GET", "sharees", 1): return try await self.recipients(form["search"] ?? "")
         case ("GET", "shares", 1): return try await self.list(form)
         case ("POST", "shares", 1): return try await self.create(form)
-        case ("GET", "shares", 2): return .array([self.describe(try await self.share(words[1]))])
+        case ("GET", "shares", 2): return .array(try await self.reveal([self.share(words[1])]))
         case ("PUT", "shares", 2):
             return try await self.change(try await self.share(words[1]), form)
         case ("DELETE", "shares", 2):
@@ -88,19 +84,32 @@ struct OCSShareOperations {
             let mounts = try await FoundMounts(self.request).present
             return .array(mounts.filter { $0.mount.origin != .teamDrive }.map(self.describe))
         }
-        guard let path = form["path"] else {
-            return .array(try await self.all().map(self.describe))
-        }
+        guard let path = form["path"] else { return .array(try await self.reveal(self.all())) }
         let (place, drive) = try await self.place(path)
         if form["subfiles"] == "true" {
+            // The apps ask this for every folder that they open, to mark shared items. URLs in the
+            // response would fill the audit log.
             let all = drive == self.own ? try await self.all() : []
             return .array(
                 all.filter { self.item(of: $0).item.folder == place.item.number }
-                    .map(self.describe))
+                    .map { self.describe($0) })
         }
         // Only managers see who else has access.
         guard place.role == .manager else { return [] }
-        return .array(try await self.shares(of: place, in: drive).map(self.describe))
+        return .array(try await self.reveal(self.shares(of: place, in: drive)))
+    }
+
+    /// Describes shares of one drive, with the URLs of their links. This is audited.
+    private func reveal(_ shares: [Share]) async throws(DAVProblem) -> [JSONValue] {
+        var links: [(link: DriveLink, item: Item)] = []
+        for case .link(let link, let place) in shares { links.append((link, place.item)) }
+        guard let drive = links.first?.link.item.drive else {
+            return shares.map { self.describe($0) }
+        }
+        let secrets = try await self.withDrives { drives, subject, deadline throws(DriveError) in
+            try await drives.revealSecrets(of: links, in: drive, to: subject, deadline: deadline)
+        }
+        return shares.map { self.describe($0, secrets: secrets) }
     }
 
     private func place(_ path: String) async throws(DAVProblem) -> (LocatedItem, BucketName) {
@@ -192,11 +201,10 @@ struct OCSShareOperations {
         let secret = try await self.withDrives { drives, _, deadline throws(DriveError) in
             try await drives.createLink(wanted, deadline: deadline)
         }
-        self.links.add(secret.text, of: self.request.user)
         let token = TokenHash(of: secret.text)
         let shares = try await self.shares(of: place, in: drive)
         for case .link(let made, _) in shares where made.token == token {
-            return self.describe(.link(made, place))
+            return self.describe(.link(made, place), secrets: [token: secret.text])
         }
         throw DAVProblem(.notFound, "The link was just revoked")
     }
@@ -251,7 +259,7 @@ struct OCSShareOperations {
         }
         let shares = try await self.shares(of: place, in: link.item.drive)
         for case .link(let changed, _) in shares where changed.token == link.token {
-            return self.describe(.link(changed, place))
+            return try await self.reveal([.link(changed, place)])[0]
         }
         throw DAVProblem(.notFound, "The link was just revoked")
     }
@@ -333,7 +341,7 @@ extension OCSShareOperations {
         }
     }
 
-    private func describe(_ share: Share) -> JSONValue {
+    private func describe(_ share: Share, secrets: [TokenHash: String] = [:]) -> JSONValue {
         let place = self.item(of: share)
         var members: [JSONValue.Member] = [.init("id", .text("\(share.id)"))]
         let drive: BucketName
@@ -353,7 +361,7 @@ extension OCSShareOperations {
             ]
         case .link(let link, _):
             drive = link.item.drive
-            let secret = self.links.secret(of: link.token, for: self.request.user)
+            let secret = secrets[link.token]
             let url = secret.map { self.request.exchange.url(of: "/s/\($0)") }
             members += [
                 .init("share_type", .integer(Kind.link.rawValue)),

@@ -20,6 +20,9 @@ package final class OpenBucket: Sendable {
     package func proof(of text: [UInt8], for purpose: String) -> [UInt8] {
         HMACSHA256.authenticate(text, key: self.key.derived(for: Array(purpose.utf8)).bytes)
     }
+
+    /// Derives a key from the bucket's key, which stays the same when the master key is rotated.
+    package func key(for purpose: [UInt8]) -> SymmetricKey { self.key.derived(for: purpose) }
 }
 
 /// Bucket operations, with this edge's cache of buckets and their keys.

@@ -65,10 +65,6 @@ package enum FileMethods {
             () throws(DAVProblem) in try await request.checkLocksAgain(target)
         }
         let stored = try await self.store(body, upload, request)
-        if stored.role == .uploader {
-            let folder = DriveItem(target.path.start, in: target.drive)
-            request.recentUploads.add(stored, in: folder, of: request.user)
-        }
         await self.respond(stored, in: target.drive, isNew: target.place == nil, request)
     }
 

@@ -5,7 +5,6 @@ import Gateway
 import HTTPSyntax
 import IORuntime
 import Primitives
-import Synchronization
 
 /// Shared folders that the user can upload to but not list. They appear in `/dav/`, always empty.
 ///
@@ -32,7 +31,7 @@ enum UploadOnlyFolders {
         else { return false }
         var response = MultiStatus()
         if let name = place.names.first {
-            guard let sent = request.recentUploads.file(name, in: folder, of: request.user) else {
+            guard let sent = try await self.recentUpload(name, in: folder, request) else {
                 return false
             }
             let view = ItemView(
@@ -47,6 +46,19 @@ enum UploadOnlyFolders {
         return true
     }
 
+    private static func recentUpload(
+        _ name: ItemName, in folder: DriveItem, _ request: DAVRequest
+    ) async throws(DAVProblem) -> LocatedItem? {
+        let query = UploadReceiptQuery(of: name, in: folder, for: request.subject)
+        do throws(DriveError) {
+            let receipt = try await request.drives.query(query, deadline: request.deadline)
+            return receipt.expires > request.drives.environment.wallClock ? receipt.file : nil
+        } catch {
+            guard case .refused = error else { throw DAVProblem(error) }
+            return nil
+        }
+    }
+
     /// Adds the folder to a response, revealing only its name.
     static func describe(
         _ share: Share, at href: String, _ wanted: PropertySelection,
@@ -58,47 +70,5 @@ enum UploadOnlyFolders {
                 DAVProperty(.dav("displayname"), share.notice.name),
                 DAVProperty(.ownCloud("permissions"), "SC"),
             ], at: href, in: &response)
-    }
-}
-
-/// Files recently uploaded to upload-only folders. Clients check for a file that they have just
-/// uploaded, and upload it again if it is missing.
-final class RecentUploads: Sendable {
-    private static let lifetime: Duration = .seconds(60)
-    /// The limit for all users together. Further uploads aren't remembered.
-    private static let maxFiles = 10_000
-
-    private struct Place: Hashable, Sendable {
-        let user: UserName
-        let folder: DriveItem
-        let name: [UInt8]
-    }
-
-    private struct Sent: Sendable {
-        let file: LocatedItem
-        let expires: Instant
-    }
-
-    private let environment: any Environment
-    private let files = Mutex<[Place: Sent]>([:])
-
-    init(_ environment: any Environment) { self.environment = environment }
-
-    func add(_ file: LocatedItem, in folder: DriveItem, of user: UserName) {
-        let now = self.environment.now
-        let place = Place(user: user, folder: folder, name: file.item.name.key)
-        self.files.withLock { files in
-            if files.count >= Self.maxFiles { files = files.filter { $0.value.expires > now } }
-            guard files.count < Self.maxFiles else { return }
-            files[place] = Sent(file: file, expires: now + Self.lifetime)
-        }
-    }
-
-    func file(_ name: ItemName, in folder: DriveItem, of user: UserName) -> LocatedItem? {
-        let now = self.environment.now
-        let place = Place(user: user, folder: folder, name: name.key)
-        return self.files.withLock { files in
-            files[place].flatMap { $0.expires > now ? $0.file : nil }
-        }
     }
 }

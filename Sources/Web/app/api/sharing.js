@@ -23,6 +23,11 @@ export function createLink(file, options) {
     return send("POST", `files/${file.id}/links`, {body: options});
 }
 
+/** Fetches the URL of an existing link, which the server records in the audit log. */
+export function revealLink(file, link) {
+    return send("POST", `files/${file.id}/links/${link.id}/reveal`);
+}
+
 /** Changes a link's settings. Its URL stays the same. */
 export function updateLink(file, link, options) {
     return send("PATCH", `files/${file.id}/links/${link.id}`, {body: options});

@@ -1,7 +1,7 @@
 // The share dialog's section for links.
 
 import {edgeURL} from "../api/edges.js";
-import {updateLink, createLink, deleteLink, linksTo} from "../api/sharing.js";
+import {updateLink, createLink, deleteLink, linksTo, revealLink} from "../api/sharing.js";
 import {copyField} from "../components/copy-field.js";
 import {showConfirmDialog} from "../components/dialog.js";
 import {checkbox, field, labelled, createForm, select} from "../components/form.js";
@@ -109,16 +109,30 @@ export class LinksSection {
     }
 
     async #create(options) {
-        const created = await createLink(this.#file, options);
-        this.#edited = created;
-        // Use the origin that works for this user.
-        const url = edgeURL(created.path);
-        const shown = copyField("Link URL", url);
-        this.#new.replaceChildren(element("div", {class: "result"}, shown,
-            element("p", {class: "hint"}, "Copy the link now. It won’t be shown again."),
-            button("Done", () => this.#close())));
-        shown.querySelector("button").focus();
+        this.#showURL(await createLink(this.#file, options));
         await this.load();
+    }
+
+    async #copy(link, name) {
+        try {
+            this.#showURL(await revealLink(this.#file, link), link).click();
+        } catch (error) {
+            showError(error, `Couldn’t copy “${name}”`);
+        }
+    }
+
+    /**
+     * @param opener the link whose row gets the focus back, or null
+     * @returns the button that copies the URL
+     */
+    #showURL(link, opener = null) {
+        this.#edited = link;
+        // Use the origin that works for this user.
+        const shown = copyField("Link URL", edgeURL(link.path));
+        this.#new.replaceChildren(element("div", {class: "result"}, shown, button("Done", () => this.#close(opener))));
+        const copy = shown.querySelector("button");
+        copy.focus();
+        return copy;
     }
 
     #createRow(link) {
@@ -130,10 +144,12 @@ export class LinksSection {
             link.role === "uploader" && "file request",
             link.max_downloads && `${link.downloads} of ${format.count(link.max_downloads, "download")}`,
             link.detail && `inactive: ${link.detail}`,
+            !link.copyable && "can’t be shown again",
         ];
         return element("li", {"data-id": link.id}, icon("link"),
             element("div", {}, element("strong", {}, name),
                 element("small", {}, details.filter(Boolean).join(" · "))),
+            link.copyable && button("Copy link", () => this.#copy(link, name), {"aria-label": `Copy link “${name}”`}),
             button("Edit", () => this.#edit(link), {"aria-label": `Edit “${name}”`}),
             button("Delete", () => this.#delete(link, name), {"aria-label": `Delete “${name}”`}));
     }

@@ -18,7 +18,7 @@ const actions = {
     deleted: {icon: "trash", text: "Deleted"}, permanentlyDeleted: {icon: "trash", text: "Permanently deleted"},
     shared: {icon: "share", text: "Shared"}, unshared: {icon: "share", text: "Stopped sharing"},
     linkCreated: {icon: "link", text: "Created a link to"}, linkDeleted: {icon: "link", text: "Deleted a link to"},
-    linkChanged: {icon: "link", text: "Edited a link to"},
+    linkChanged: {icon: "link", text: "Edited a link to"}, linkCopied: {icon: "link", text: "Copied a link to"},
     versionsDeleted: {icon: "trash", text: "Deleted versions of"},
     signedIn: {icon: "user", text: "Signed in"}, passwordChanged: {icon: "key", text: "Changed the password"},
     userChanged: {icon: "user", text: "Updated the account"},

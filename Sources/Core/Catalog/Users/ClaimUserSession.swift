@@ -1,0 +1,63 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// Gives a pending session its token, which makes it usable. This succeeds once.
+///
+/// Any node may propose it, because the leader verified the password when it created the session.
+package struct ClaimUserSession: Command {
+    package static let rules = CommandRules(tag: 207, scope: .dataGroups, proposer: .anyNode)
+
+    /// The ID of the sign-in, under which the pending session is stored.
+    package let login: TokenHash
+    package let user: UserName
+    package let token: TokenHash
+    package let lifetimeSeconds: UInt32
+
+    package init(_ login: TokenHash, of user: UserName, token: TokenHash, lifetimeSeconds: UInt32) {
+        self.login = login
+        self.user = user
+        self.token = token
+        self.lifetimeSeconds = lifetimeSeconds
+    }
+
+    package enum Outcome: UInt8, CommandOutcome {
+        case sessionClaimed = 208
+        /// The session has expired, was revoked or was claimed before, or its user is disabled.
+        case noPendingSession = 209
+    }
+
+    package var slot: Slot? { self.user.slot }
+
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        let key = CatalogKeys.userSession(self.token, of: self.user.slot)
+        guard
+            let pending = try entry.view.users.session(
+                self.login, in: self.user.slot, at: entry.now, isPending: true)?.session,
+            pending.user == self.user,
+            try entry.view.row(CatalogFamilies.rows, key, as: UserSession.self) == nil
+        else { return .noPendingSession }
+        var session = UserSession(
+            token: self.token, user: self.user, epoch: pending.epoch, label: pending.label,
+            created: pending.created, expires: entry.now + .seconds(Int64(self.lifetimeSeconds)))
+        session.scope = pending.scope
+        try CreateUserSession.delete(pending, in: entry)
+        try entry.slotRows.set(UserSessionRows.self, key, to: session.encoded)
+        return .sessionClaimed
+    }
+}
+
+extension ClaimUserSession: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.login)
+        writer.write(self.user)
+        writer.write(self.token)
+        writer.write(self.lifetimeSeconds)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(
+            try TokenHash(from: &reader), of: try UserName(from: &reader),
+            token: try TokenHash(from: &reader), lifetimeSeconds: try reader.read())
+    }
+}

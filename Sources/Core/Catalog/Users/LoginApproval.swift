@@ -1,0 +1,118 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// Names the user who approved an app's sign-in in a browser.
+///
+/// The app polls without knowing its user, so this row is in the slot of the sign-in's ID. It only
+/// leads to the user's pending session, which has the same ID, and grants nothing itself.
+package struct LoginApproval: Equatable, Sendable {
+    /// How long an approval and its pending session wait for the app.
+    package static let lifetimeSeconds: UInt32 = 20 * 60
+
+    package let user: UserName
+    package let expires: Timestamp
+}
+
+/// The approvals of sign-ins, by ID.
+enum LoginApprovalRows: SlotRowKind {
+    static let section: UInt8 = 38
+    static let firstByte: CatalogKeys.Kind? = .loginApproval
+    static let isIndexed = true
+
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
+        try LoginApproval(decoding: value).expires
+    }
+
+    static func slot(of login: TokenHash) -> Slot {
+        Slot(rawValue: UInt16(login.sha256[0]) << 8 | UInt16(login.sha256[1]))
+    }
+
+    static func key(of login: TokenHash) -> [UInt8] {
+        CatalogKeys.key(.loginApproval) {
+            $0.write(self.slot(of: login).rawValue)
+            $0.writeRaw(login.sha256)
+        }
+    }
+}
+
+/// Records who approved an app's sign-in. The first approval wins.
+package struct ApproveLogin: Command {
+    package static let rules = CommandRules(tag: 206, scope: .dataGroups, proposer: .anyNode)
+
+    package let login: TokenHash
+    package let user: UserName
+
+    package init(_ login: TokenHash, by user: UserName) {
+        self.login = login
+        self.user = user
+    }
+
+    package enum Outcome: UInt8, CommandOutcome {
+        case loginApproved = 206
+        case approvedByAnotherUser = 207
+    }
+
+    package var slot: Slot? { LoginApprovalRows.slot(of: self.login) }
+
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        let key = LoginApprovalRows.key(of: self.login)
+        if let first = try entry.view.row(CatalogFamilies.rows, key, as: LoginApproval.self) {
+            return first.user == self.user ? .loginApproved : .approvedByAnotherUser
+        }
+        let approval = LoginApproval(
+            user: self.user, expires: entry.now + .seconds(Int64(LoginApproval.lifetimeSeconds)))
+        try entry.slotRows.set(LoginApprovalRows.self, key, to: approval.encoded)
+        return .loginApproved
+    }
+}
+
+/// Looks up the approval of a sign-in.
+package struct LoginApprovalQuery: Query {
+    package static let rules = QueryRules(tag: 206, answerTag: 206, mayAnswerFromMemory: true)
+
+    package let login: TokenHash
+    package init(_ login: TokenHash) { self.login = login }
+
+    package var slot: Slot? { LoginApprovalRows.slot(of: self.login) }
+
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<LoginApproval> {
+        let key = LoginApprovalRows.key(of: self.login)
+        return try view.row(CatalogFamilies.rows, key, as: LoginApproval.self).map { .found($0) }
+            ?? .absent
+    }
+}
+
+extension LoginApproval: WireMessage {
+    private static let formatVersion: UInt8 = 1
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(Self.formatVersion)
+        writer.write(self.user)
+        writer.write(self.expires)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        try reader.readVersion(Self.formatVersion)
+        self.init(user: try UserName(from: &reader), expires: try reader.readTimestamp())
+    }
+}
+
+extension ApproveLogin: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.login)
+        writer.write(self.user)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(try TokenHash(from: &reader), by: try UserName(from: &reader))
+    }
+}
+
+extension LoginApprovalQuery: WireMessage {
+    package func encode(into writer: inout ByteWriter) { writer.write(self.login) }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(try TokenHash(from: &reader))
+    }
+}

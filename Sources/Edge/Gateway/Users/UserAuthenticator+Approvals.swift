@@ -1,0 +1,50 @@
+import Catalog
+import ClusterClient
+import DriveAccess
+import IORuntime
+import Primitives
+
+/// Sign-ins that a user approves in a browser on behalf of an app. Each has an ID that only the app
+/// can derive from its secret.
+extension UserAuthenticator {
+    /// Verifies a password, and leaves a pending session for the app to claim.
+    ///
+    /// - Returns: `false` if another user has already approved this sign-in.
+    /// - Throws: As `signIn` does.
+    package func approve(
+        _ login: TokenHash, with credentials: SignIn, deadline: Instant
+    ) async throws(Refusal) -> Bool {
+        var pending = credentials
+        pending.lifetimeSeconds = LoginApproval.lifetimeSeconds
+        let user = try await self.verify(pending, for: .pendingSession, login, deadline: deadline)
+        do throws(ClusterError) {
+            let approve = ApproveLogin(login, by: user)
+            return try await self.cluster.submit(approve, deadline: deadline) == .loginApproved
+        } catch { throw Refusal(of: error) }
+    }
+
+    /// Returns the user who approved a sign-in, or `nil` if nobody has.
+    package func approver(
+        of login: TokenHash, deadline: Instant
+    ) async throws(Refusal) -> UserName? {
+        do throws(ClusterError) {
+            return try await self.cluster.query(LoginApprovalQuery(login), deadline: deadline)
+                .found?.user
+        } catch { throw Refusal(of: error) }
+    }
+
+    /// Creates the token of an approved sign-in. Returns `nil` before the approval, and after the
+    /// first success.
+    package func claim(
+        _ login: TokenHash, deadline: Instant
+    ) async throws(Refusal) -> (user: UserName, token: String)? {
+        guard let user = try await self.approver(of: login, deadline: deadline) else { return nil }
+        let token = self.makeToken(for: user)
+        let claim = ClaimUserSession(
+            login, of: user, token: TokenHash(of: token), lifetimeSeconds: Self.lifetimeSeconds)
+        do throws(ClusterError) {
+            let outcome = try await self.cluster.submit(claim, deadline: deadline)
+            return outcome == .sessionClaimed ? (user, token) : nil
+        } catch { throw Refusal(of: error) }
+    }
+}
