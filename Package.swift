@@ -94,7 +94,7 @@ let all: [Target] = [
     module("Sources/Core/Signing", "Formats Primitives"),
 
     module("Sources/Runtime/Cryptography", "COpenSSL COpenSSLShim IORuntime Primitives Signing"),
-    module("Sources/Runtime/HTTPTransport", "Cryptography HTTPSyntax IORuntime Primitives"),
+    module("Sources/Runtime/HTTPTransport", "Cryptography HTTPSyntax IORuntime Primitives Signing"),
     module("Sources/Runtime/IORuntime", "CLinux Primitives"),
     module("Sources/Runtime/PeerTransport", "Cryptography IORuntime Primitives Telemetry Wire"),
     module("Sources/Runtime/RocksStore", "CRocksDB CRocksDBShim OrderedStorage Primitives"),
@@ -191,8 +191,8 @@ let all: [Target] = [
         "Sources/Programs/Node",
         """
         Catalog ChunkProtocol ChunkStore ClusterClient Consensus Cryptography DriveAccess EdgeNode
-        Formats HTTPSyntax HTTPTransport IORuntime MetaNode ObjectAccess OrderedStorage
-        PeerTransport Placement Primitives Settings StoreNode Telemetry Wire
+        Formats Gateway HTTPSyntax HTTPTransport IORuntime MetaNode ObjectAccess OrderedStorage
+        PeerTransport Placement Primitives Settings Signing StoreNode Telemetry Wire
         """),
     program(
         "Sources/Programs/holdfast",
@@ -214,9 +214,9 @@ let all: [Target] = [
     module(
         "Sources/Testing/Simulation",
         """
-        Catalog ChunkStore ClusterClient Consensus Cryptography FileClient HTTPSyntax HTTPTransport
-        IORuntime Linearizability MetaNode Node ObjectAccess OrderedStorage Placement Primitives
-        SimulatedRuntime StoreNode Telemetry Wire
+        Catalog ChunkStore ClusterClient Consensus Cryptography EdgeNode FileClient HTTPSyntax
+        HTTPTransport IORuntime Linearizability MetaNode Node ObjectAccess OrderedStorage Placement
+        Primitives SimulatedRuntime StoreNode Telemetry Wire
         """),
     program(
         "Sources/Testing/holdfast-bench",
@@ -252,7 +252,7 @@ let all: [Target] = [
     tests("Tests/Runtime/CryptographyTests", "Cryptography IORuntime Primitives"),
     tests(
         "Tests/Runtime/HTTPTransportTests",
-        "Cryptography HTTPSyntax HTTPTransport IORuntime Primitives SimulatedRuntime"),
+        "Cryptography HTTPSyntax HTTPTransport IORuntime Primitives Signing SimulatedRuntime"),
     tests("Tests/Runtime/IORuntimeTests", "IORuntime Primitives"),
     tests(
         "Tests/Runtime/PeerTransportTests",
@@ -280,7 +280,8 @@ let all: [Target] = [
     tests(
         "Tests/Edge/EdgeNodeTests",
         """
-        EdgeNode FilesAPI Gateway HTTPSyntax NextcloudAPI Primitives SignedURLs WebDAV WebUI Wire
+        Catalog EdgeNode FilesAPI Formats Gateway HTTPSyntax HTTPTransport NextcloudAPI Primitives
+        SignedURLs Signing SimulatedAPI SimulatedRuntime Simulation WebDAV WebUI Wire
         """),
     tests(
         "Tests/Edge/FilesAPITests",
@@ -308,8 +309,9 @@ let all: [Target] = [
     tests(
         "Tests/Edge/S3APITests",
         """
-        Catalog ClusterClient Cryptography Formats Gateway HTTPSyntax IORuntime ObjectAccess
-        Primitives S3API Signing SimulatedAPI SimulatedRuntime Simulation TestSupport Wire
+        Catalog ClusterClient Cryptography EdgeNode Formats Gateway HTTPSyntax HTTPTransport
+        IORuntime ObjectAccess Primitives S3API Signing SimulatedAPI SimulatedRuntime Simulation
+        TestSupport Wire
         """),
     tests(
         "Tests/Edge/SignedURLsTests",
@@ -342,8 +344,8 @@ let all: [Target] = [
         "Tests/Programs/NodeTests",
         """
         Catalog CatalogNames ChunkProtocol ClusterClient Consensus Cryptography EdgeNode FileClient
-        HTTPTransport IORuntime MetaNode Node ObjectAccess Placement Primitives Settings
-        SimulatedRuntime StoreNode Telemetry TestSupport
+        Gateway HTTPTransport IORuntime MetaNode Node ObjectAccess Placement Primitives Settings
+        Signing SimulatedRuntime StoreNode Telemetry TestSupport
         """),
     tests(
         "Tests/Testing/SimulatedRuntimeTests",

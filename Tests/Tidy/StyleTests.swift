@@ -31,6 +31,10 @@ let bans: [Ban] = [
     Ban(
         pattern: #"(^\s*|return )\([\w.]+, [^=]*\bawait "#,
         reason: "with -O, Swift 6.3 can lose the tuple elements before an await: await first"),
+    Ban(
+        pattern: #"\brequest\.isSecure\b"#,
+        reason: "it ignores the public URL: use exchange.isSecure",
+        allowedIn: ["Sources/Edge/Gateway/APIExchange+Origin.swift"]),
     Ban(pattern: #"@testable"#, reason: "tests see what `package` shows"),
     Ban(pattern: #"\b(TODO|FIXME|XXX|HACK)\b"#, reason: "nothing is left to do in the code"),
     Ban(

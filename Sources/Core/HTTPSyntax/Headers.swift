@@ -98,6 +98,11 @@ package struct Headers: Sendable {
         return Headers(bytes: bytes, lines: lines)
     }
 
+    /// Returns a copy without the headers called `name`.
+    func removing(_ name: StaticString) -> Headers {
+        Headers(bytes: self.bytes, lines: self.lines.filter { !self.isNamed($0, name) })
+    }
+
     package func contains(_ name: StaticString) -> Bool {
         self.lines.contains { self.isNamed($0, name) }
     }

@@ -19,7 +19,7 @@ package struct RequestHead: Sendable {
     let targetRange: Range<Int>
     let pathRange: Range<Int>
     let queryRange: Range<Int>?
-    let hostRange: Range<Int>?
+    private(set) var hostRange: Range<Int>?
 
     /// The target exactly as sent, which is what signatures cover.
     package var target: ArraySlice<UInt8> { self.headers.bytes[self.targetRange] }
@@ -54,6 +54,18 @@ package struct RequestHead: Sendable {
         guard let all = self.headers.adding(headers) else { return nil }
         var head = self
         head.headers = all
+        return head
+    }
+
+    /// Returns a copy with another `Host` header, or `nil` if it is not a valid host or would
+    /// exceed the maximum head size.
+    package func replacingHost(with host: [UInt8]) -> RequestHead? {
+        guard (1...HeadLimits.maxHostBytes).contains(host.count), host.allSatisfy(ByteClass.isHost),
+            let all = self.headers.removing("host").adding([(Array("host".utf8), host)])
+        else { return nil }
+        var head = self
+        head.headers = all
+        head.hostRange = all.lines.last?.value
         return head
     }
 }

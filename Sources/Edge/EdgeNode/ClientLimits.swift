@@ -35,7 +35,7 @@ final class ClientLimits: Sendable {
 
     /// Returns the hashes of the client's network (unless it is loopback) and of its session token.
     private func clients(of exchange: APIExchange) -> [UInt64] {
-        let address = exchange.request.remoteAddress
+        let address = SocketAddress(host: exchange.clientAddress, port: 0)
         let session = UserAuthenticator.token(of: exchange)
         return (address.isLoopback ? [] : [StableHash.of(ClientNetwork(address.host).text.utf8)])
             + (session.map { [StableHash.of($0.utf8)] } ?? [])

@@ -1,3 +1,4 @@
+import Gateway
 import Primitives
 
 /// The host names of an edge, used to recognize virtual-hosted-style S3 requests.
@@ -15,6 +16,8 @@ package struct EdgeHosts: Sendable {
         case unknown(String)
     }
 
+    /// Its host refers to the edge, even if it lies under one of the domains.
+    let publicURL: PublicURL?
     /// Lowercased and sorted longest first, so that the most specific domain matches.
     private let domains: [String]
     private let isOwnName: @Sendable (String) -> Bool
@@ -22,7 +25,11 @@ package struct EdgeHosts: Sendable {
     /// - Parameters:
     ///   - domains: The cluster's domains, whose subdomains are buckets.
     ///   - isOwnName: Returns whether a name refers to an edge itself.
-    package init(domains: [String], isOwnName: @escaping @Sendable (String) -> Bool) {
+    package init(
+        domains: [String], publicURL: PublicURL? = nil,
+        isOwnName: @escaping @Sendable (String) -> Bool
+    ) {
+        self.publicURL = publicURL
         self.domains = domains.map { $0.lowercased() }.sorted { $0.utf8.count > $1.utf8.count }
         self.isOwnName = isOwnName
     }
@@ -34,6 +41,7 @@ package struct EdgeHosts: Sendable {
             decoding: host.prefix { $0 != UInt8(ascii: ":") }, as: UTF8.self
         ).lowercased()
         if name.hasByteSuffix(".") { name.removeLast() }
+        if name == self.publicURL?.name { return .edge }
         for domain in self.domains {
             if name == domain { return .edge }
             guard name.hasSuffix(domain) else { continue }
@@ -42,6 +50,17 @@ package struct EdgeHosts: Sendable {
         }
         // A name without a dot can't include a bucket.
         return !name.containsByte(".") || self.isOwnName(name) ? .edge : .unknown(name)
+    }
+
+    /// Returns whether HTTPS responses from a host should carry `Strict-Transport-Security`.
+    /// Browsers ignore it for IP addresses (RFC 6797 §8.1.1). For `localhost`, it would break every
+    /// other local server, because it applies to all ports.
+    package static func allowsHSTS(_ host: ArraySlice<UInt8>?) -> Bool {
+        guard let host, !Self.isAddress(host) else { return false }
+        let name = host.prefix { $0 != UInt8(ascii: ":") }
+        let lastLabel = name[
+            (name.lastIndex(of: UInt8(ascii: "."))?.advanced(by: 1) ?? name.startIndex)...]
+        return !lastLabel.elementsEqual("localhost".utf8)
     }
 
     /// Returns whether the host is an IP address, such as `127.0.0.1:9001` or `[::1]:9001`.

@@ -83,16 +83,20 @@ package final class EdgeNode: Sendable {
         self.apis = [
             signedURLs,
             FilesAPI(drives: drives, accounts: accounts, users: users) {
-                EdgeOrigins(cluster).mayUseSession(pageOf: $0, isSecure: $1, host: $2)
+                EdgeOrigins(cluster, settings).mayUseSession(pageOf: $0, isSecure: $1, host: $2)
             },
             NextcloudAPI(dav, logger: logger),
             dav,
-            WebUI(drives: drives) { EdgeOrigins(cluster).all(isSecure: $0, asSeenAt: $1) },
+            WebUI(drives: drives) {
+                EdgeOrigins(cluster, settings).all(isSecure: $0, asSeenAt: $1)
+            },
             CloudFrontAPI(signedURLs),
         ]
         let router = EdgeRouter(
             environment: environment, cluster: cluster,
-            hosts: EdgeHosts(domains: settings.domains, isOwnName: isOwnName), apis: self.apis,
+            hosts: EdgeHosts(
+                domains: settings.domains, publicURL: settings.publicURL, isOwnName: isOwnName),
+            apis: self.apis,
             s3: S3API(
                 access: access, authenticator: authenticator, users: users,
                 region: settings.region),

@@ -31,11 +31,12 @@ package struct EdgeOrigins: Sendable {
 
     /// Reads the origins from the cached node records. Edges that are down are included, because
     /// their clients fail over to this edge, and this edge's clients may fail over to them later.
-    init(_ cluster: ClusterClient) {
+    /// With a public URL there are none: the proxy fails over instead.
+    init(_ cluster: ClusterClient, _ settings: EdgeSettings) {
         func machine(of node: NodeRecord) -> String? {
             node.address.lastIndex(of: ":").map { String(node.address[..<$0]) }
         }
-        let nodes = cluster.nodes
+        let nodes = settings.publicURL == nil ? cluster.nodes : []
         self.machine = nodes.first { $0.id == cluster.node }.flatMap(machine)
         self.others = nodes.compactMap { node in
             guard node.id != cluster.node, !node.isRemoved, let ports = node.edgePorts,

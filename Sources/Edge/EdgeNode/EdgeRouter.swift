@@ -53,7 +53,12 @@ final class EdgeRouter: HTTPResponder {
         if case .bucket(let name) = host { bucket = name }
         let exchange = APIExchange(
             request, transport, id: id, deadline: began + self.requestTimeout,
-            commonHeaders: self.commonHeaders, bucket: bucket)
+            commonHeaders: self.commonHeaders, bucket: bucket, publicURL: self.hosts.publicURL)
+        if exchange.isSecure, EdgeHosts.allowsHSTS(exchange.host) {
+            exchange.extendHeaders {
+                $0.addChecked("Strict-Transport-Security", "max-age=31536000")
+            }
+        }
         if incarnation == nil {
             await self.s3.refuse(Refusal(.unavailable, cause: "node is starting"), exchange)
         } else {
@@ -109,7 +114,7 @@ final class EdgeRouter: HTTPResponder {
                 "request": exchange.id, "method": exchange.head.method,
                 "path": exchange.head.redactedPath, "status": status.rawValue,
                 "received": exchange.receivedBytes, "sent": exchange.sentBytes,
-                "client": exchange.request.remoteAddress,
+                "client": exchange.clientAddress,
                 "microseconds": span.wholeNanoseconds / 1_000, "cause": exchange.cause ?? "-",
             ])
     }

@@ -1,3 +1,4 @@
+import Gateway
 import HTTPTransport
 
 /// The settings of an edge.
@@ -5,6 +6,8 @@ package struct EdgeSettings: Sendable {
     /// The cluster's domains, whose subdomains are buckets: with `s3.example.com`, the host
     /// `photos.s3.example.com` is the bucket `photos`.
     package var domains = ["localhost"]
+    /// The URL at which users reach the cluster, or `nil` to use each request's scheme and host.
+    package var publicURL: PublicURL?
     /// The cluster's region, as S3 clients see it.
     package var region = "holdfast-1"
     /// The timeout for a request's metadata calls. Bodies are bounded by a minimum rate instead.

@@ -119,7 +119,7 @@ package struct FilesAPI: EdgeAPI {
     private func rule(
         for request: CrossOriginRequest, _ exchange: APIExchange
     ) -> CrossOriginRule? {
-        if self.mayUseSession(request.origin, exchange.request.isSecure, exchange.head.host) {
+        if self.mayUseSession(request.origin, exchange.isSecure, exchange.host) {
             return CrossOriginRule(
                 origins: [request.origin],
                 methods: ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"], requestHeaders: ["*"],
@@ -205,11 +205,12 @@ package struct FilesAPI: EdgeAPI {
     /// server.
     private func checkSocket(_ exchange: APIExchange) throws(Refusal) {
         guard let origin = exchange.head.headers.text("origin") else { return }
-        let host = String(decoding: exchange.head.host ?? [], as: UTF8.self)
-        let isOwn = origin == "http://\(host)" || origin == "https://\(host)"
+        let host = String(decoding: exchange.host ?? [], as: UTF8.self)
+        // TLS may end at a proxy that the node wasn't told about.
+        let isOwn = origin == exchange.origin || origin == "https://\(host)"
         guard
             isOwn
-                || self.mayUseSession(origin, exchange.request.isSecure, exchange.head.host)
+                || self.mayUseSession(origin, exchange.isSecure, exchange.host)
         else {
             throw Refusal(
                 .forbidden, code: "forbidden",

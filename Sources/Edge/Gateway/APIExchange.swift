@@ -14,6 +14,8 @@ package final class APIExchange {
     package private(set) var head: RequestHead
     /// The undecoded path as `/BUCKET/KEY`, even if the host names the bucket.
     package let path: ArraySlice<UInt8>
+    /// The cluster's public URL, or `nil` if it has none or the host names a bucket.
+    let publicURL: PublicURL?
     package let id: RequestID
     /// The deadline for metadata calls. Bodies are bounded by the transport's minimum rate instead.
     package let deadline: Instant
@@ -50,12 +52,13 @@ package final class APIExchange {
     /// - Parameter bucket: The bucket that the host names, or `nil` for a path-style request.
     package init(
         _ request: HTTPRequest, _ exchange: HTTPExchange, id: RequestID, deadline: Instant,
-        commonHeaders: HeaderBlock, bucket: String? = nil
+        commonHeaders: HeaderBlock, bucket: String?, publicURL: PublicURL?
     ) {
         self.request = request
         self.head = request.head
         self.path =
             bucket.map { (Array("/\($0)".utf8) + request.head.path)[...] } ?? request.head.path
+        self.publicURL = bucket == nil ? publicURL : nil
         self.exchange = exchange
         self.id = id
         self.deadline = deadline
@@ -86,21 +89,9 @@ package final class APIExchange {
         return headers
     }
 
-    /// The client's IP address.
-    package var clientAddress: String { self.request.remoteAddress.host }
-
     /// `/BUCKET` if the host names the bucket, and otherwise empty.
     package var bucketPrefix: ArraySlice<UInt8> {
         self.path.dropLast(self.request.head.path.count)
-    }
-
-    /// Returns the absolute URL for a path, with the host and addressing style of this request.
-    ///
-    /// - Parameter path: The percent-encoded `/BUCKET/KEY`.
-    package func url(of path: String) -> String {
-        let scheme = self.request.isSecure ? "https" : "http"
-        let host = String(decoding: self.head.host ?? [], as: UTF8.self)
-        return "\(scheme)://\(host)\(path.dropFirst(self.bucketPrefix.count))"
     }
 
     /// Adds the `x-amz-` parameters of the URL as headers, after its signature was verified.

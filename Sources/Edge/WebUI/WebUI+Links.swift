@@ -307,7 +307,7 @@ extension WebUI {
                 return await Self.redirect(to: "/s/\(secret)", exchange) { headers in
                     headers.addChecked(
                         "Set-Cookie",
-                        LinkCookie.header(key, link, isSecure: exchange.request.isSecure))
+                        LinkCookie.header(key, link, isSecure: exchange.isSecure))
                 }
             case .mustWait(let seconds): throw .tooManyPasswords(waitSeconds: seconds)
             case .wrong: isWrong = true

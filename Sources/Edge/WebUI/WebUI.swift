@@ -85,7 +85,7 @@ package struct WebUI: EdgeAPI {
         if name.hasPrefix("v-") {
             name = name.splitBytes(separator: "/").dropFirst().joined(separator: "/")
         }
-        let others = self.otherEdges(exchange.request.isSecure, exchange.head.host)
+        let others = self.otherEdges(exchange.isSecure, exchange.host)
         if name == "edges.json" { return await Self.send(edges: others, exchange) }
         guard let file = StaticAssets.all[name] else {
             throw Refusal(.noSuchKey, "The web app has no file named \(name)")

@@ -1,5 +1,7 @@
+import Gateway
 import Primitives
 import Settings
+import Signing
 import Telemetry
 
 /// A setting of `holdfast node`. Its option, its environment variable, its help and its entry in
@@ -103,6 +105,38 @@ package struct NodeSetting: Sendable {
                     found.origin, value: host, expected: "a host name such as s3.example.com")
             }
             return hosts
+        }
+    }
+
+    static func url(_ name: String, _ path: Path<PublicURL?>, _ help: String) -> Self {
+        Self(name, "URL", "a URL without a path", path, help, format: { $0?.description ?? "none" })
+        {
+            sources throws(SettingsError) -> PublicURL?? in
+            guard let found = sources.find(name), found.value != "none" else { return .none }
+            guard let url = PublicURL(found.value) else {
+                throw .malformed(
+                    found.origin, value: found.value,
+                    expected: "a URL without a path, such as https://files.example.com")
+            }
+            return url
+        }
+    }
+
+    /// A comma-separated list of IP addresses and CIDR blocks.
+    static func networks(_ name: String, _ path: Path<[IPNetwork]>, _ help: String) -> Self {
+        Self(
+            name, "CIDR,…", "addresses or networks", path, help,
+            format: { $0.isEmpty ? "none" : $0.map(\.description).joined(separator: ",") }
+        ) { sources throws(SettingsError) in
+            guard let found = sources.find(name), found.value != "none" else { return nil }
+            return try SettingSources.list(found.value).map { text throws(SettingsError) in
+                guard let network = IPNetwork(text) else {
+                    throw .malformed(
+                        found.origin, value: text,
+                        expected: "an IP address, or a network such as 10.0.0.0/8 or fd00::/8")
+                }
+                return network
+            }
         }
     }
 

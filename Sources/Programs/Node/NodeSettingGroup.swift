@@ -15,7 +15,7 @@ package struct NodeSettingGroup: Sendable {
     package let title: String
     let settings: [NodeSetting]
 
-    package static let all: [Self] = [.general, .edge, .storage, .garbageCollection]
+    package static let all: [Self] = [.general, .edge, .proxy, .storage, .garbageCollection]
 
     /// Ranges of durations, in seconds. The lower bounds are only sensible for test clusters.
     private static let upToAYear: ClosedRange<Int64> = 1...365 * 86_400
@@ -60,11 +60,21 @@ package struct NodeSettingGroup: Sendable {
                 "Traffic per second for each address and session; 0 means unlimited."),
             .count(
                 "max-client-connections", 0...1_000_000, \.edge.http.maxConnectionsPerClient,
-                "Open connections for each address other than loopback; 0 means unlimited. Use 0 "
-                    + "behind a proxy on another machine."),
+                "Open connections for each address other than loopback; 0 means unlimited."),
             .toggle(
                 "compression", \.access.isCompressing,
                 "Compress new data if a sample compresses well. Old data stays readable."),
+        ])
+
+    private static let proxy = Self(
+        topic: "node-proxy", title: "Reverse proxies",
+        settings: [
+            .url(
+                "public-url", \.edge.publicURL,
+                "The URL at which users reach the cluster. Links, cookies and the web app use it."),
+            .networks(
+                "trusted-proxies", \.edge.http.trustedProxies.networks,
+                "Proxies whose Forwarded, X-Forwarded-* and PROXY protocol v2 headers are used."),
         ])
 
     private static let storage = Self(

@@ -38,6 +38,9 @@ package struct GuessThrottle<Source: Hashable & Sendable>: Sendable {
         return left > .zero ? left : nil
     }
 
+    /// Returns the number of failures that are recorded for a source.
+    package func failureCount(of source: Source) -> Int { self.failures[source]?.count ?? 0 }
+
     /// Records a wrong guess.
     ///
     /// - Parameter guess: Identifies the guess. Repeats reveal nothing and count once, so a device

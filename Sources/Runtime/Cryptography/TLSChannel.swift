@@ -1,7 +1,7 @@
 internal import IORuntime
 internal import Primitives
 
-/// A TLS 1.3 byte stream. `@unchecked Sendable`: it is used only on the underlying stream's loop.
+/// A TLS byte stream. `@unchecked Sendable`: it is used only on the underlying stream's loop.
 ///
 /// `writeNow` accepts plaintext while the ciphertext buffer has space. A background task sends what
 /// the underlying stream does not accept at once, so a caller can switch to reading without
@@ -136,7 +136,10 @@ final class TLSChannel: SecureChannel, SealedRecordTransport, @unchecked Sendabl
                 self.fail(error)
                 throw error
             case .needsInput, .ended:
-                brokenInvariant("a TLS 1.3 write must not need input")
+                // In TLS 1.2, a peer can cause this with a fragment of a handshake message.
+                let error = StreamError.insecure("unexpected handshake message")
+                self.fail(error)
+                throw error
             }
         }
         if !self.isDraining { try self.flush() }

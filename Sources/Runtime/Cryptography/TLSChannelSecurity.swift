@@ -3,8 +3,9 @@ internal import COpenSSLShim
 package import IORuntime
 package import Primitives
 
-/// Secures channels with OpenSSL, using TLS 1.3 (RFC 8446) only. All connections and loops share
-/// its contexts. To change certificates, create a new value and use it for new connections.
+/// Secures channels with OpenSSL, using TLS 1.3 (RFC 8446), or for HTTPS also TLS 1.2. All
+/// connections and loops share its contexts. To change certificates, create a new value and use it
+/// for new connections.
 package struct TLSChannelSecurity: ChannelSecurity {
     /// The certificate authorities that a client trusts.
     package enum Trust: Sendable {
@@ -56,11 +57,12 @@ package struct TLSChannelSecurity: ChannelSecurity {
         var server: TLSContext?
         if let certificate {
             server = try TLSContext(
-                .server(requiresClientCertificate: false), identity: certificate, trust: nil)
+                .server(requiresClientCertificate: false), identity: certificate, trust: nil,
+                allowsTLS12: true)
         }
         return TLSChannelSecurity(
             purpose: .https, server: server,
-            client: try TLSContext(.client, identity: nil, trust: trust))
+            client: try TLSContext(.client, identity: nil, trust: trust, allowsTLS12: true))
     }
 
     private init(purpose: Purpose, server: TLSContext?, client: TLSContext) {
@@ -131,7 +133,8 @@ final class TLSContext: @unchecked Sendable {
     let isServer: Bool
 
     init(
-        _ side: Side, identity: CertifiedKey?, trust: TLSChannelSecurity.Trust?
+        _ side: Side, identity: CertifiedKey?, trust: TLSChannelSecurity.Trust?,
+        allowsTLS12: Bool = false
     ) throws(CertificateError) {
         let method: OpaquePointer?
         switch side {
@@ -146,6 +149,9 @@ final class TLSContext: @unchecked Sendable {
         self.pointer = pointer
         guard holdfast_ssl_ctx_only_tls13(pointer) == 1 else {
             throw .lastError(from: "SSL_CTX_set_min_proto_version")
+        }
+        guard !allowsTLS12 || holdfast_ssl_ctx_allow_tls12(pointer) == 1 else {
+            throw .lastError(from: "SSL_CTX_set_cipher_list")
         }
         holdfast_ssl_ctx_set_modes(pointer)
         holdfast_ssl_ctx_read_ahead(pointer)

@@ -311,7 +311,7 @@ final class TLSConnection: @unchecked Sendable {
         switch reason {
         case "wrong version number", "http request", "https proxy request",
             "packet length too long", "unsupported protocol", "bad record type":
-            return .insecure("the peer does not support TLS 1.3: \(reason)")
+            return .insecure("the peer does not use a supported TLS version: \(reason)")
         case "peer did not return a certificate":
             return .insecure("the peer sent no certificate; only nodes may connect to this port")
         case _ where reason.hasSuffix("alert unknown ca"):

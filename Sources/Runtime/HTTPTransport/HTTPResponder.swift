@@ -12,19 +12,20 @@ package protocol HTTPResponder: Sendable {
     func respond(to request: HTTPRequest, _ exchange: HTTPExchange) async
 }
 
-/// A request without its body, which is read through `HTTPExchange`.
+/// A request without its body, which is read through `HTTPExchange`. If a trusted proxy forwarded
+/// it, it is the request that the proxy received.
 package struct HTTPRequest: Sendable {
     package let head: RequestHead
-    /// The address of the TCP peer, which may be a proxy.
-    package let remoteAddress: SocketAddress
-    /// Whether the request arrived over TLS.
+    /// The client's IP address.
+    package let clientAddress: String
+    /// Whether the client used TLS.
     package let isSecure: Bool
     /// The deadline of a request that was held and is now resumed. See `HTTPExchange.hold`.
     package internal(set) var heldUntil: Instant?
 
-    package init(head: RequestHead, remoteAddress: SocketAddress, isSecure: Bool) {
+    package init(head: RequestHead, clientAddress: String, isSecure: Bool) {
         self.head = head
-        self.remoteAddress = remoteAddress
+        self.clientAddress = clientAddress
         self.isSecure = isSecure
     }
 }

@@ -1,7 +1,7 @@
 // HTTPTransport is an HTTP/1.1 server and client on top of the parsers in HTTPSyntax. `HTTPServer`
 // passes each request to an `HTTPResponder`, which reads the body and responds through an
 // `HTTPExchange`. `HTTPClient` sends requests over pooled connections. Bodies are streamed, and the
-// settings types list all limits.
+// settings types list all limits. `TrustedProxies` finds the client behind a proxy.
 
 import Cryptography
 import HTTPSyntax
@@ -127,16 +127,17 @@ actor LoopServer {
     }
 
     private func admit(_ stream: any ByteStream) {
-        guard self.server.opened(from: stream.remoteAddress) else {
+        let state = ConnectionState(stream)
+        guard self.server.opened(state) else {
             self.reject(stream)
+            self.server.closed(state)
             return
         }
-        let state = ConnectionState(stream)
         let number = self.nextConnection
         self.nextConnection += 1
         self.connections[number] = state
         self.loop.spawn {
-            if let channel = await self.secured(stream) {
+            if let channel = await self.open(state) {
                 await self.serve(channel, state, number, isFresh: true)
             } else {
                 await self.ended(number)
@@ -144,12 +145,21 @@ actor LoopServer {
         }
     }
 
-    /// Performs the TLS handshake, if any. On failure it closes the stream and returns `nil`.
-    private nonisolated func secured(_ stream: any ByteStream) async -> (any ByteStream)? {
-        guard let security = self.security else { return stream }
+    /// Reads the PROXY header and performs the TLS handshake, if any. On failure it closes the
+    /// stream and returns `nil`.
+    private nonisolated func open(_ state: ConnectionState) async -> (any ByteStream)? {
+        var stream = state.stream
+        let deadline = self.loop.now + self.settings.handshakeTimeout
         do throws(StreamError) {
-            return try await security.secure(
-                stream, as: .server, deadline: self.loop.now + self.settings.handshakeTimeout)
+            if self.settings.trustedProxies.contains(stream.remoteAddress.host) {
+                stream = try await ProxiedStream.accept(stream, by: deadline)
+                guard self.server.assign(state, to: stream.remoteAddress.host) else {
+                    self.reject(stream)
+                    return nil
+                }
+            }
+            guard let security = self.security else { return stream }
+            return try await security.secure(stream, as: .server, deadline: deadline)
         } catch {
             stream.close()
             return nil
@@ -241,17 +251,14 @@ actor LoopServer {
 
     private func ended(_ number: UInt64) {
         if let state = self.connections.removeValue(forKey: number) {
-            self.server.closed(from: state.stream.remoteAddress)
+            self.server.closed(state)
         }
         if self.connections.isEmpty { self.resumeWaiting() }
     }
 
     /// Makes one non-blocking attempt to send a 503, and closes the stream.
-    private func reject(_ stream: any ByteStream) {
-        defer {
-            stream.close()
-            self.server.closed(from: stream.remoteAddress)
-        }
+    private nonisolated func reject(_ stream: any ByteStream) {
+        defer { stream.close() }
         guard self.security == nil else { return }
         var response = OutgoingResponse(.unavailable)
         response.headers.add("Retry-After", number: 1)

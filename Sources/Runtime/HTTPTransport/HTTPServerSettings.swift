@@ -9,7 +9,7 @@ package struct HTTPServerSettings: Equatable, Sendable {
     package var headTimeout: Duration = .seconds(10)
     /// How long a connection may be idle between requests.
     package var idleTimeout: Duration = .seconds(60)
-    /// The timeout for the TLS handshake.
+    /// The timeout for the PROXY header and the TLS handshake.
     package var handshakeTimeout: Duration = .seconds(10)
 
     /// The minimum rate at which a client must send a body and read a response.
@@ -23,8 +23,9 @@ package struct HTTPServerSettings: Equatable, Sendable {
     /// The maximum connections over all loops. Further ones get a 503 and are closed.
     package var connectionLimit = 10_000
     /// The maximum connections from one `ClientNetwork`, or 0 for no limit. Loopback addresses are
-    /// exempt, because a local proxy represents many clients.
+    /// exempt. A trusted proxy's connection counts for the client that it last served.
     package var maxConnectionsPerClient = 1_000
+    package var trustedProxies = TrustedProxies()
 
     /// How much of an unread request body is discarded to keep the connection alive.
     package var discardLimitBytes = 262_144

@@ -8,6 +8,8 @@ final class ConnectionState: Sendable {
     let stream: any ByteStream
     /// Whether the connection is waiting for the first byte of a request.
     let isIdle = Atomic<Bool>(true)
+    /// The client against whose limit the connection counts, or `nil` if it is exempt.
+    let client = Mutex<ClientNetwork?>(nil)
 
     init(_ stream: any ByteStream) {
         self.stream = stream
@@ -21,32 +23,49 @@ final class ServerState: Sendable {
     let isDraining = Atomic<Bool>(false)
     private let connectionLimit: Int
     private let maxConnectionsPerClient: Int
+    private let trustedProxies: TrustedProxies
     private let connectionsByClient = Mutex<[ClientNetwork: Int]>([:])
     private let isLowOnMemory: @Sendable () -> Bool
 
     init(_ settings: HTTPServerSettings, isLowOnMemory: @escaping @Sendable () -> Bool) {
         self.connectionLimit = settings.connectionLimit
         self.maxConnectionsPerClient = settings.maxConnectionsPerClient
+        self.trustedProxies = settings.trustedProxies
         self.isLowOnMemory = isLowOnMemory
     }
 
     /// Counts a connection until `closed` is called, and returns whether it is within the limits.
-    func opened(from address: SocketAddress) -> Bool {
-        let total = self.connections.add(1, ordering: .relaxed).newValue
-        let own = self.add(1, to: address)
-        return total <= self.connectionLimit && own <= self.maxConnectionsPerClient
+    func opened(_ connection: ConnectionState) -> Bool {
+        self.connections.add(1, ordering: .relaxed).newValue <= self.connectionLimit
+            && self.assign(connection, to: connection.stream.remoteAddress.host)
     }
 
-    func closed(from address: SocketAddress) {
+    func closed(_ connection: ConnectionState) {
         self.connections.subtract(1, ordering: .relaxed)
-        _ = self.add(-1, to: address)
+        self.release(connection)
     }
 
-    /// Returns the client's new number of connections, or 0 if it has no limit.
-    private func add(_ change: Int, to address: SocketAddress) -> Int {
-        guard self.maxConnectionsPerClient > 0, !address.isLoopback else { return 0 }
-        let client = ClientNetwork(address.host)
-        return self.connectionsByClient.withLock { counts in
+    /// Counts a connection for this client instead of its previous one. Returns false, and counts
+    /// it for nobody, if the client is at its limit.
+    func assign(_ connection: ConnectionState, to address: String) -> Bool {
+        guard self.maxConnectionsPerClient > 0 else { return true }
+        self.release(connection)
+        if SocketAddress(host: address, port: 0).isLoopback { return true }
+        if self.trustedProxies.contains(address) { return true }
+        let client = ClientNetwork(address)
+        connection.client.withLock { $0 = client }
+        if self.add(1, to: client) <= self.maxConnectionsPerClient { return true }
+        self.release(connection)
+        return false
+    }
+
+    private func release(_ connection: ConnectionState) {
+        if let client = connection.client.withLock({ $0.take() }) { _ = self.add(-1, to: client) }
+    }
+
+    /// Returns the client's new number of connections.
+    private func add(_ change: Int, to client: ClientNetwork) -> Int {
+        self.connectionsByClient.withLock { counts in
             let count = counts[client, default: 0] + change
             counts[client] = count > 0 ? count : nil
             return count
@@ -212,10 +231,7 @@ final class ServerConnection {
             head, self.messages, self.settings,
             date: self.date.text(at: self.environment.wallClock),
             server: self.server, connection: self.state, held: held)
-        var request = HTTPRequest(
-            head: head, remoteAddress: self.messages.stream.remoteAddress, isSecure: self.isSecure)
-        request.heldUntil = held?.limit
-        await self.responder.respond(to: request, exchange)
+        await self.dispatch(head, exchange, heldUntil: held?.limit)
         self.waiting = exchange.waiting
         guard await exchange.settle() else { return false }
         if exchange.isLast {
@@ -223,6 +239,35 @@ final class ServerConnection {
             return false
         }
         return true
+    }
+
+    /// Passes a request to the responder as its client sent it.
+    private func dispatch(_ head: RequestHead, _ exchange: HTTPExchange, heldUntil: Instant?) async
+    {
+        let sender = self.messages.stream.remoteAddress.host
+        var request = HTTPRequest(head: head, clientAddress: sender, isSecure: self.isSecure)
+        do throws(ForwardingError) {
+            request = try self.settings.trustedProxies.resolve(request)
+        } catch {
+            return await Self.respond(.badRequest, "\(error)", to: exchange)
+        }
+        let client = request.clientAddress
+        guard client == sender || self.server.assign(self.state, to: client) else {
+            // Not 503, which a proxy may take for a failure of this server.
+            return await Self.respond(.tooManyRequests, "Too many connections.", to: exchange)
+        }
+        request.heldUntil = heldUntil
+        await self.responder.respond(to: request, exchange)
+    }
+
+    private static func respond(_ status: Status, _ text: String, to exchange: HTTPExchange) async {
+        var response = OutgoingResponse(status)
+        if status == .tooManyRequests { response.headers.add("Retry-After", number: 1) }
+        do throws(HTTPExchangeError) {
+            try await exchange.respond(response, body: Array("\(text)\n".utf8))
+        } catch {
+            // The client disconnected.
+        }
     }
 
     /// Sends an error response and closes the connection.

@@ -8,6 +8,7 @@ import Catalog
 import ClusterClient
 import Consensus
 import Cryptography
+import EdgeNode
 import IORuntime
 import MetaNode
 import Node
@@ -124,6 +125,7 @@ package final class SimulatedCluster: Sendable {
         var options = NodeOptions(
             identityDirectory: Self.identityDirectory, dataDirectory: Self.dataDirectory)
         options.access = self.settings.access
+        options.edge = self.settings.edge
         options.log = self.settings.log
         options.logLevel = self.settings.logLevel
         options.segmentBytes = self.settings.segmentBytes
@@ -273,6 +275,7 @@ package struct SimulatedClusterSettings: Sendable {
     package var access: ObjectAccessSettings
     /// Keeps logs short, so that followers fall behind the cached entries and logs are truncated.
     package var log: MetaLogSettings
+    package var edge = EdgeSettings()
     package var logLevel = LogLevel.info
     package var segmentBytes: UInt64 = 2 << 20
     package var reserveBytes: UInt64 = 1 << 20

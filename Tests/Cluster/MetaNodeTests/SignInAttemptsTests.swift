@@ -38,6 +38,16 @@ import Testing
         #expect(attempts.wait(for: ada, at: "new", now: self.at(3_700)) == nil)
     }
 
+    @Test func `one persistent stranger doesn't delay the user at a new address`() throws {
+        let ada = try #require(Self.ada)
+        var attempts = SignInAttempts()
+        for round in 0..<Int64(100) {
+            let now = self.at(round * 300)
+            #expect(attempts.begin(for: ada, at: "stranger", now: now) == nil)
+            #expect(attempts.wait(for: ada, at: "new", now: now) == nil)
+        }
+    }
+
     @Test func `concurrent guesses are counted before their results are known`() throws {
         let ada = try #require(Self.ada)
         var attempts = SignInAttempts()

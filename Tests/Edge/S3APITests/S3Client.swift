@@ -22,9 +22,10 @@ struct S3Client: Sendable {
 
     /// Runs a test on a new three-node cluster, with clients of two different edges.
     static func run(
+        _ settings: SimulatedClusterSettings = SimulatedClusterSettings(),
         _ test: @escaping @Sendable (_ s3: S3Client, _ other: S3Client) async throws -> Void
     ) throws {
-        var settings = SimulatedClusterSettings()
+        var settings = settings
         settings.nodeCount = 3
         // Creating a bucket looks up the key's owner, so a group must have the slot of that name.
         settings.buckets += [BucketName("root")].compactMap { $0 }

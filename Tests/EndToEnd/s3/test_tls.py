@@ -22,7 +22,7 @@ def visit(cluster, context, session=None):
     with context.wrap_socket(socket.create_connection((host, port), 60), server_hostname=host, session=session) as tls:
         tls.sendall(b"GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n")
         assert b"".join(iter(lambda: tls.recv(1 << 16), b"")).startswith(b"HTTP/1.1 403 ")
-        assert tls.version() == "TLSv1.3"
+        assert tls.version() == ("TLSv1.2" if context.maximum_version == ssl.TLSVersion.TLSv1_2 else "TLSv1.3")
         return Connection(tls.getpeercert(binary_form=True), tls.session, tls.session_reused)
 
 
@@ -38,11 +38,23 @@ def test_the_certificate_is_trusted_only_with_the_ca_of_the_cluster(cluster):
         visit(cluster, ssl.create_default_context())
 
 
-def test_tls_1_2_is_refused(cluster):
+def test_tls_1_2_is_accepted_only_with_modern_ciphers(cluster):
     context = client_context(cluster)
     context.maximum_version = ssl.TLSVersion.TLSv1_2
+    for ciphers in ("ECDHE+AESGCM", "ECDHE+CHACHA20"):
+        context.set_ciphers(ciphers)
+        visit(cluster, context)
+    context.set_ciphers("ALL:!ECDHE+AESGCM:!ECDHE+CHACHA20")
     with pytest.raises((ssl.SSLError, ConnectionError)):
         visit(cluster, context)
+
+
+def test_nodes_refuse_tls_1_2_from_each_other(cluster):
+    context = client_context(cluster)
+    context.maximum_version = ssl.TLSVersion.TLSv1_2
+    host, port = cluster.setting(1, "peer").split(":")
+    with pytest.raises(ssl.SSLError, match="PROTOCOL_VERSION"):
+        context.wrap_socket(socket.create_connection((host, port), 60), server_hostname=host)
 
 
 def test_a_renewed_certificate_is_used_without_a_restart_and_invalidates_sessions(own_cluster):

@@ -1,10 +1,12 @@
 import EdgeNode
 import Foundation
+import Gateway
 import HTTPTransport
 import MetaNode
 import Node
 import ObjectAccess
 import Settings
+import Signing
 import StoreNode
 import Telemetry
 import TestSupport
@@ -74,6 +76,15 @@ import Testing
         #expect(!options.access.isCompressing)
     }
 
+    @Test func `proxy settings reach their properties`() throws {
+        let edge = try self.options(
+            "--public-url HTTPS://Files.Example.com:443/ --trusted-proxies 10.0.0.0/8,::1"
+        ).edge
+        #expect(edge.publicURL?.description == "https://files.example.com")
+        #expect(
+            edge.http.trustedProxies.networks == ["10.0.0.0/8", "::1"].compactMap { IPNetwork($0) })
+    }
+
     @Test func `storage settings reach their properties`() throws {
         let options = try self.options(
             """
@@ -116,6 +127,10 @@ import Testing
         "--link-staleness 2m", "--raft-retention-entries 999", "--raft-retention-mib 0",
         "--snapshot-rate-mib -1", "--snapshot-rate-mib fast", "--invalidation-log-entries 1023",
         "--deletion-grace 366d", "--audit-interval 8d",
+        "--public-url files.example.com", "--public-url https://example.com/files",
+        "--public-url https://ada@example.com", "--public-url https://example.com:0",
+        "--public-url ftp://example.com", "--public-url https://", "--trusted-proxies 10.0.0.1/8",
+        "--trusted-proxies proxy.example.com",
         // Values that conflict with another setting.
         "--orphan-grace 5h", "--upload-lifetime 6h", "--orphan-grace 1h --upload-lifetime 2h",
         "--reserve-mib 447", "--ballast-mib 705",

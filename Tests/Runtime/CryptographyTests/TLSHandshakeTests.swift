@@ -160,7 +160,7 @@ import Testing
             Issue.record("\(String(describing: result.value))")
             return
         }
-        #expect(reason.contains("does not support TLS 1.3"))
+        #expect(reason.contains("does not use a supported TLS version"))
         #expect(streams.server.isClosed)
     }
 

@@ -10,6 +10,8 @@ final class MemoryEnvironment: Environment, @unchecked Sendable {
     private var nextPort: UInt16 = 1000
     /// How many bytes a connection holds in each direction.
     var capacity = 65_536
+    /// The address from which new connections come.
+    var clientHost = "memory"
     /// The server sides of all connections.
     private(set) var accepted: [MemoryStream] = []
 
@@ -39,6 +41,7 @@ final class MemoryEnvironment: Environment, @unchecked Sendable {
     func connectNow(to address: SocketAddress) throws(StreamError) -> MemoryStream {
         guard let listener = self.listeners[address.port] else { throw .refused(address) }
         let (client, server) = MemoryStream.pair(self.memoryLoop, capacity: self.capacity)
+        server.remoteAddress.host = self.clientHost
         self.accepted.append(server)
         listener.arrived(server)
         return client

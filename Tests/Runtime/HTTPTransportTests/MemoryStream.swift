@@ -35,7 +35,7 @@ final class MemoryStream: ByteStream, @unchecked Sendable {
     /// Whether the peer has closed the connection.
     private var isReset = false
 
-    let remoteAddress = SocketAddress(host: "memory", port: 1)
+    var remoteAddress = SocketAddress(host: "memory", port: 1)
     var loop: any EventLoop { self.memoryLoop }
 
     private init(_ loop: MemoryLoop, incoming: Pipe, outgoing: Pipe) {

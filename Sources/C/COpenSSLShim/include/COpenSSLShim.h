@@ -60,6 +60,8 @@ BIO *holdfast_tls_bio(holdfast_tls_buffers *buffers);
 
 // Wrappers for OpenSSL macros.
 int holdfast_ssl_ctx_only_tls13(SSL_CTX *context);
+/// Also allows TLS 1.2, with ECDHE and AEAD ciphers only, and without renegotiation (RFC 9325).
+int holdfast_ssl_ctx_allow_tls12(SSL_CTX *context);
 void holdfast_ssl_ctx_set_modes(SSL_CTX *context);
 /// Makes connections read up to a full record at once, instead of its header and body separately.
 void holdfast_ssl_ctx_read_ahead(SSL_CTX *context);

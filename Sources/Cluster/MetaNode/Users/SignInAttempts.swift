@@ -62,9 +62,15 @@ package struct SignInAttempts {
     package mutating func failed(
         for user: UserName, at address: String, guess: GuessFingerprint? = nil, now: Instant
     ) {
-        for address in [address, ""] {
-            self.delays.failed(Source(user: user, address: address), guess: guess, now: now)
+        let (own, all) = (Source(user: user, address: address), Source(user: user, address: ""))
+        // An address that is already delayed can't push the total over its limit. Otherwise one
+        // persistent stranger would keep the user from signing in at any new address.
+        if self.delays.failureCount(of: own) < Self.freePerAddress
+            || self.delays.failureCount(of: all) >= Self.freePerUser
+        {
+            self.delays.failed(all, guess: guess, now: now)
         }
+        self.delays.failed(own, guess: guess, now: now)
     }
 
     package mutating func succeeded(for user: UserName, at address: String) {

@@ -81,7 +81,7 @@ enum SessionOperations {
             guard !sent.contains("origin") || sent.contains("x-requested-with") else {
                 return
             }
-            let cookie = SessionCookie(for: request.exchange.request)
+            let cookie = SessionCookie(for: request.exchange)
             headers.addChecked("Set-Cookie", cookie.header(token: session.token))
         }
     }

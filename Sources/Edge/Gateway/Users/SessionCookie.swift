@@ -1,6 +1,3 @@
-import HTTPSyntax
-import HTTPTransport
-
 /// The cookie that holds a browser's session token.
 ///
 /// Pages in buckets are served from subdomains, and may set cookies for the parent domain. Such a
@@ -11,7 +8,7 @@ import HTTPTransport
 package struct SessionCookie {
     private let isPrefixed: Bool
 
-    /// - Parameter host: The request's `Host` header.
+    /// - Parameter host: The host that the browser uses.
     package init(host: ArraySlice<UInt8>?, isSecure: Bool) {
         let dot = UInt8(ascii: ".")
         let name = (host ?? []).prefix { $0 != UInt8(ascii: ":") }
@@ -19,8 +16,8 @@ package struct SessionCookie {
         self.isPrefixed = isSecure || name.contains(dot) && !isAddress
     }
 
-    package init(for request: HTTPRequest) {
-        self.init(host: request.head.host, isSecure: request.isSecure)
+    package init(for exchange: APIExchange) {
+        self.init(host: exchange.host, isSecure: exchange.isSecure)
     }
 
     private var name: String { self.isPrefixed ? "__Host-holdfast-session" : "holdfast-session" }

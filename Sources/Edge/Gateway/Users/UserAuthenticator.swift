@@ -147,7 +147,7 @@ package final class UserAuthenticator: Sendable {
             }
         }
         return exchange.head.headers.text("cookie").flatMap(
-            SessionCookie(for: exchange.request).token)
+            SessionCookie(for: exchange).token)
     }
 
     /// Returns the credentials of HTTP Basic authentication (RFC 7617).

@@ -31,8 +31,7 @@ package enum CopyMoveMethods {
         guard let text = request.head.headers.stated("destination"),
             let (host, path) = DAVPath.path(ofURL: text)
         else { throw .malformed("Destination must be a URL") }
-        let own = request.head.host.map { String(decoding: $0, as: UTF8.self).lowercased() }
-        guard host == nil || own == nil || host == own else {
+        if let host, !request.exchange.isOwnHost(host) {
             throw DAVProblem(.badGateway, "Destination must be on this server")
         }
         return path

@@ -1,0 +1,40 @@
+import HTTPSyntax
+import HTTPTransport
+import Primitives
+
+/// Who sent a request, and where to. The transport has already looked behind trusted proxies
+/// (`TrustedProxies`), so `head.host` is what the client sent and signed. The public URL takes
+/// precedence over it in everything that is sent back.
+extension APIExchange {
+    /// The client's IP address.
+    package var clientAddress: String { self.request.clientAddress }
+
+    /// Whether users reach this origin over HTTPS.
+    package var isSecure: Bool { self.publicURL?.isSecure ?? self.request.isSecure }
+
+    /// The host and port at which users reach this origin.
+    package var host: ArraySlice<UInt8>? { self.publicURL?.host ?? self.head.host }
+
+    /// The scheme and `host`, such as `https://files.example.com`.
+    package var origin: String {
+        (self.isSecure ? "https://" : "http://") + String(decoding: self.host ?? [], as: UTF8.self)
+    }
+
+    /// Returns the absolute URL for a path, in the addressing style of this request.
+    ///
+    /// - Parameter path: The percent-encoded `/BUCKET/KEY`.
+    package func url(of path: String) -> String {
+        self.origin + path.dropFirst(self.bucketPrefix.count)
+    }
+
+    /// Returns whether the authority of a URL from the client, in lower case, names this server.
+    package func isOwnHost(_ authority: String) -> Bool {
+        let defaultPort = self.isSecure ? ":443" : ":80"
+        return [self.host, self.head.host].contains { host in
+            guard let host else { return true }
+            let own = String(decoding: host, as: UTF8.self).lowercased()
+            return authority == own || authority == own + defaultPort
+                || authority + defaultPort == own
+        }
+    }
+}

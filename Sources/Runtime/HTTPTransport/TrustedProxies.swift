@@ -1,0 +1,112 @@
+import HTTPSyntax
+import IORuntime
+import Primitives
+import Signing
+
+/// The proxies that may speak for their clients, by forwarding headers or the PROXY protocol.
+package struct TrustedProxies: Equatable, Sendable {
+    package var networks: [IPNetwork]
+
+    package init(_ networks: [IPNetwork] = []) { self.networks = networks }
+
+    /// Returns whether an IP address is a trusted proxy's.
+    func contains(_ address: String) -> Bool {
+        !self.networks.isEmpty && IPAddress(address).map(self.contains) == true
+    }
+
+    private func contains(_ address: IPAddress) -> Bool {
+        self.networks.contains { $0.contains(address) }
+    }
+
+    /// Returns a request as its client sent it: with the client's address, scheme and `Host`.
+    ///
+    /// - Parameter received: The request as it arrived. It is returned as it is unless a trusted
+    ///   proxy sent it.
+    /// - Throws: `ForwardingError` if the headers leave the client in doubt. Falling back on the
+    ///   proxy's address would let a client choose that address.
+    package func resolve(_ received: HTTPRequest) throws(ForwardingError) -> HTTPRequest {
+        guard self.contains(received.clientAddress) else { return received }
+        let (headers, proxy) = (received.head.headers, received.clientAddress)
+        let standard = try self.origin(of: ForwardedHop.standard(in: headers), sentBy: proxy)
+        let other = try self.origin(of: ForwardedHop.conventional(in: headers), sentBy: proxy)
+        let isSecure: Bool
+        switch try Self.agreed(standard?.scheme, other?.scheme)?.lowercased() {
+        case "https"?, "wss"?: isSecure = true
+        case "http"?, "ws"?: isSecure = false
+        case nil: isSecure = received.isSecure
+        default: throw .malformed
+        }
+        return HTTPRequest(
+            head: try Self.restoreHost(
+                Self.agreed(standard?.host, other?.host), port: other?.port, in: received.head,
+                isSecure: isSecure),
+            clientAddress: try Self.agreed(standard?.sender, other?.sender) ?? proxy,
+            isSecure: isSecure)
+    }
+
+    /// Combines a value of `Forwarded` with one of `X-Forwarded-*`. A proxy that sets one kind
+    /// passes on the client's headers of the other kind, and nothing shows which is which.
+    private static func agreed(_ one: String?, _ other: String?) throws(ForwardingError) -> String?
+    {
+        if let one, let other, one != other { throw .conflict }
+        return one ?? other
+    }
+
+    /// Walks a chain to the first sender that isn't trusted, and returns that hop with the sender's
+    /// canonical address. A proxy that hides its sender counts as the client.
+    private func origin(
+        of hops: [ForwardedHop?], sentBy proxy: String
+    ) throws(ForwardingError) -> ForwardedHop? {
+        var origin: ForwardedHop?
+        for hop in hops {
+            guard var hop else { throw .malformed }
+            let address = hop.sender.flatMap(Self.address)
+            let reporter = origin?.sender
+            hop.sender = address?.canonicalText ?? reporter ?? hop.sender.map { _ in proxy }
+            origin = hop
+            guard let address, self.contains(address) else { break }
+        }
+        return origin
+    }
+
+    /// Parses an IP address with optional brackets and port (RFC 7239 §6).
+    private static func address(_ node: String) -> IPAddress? {
+        if node.hasBytePrefix("["), let end = node.firstByteIndex(of: "]") {
+            return IPAddress(String(node[..<end].dropFirst()))
+        }
+        return IPAddress(node)
+            ?? node.lastByteIndex(of: ":").flatMap { IPAddress(String(node[..<$0])) }
+    }
+
+    /// Restores the `Host` header that the client sent, which signatures cover.
+    private static func restoreHost(
+        _ forwarded: String?, port: String?, in head: RequestHead, isSecure: Bool
+    ) throws(ForwardingError) -> RequestHead {
+        guard forwarded != nil || port != nil else { return head }
+        let received = String(decoding: head.host ?? [], as: UTF8.self)
+        // Some proxies preserve `Host`, and also forward it without its port.
+        var host = forwarded.flatMap { received.hasBytePrefix($0 + ":") ? nil : $0 } ?? received
+        if let port, !host.containsByte(":") || host.hasByteSuffix("]") {
+            guard let number = UInt16(port) else { throw .malformed }
+            if number != (isSecure ? 443 : 80) { host += ":\(number)" }
+        }
+        guard host != received else { return head }
+        guard let restored = head.replacingHost(with: Array(host.utf8)) else { throw .malformed }
+        return restored
+    }
+}
+
+/// Why the forwarding headers of a trusted proxy can't be used.
+package enum ForwardingError: Error, Equatable, Sendable, CustomStringConvertible {
+    case malformed
+    /// `Forwarded` and `X-Forwarded-*` disagree.
+    case conflict
+
+    package var description: String {
+        switch self {
+        case .malformed: "The Forwarded or X-Forwarded-* headers are malformed."
+        case .conflict:
+            "Forwarded and X-Forwarded-* disagree. The proxy must remove those that it doesn't set."
+        }
+    }
+}
