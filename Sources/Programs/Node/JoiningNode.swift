@@ -13,11 +13,16 @@ package struct JoiningNode: Sendable {
         package var host: String?
         /// The port to which the node's ID is added, as in `holdfast init`.
         package var basePort: Int?
+        /// Whether the node only serves clients, and has no data and no master keys.
+        package var isEdgeOnly: Bool
 
-        package init(zone: String? = nil, host: String? = nil, basePort: Int? = nil) {
+        package init(
+            zone: String? = nil, host: String? = nil, basePort: Int? = nil, isEdgeOnly: Bool = false
+        ) {
             self.zone = zone
             self.host = host
             self.basePort = basePort
+            self.isEdgeOnly = isEdgeOnly
         }
     }
 
@@ -26,7 +31,7 @@ package struct JoiningNode: Sendable {
     private let masterKeys: MasterKeyRing
     private let preferences: Preferences
 
-    /// Reads the master keys from the cluster directory, since the new node has the meta role.
+    /// Reads the master keys from the cluster directory, which the meta role needs.
     /// Blocks.
     ///
     /// - Throws: `OperatorError` if the directory or the keys can't be read.
@@ -52,7 +57,8 @@ package struct JoiningNode: Sendable {
         NodeRecord(
             descriptor: NodeDescriptor(
                 id: node, zone: self.preferences.zone ?? Self.zone(of: node, among: nodes)),
-            address: self.plan(node, zone: "").peer.description, roles: .all)
+            address: self.plan(node, zone: "").peer.description,
+            roles: self.preferences.isEdgeOnly ? .edge : .all)
     }
 
     /// Returns the zone with the fewest active nodes, breaking ties by name. If every node has its
@@ -102,7 +108,7 @@ package struct JoiningNode: Sendable {
                 authority: self.identity.authority.certificatePEM,
                 node: try authority.issue(node: plan.node, names: [plan.peer.host], now: now),
                 server: try authority.issueServer(names: NewCluster.serverNames(plan), now: now),
-                masterKeys: self.masterKeys, bootstrap: nil)
+                masterKeys: record.roles.contains(.meta) ? self.masterKeys : nil, bootstrap: nil)
         } catch { throw .certificate(error) }
     }
 

@@ -26,13 +26,14 @@ struct MembershipCommand {
           --host ADDRESS   add: the IP address (default: that of an existing node)
           --base-port P    add: listen on P+ID, P+100+ID, P+200+ID and P+400+ID
                            (default: the base port of an existing node)
+          --edge-only      add: serve clients, but store no data and never vote
           --force          drain: proceed even if fewer than three nodes would remain
           --lost           remove: skip the drain, because the node is permanently gone
           --accept-loss N  remove: accept losing the last copy of exactly N chunks
 
         """
     static let verbs = ["list", "add", "drain", "undrain", "remove"]
-    static let flags = ["lost", "force"]
+    static let flags = ["lost", "force", "edge-only"]
     static let values = ["dir", "zone", "host", "base-port", "accept-loss"]
     private static let basePortRange = 1024...65_000
     /// How long the command waits for a drain. The drain continues after that.
@@ -64,7 +65,8 @@ struct MembershipCommand {
         do throws(SettingsError) {
             self.preferences = JoiningNode.Preferences(
                 zone: options.value("zone"), host: options.value("host"),
-                basePort: try sources.number("base-port", in: Self.basePortRange))
+                basePort: try sources.number("base-port", in: Self.basePortRange),
+                isEdgeOnly: options.isGiven("edge-only"))
             self.acceptedLoss = try sources.number("accept-loss", in: 0...Int.max) ?? 0
         } catch { throw .settings(error) }
         self.isLost = options.isGiven("lost")
@@ -73,6 +75,7 @@ struct MembershipCommand {
         }
         self.force = options.isGiven("force")
         if self.force, verb != .drain { throw .option("force", requires: "drain") }
+        if self.preferences.isEdgeOnly, verb != .add { throw .option("edge-only", requires: "add") }
         let number = options.operands.dropFirst().first
         switch verb {
         case .drain, .undrain, .remove:
