@@ -173,7 +173,7 @@ let all: [Target] = [
         "Sources/Edge/WebDAV",
         """
         Catalog Cryptography DriveAccess Formats Gateway HTTPSyntax HTTPTransport IORuntime
-        ObjectAccess Primitives Wire
+        ObjectAccess Primitives
         """),
     module(
         "Sources/Edge/WebUI",
@@ -322,8 +322,8 @@ let all: [Target] = [
     tests(
         "Tests/Edge/WebDAVTests",
         """
-        Catalog DriveAccess Formats HTTPSyntax IORuntime Primitives SimulatedAPI SimulatedRuntime
-        WebDAV Wire
+        Catalog ClusterClient DriveAccess Formats HTTPSyntax Node Primitives SimulatedAPI
+        SimulatedRuntime Simulation Telemetry WebDAV
         """),
     tests(
         "Tests/Client/FileClientTests",

@@ -714,6 +714,43 @@ paths:
       responses:
         "200": {$ref: "#/components/responses/File"}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/files/{id}/locks:
+    get:
+      summary: List the WebDAV locks that cover an item, and those on anything below it
+      description: >
+        Any request that would change, move or delete a locked item fails with 423 (`locked`). A drive has at most
+        1,000 locks.
+      parameters:
+        - {$ref: "#/components/parameters/id"}
+      responses:
+        "200":
+          description: The locks
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [locks]
+                properties:
+                  locks:
+                    type: array
+                    items:
+                      type: object
+                      required: [id, file_id, locked_by, expires_at]
+                      properties:
+                        id: {type: string}
+                        file_id: {type: string, description: "The locked item, or the topmost visible folder below it"}
+                        locked_by: {type: string}
+                        expires_at: {type: string, format: date-time}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/files/{id}/locks/{lock}:
+    delete:
+      summary: Release a lock that covers an item. Only managers can break another user's lock, which is audited
+      parameters:
+        - {$ref: "#/components/parameters/id"}
+        - {name: lock, in: path, required: true, schema: {type: string}}
+      responses:
+        "204": {description: The lock is released}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/grants:
     parameters:
       - {$ref: "#/components/parameters/id"}
@@ -1299,7 +1336,7 @@ paths:
                             [read, created, changed, moved, deleted, permanentlyDeleted, shared, unshared, linkCreated,
                              linkDeleted, linkChanged, linkCopied, signedIn, passwordChanged, userChanged, userRemoved,
                              twoFactorChanged, passwordReset, accessKeyCreated, accessKeyDeleted, memberAdded,
-                             memberRemoved, driveTransferred, versionsDeleted]
+                             memberRemoved, driveTransferred, versionsDeleted, lockBroken]
                         username: {type: string}
                         name: {type: string, description: The name of the file or account at that time}
                         changes:
@@ -1863,6 +1900,7 @@ components:
         content_hash: {type: string, nullable: true, description: The SHA-256 of the concatenated SHA-256s of each 4 MiB block}
         owner: {type: string}
         uploaded_by: {type: string}
+        locked_by: {type: string, description: "The holder of a lock that covers the item, if any. Only in lists of children"}
         status: {type: string, enum: [uploading, uploaded, deleted]}
         created_at: {type: string, format: date-time}
         updated_at: {type: string, format: date-time}

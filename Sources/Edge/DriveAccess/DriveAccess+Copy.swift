@@ -58,6 +58,8 @@ extension DriveAccess {
         guard !source.item.isFolder, copy.precondition != .absent else {
             return try await self.finish(copy, of: source, isMove: true, on: loop)
         }
+        try await self.drive(copy.sourceDrive, for: copy.subject, deadline: loop.now + stepTimeout)
+            .checkLocks(toRemove: copy.source)
         let file = try await self.copy(file: source.item, copy, on: loop, stepTimeout: stepTimeout)
         let original = DriveItem(source.item.number, in: copy.sourceDrive)
         if file.item.created == file.item.updated {

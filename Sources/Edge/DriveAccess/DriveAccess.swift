@@ -147,6 +147,8 @@ package final class DriveAccess: Sendable {
         package var details = FileDetails()
         package var createsParents = false
         package var precondition = ItemPrecondition.none
+        /// If set, the command is a `SaveFile`. The body must be small enough to be stored inline.
+        package var conditions: SaveFile.Conditions?
         /// If set, the content becomes an old version of the file.
         var imported: ImportedVersion?
 
@@ -167,11 +169,13 @@ package final class DriveAccess: Sendable {
         }
         let bucket = try await self.open(upload.drive, deadline: deadline)
         let isOwn = bucket.bucket.owner == upload.subject.user.owner
+        let size = upload.stated.sizeBytes
+        let isInline = size.map { $0 <= CatalogLimits.inlineBytes } ?? false
         // An old version doesn't count against the quota for files.
-        if upload.imported == nil, !isOwn || upload.stated.sizeBytes ?? 0 > Self.largeFileBytes {
+        if upload.imported == nil, isOwn ? size ?? 0 > Self.largeFileBytes : !isInline {
             try await self.preflight(for: upload, deadline: deadline)
         }
-        if !isOwn {
+        if !isOwn, !isInline {
             self.requireWritePermission(at: upload.path, in: upload.drive, for: upload.subject)
         }
         do throws(AccessError) {
@@ -198,11 +202,13 @@ package final class DriveAccess: Sendable {
 
     /// Throws if the group would refuse the file, so that large bodies aren't sent and stored in
     /// vain. The group still decides at commit. Owners' small files skip this, since they arrive
-    /// faster than the check.
+    /// faster than the check. So do all inline files, which reach no store before the commit.
     private func preflight(for upload: Upload, deadline: Instant) async throws(DriveError) {
         let size = upload.stated.sizeBytes ?? 0
         let drive = self.drive(upload.drive, for: upload.subject, deadline: deadline)
-        if let refusal = try await drive.refusalOfUpload(to: upload.path, sizeBytes: size) {
+        if let refusal = try await drive.refusalOfUpload(
+            to: upload.path, sizeBytes: size, checksLocks: true)
+        {
             throw .refused(refusal)
         }
     }
@@ -260,10 +266,16 @@ package final class DriveAccess: Sendable {
         }
         switch body.content {
         case .row(let row):
+            if let conditions = upload.conditions {
+                return try await bodies.submit(
+                    referencing: row, in: bucket, on: loop, deadline: body.commitDeadline
+                ) { SaveFile(put(.object($0)), if: conditions) }
+            }
             return try await bodies.submit(
                 referencing: row, in: bucket, on: loop, deadline: body.commitDeadline
             ) { put(.object($0)) }
         case .upload(let long):
+            invariant(upload.conditions == nil, "only inline files have conditions")
             return try await bodies.submit(
                 put(.upload(long.name.id, revision: long.revision, long.parts)), referencing: long,
                 on: loop, deadline: body.commitDeadline

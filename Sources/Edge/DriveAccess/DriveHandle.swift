@@ -1,4 +1,5 @@
 import Catalog
+import IORuntime
 import Primitives
 
 /// The operations on the items of one drive, on behalf of one user.
@@ -75,11 +76,25 @@ package struct DriveHandle<Failure: Error> {
 
     /// Returns why the drive would refuse a file of this size at a path, or `nil` if it wouldn't.
     package func refusalOfUpload(
-        to path: ItemPath, sizeBytes: UInt64 = 0
+        to path: ItemPath, sizeBytes: UInt64 = 0, checksLocks: Bool = false
     ) async throws(Failure) -> DriveRefusal? {
-        try await self.query(
-            UploadPreflightQuery(for: sizeBytes, at: path, in: self.name, by: self.subject)
-        ).refusal
+        var query = UploadPreflightQuery(for: sizeBytes, at: path, in: self.name, by: self.subject)
+        if checksLocks { query.now = self.access.environment.wallClock }
+        return try await self.query(query).refusal
+    }
+
+    /// Returns the locks that cover an item or are on its descendants.
+    package func locks(of path: ItemPath) async throws(Failure) -> FoundLocks {
+        let now = self.access.environment.wallClock
+        return try await self.query(LocksQuery(path, in: self.name, for: self.subject, at: now))
+    }
+
+    /// Throws if a lock forbids moving or deleting an item. Commands check that too, but an
+    /// operation that takes several shouldn't fail halfway.
+    package func checkLocks(toRemove path: ItemPath) async throws(Failure) {
+        guard try await self.locks(of: path).allowsRemoving else {
+            throw await self.mapError(.refused(.locked))
+        }
     }
 
     // MARK: Changing
@@ -154,6 +169,11 @@ package struct DriveHandle<Failure: Error> {
     ) async throws(Failure) -> LocatedItem {
         try await self.change(
             SetGrant(role, to: recipient, on: path, in: self.name, by: self.subject))
+    }
+
+    /// Releases a lock that covers an item: the user's own, or as a manager, anyone's.
+    package func unlock(_ path: ItemPath, token: LockToken) async throws(Failure) {
+        _ = try await self.change(UnlockItem(token, on: path, in: self.name, by: self.subject))
     }
 
     /// Replaces an item's encoded WebDAV properties.

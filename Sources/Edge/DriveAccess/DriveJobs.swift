@@ -65,6 +65,10 @@ package struct DriveJobs: Sendable {
     ) async throws(DriveError) -> DriveJob {
         let deadline = self.loop.now + Self.stepTimeout
         guard let name = target.names.last else { throw .refused(.nameTaken) }
+        if isMove {
+            try await self.drives.drive(drive, for: self.subject, deadline: deadline)
+                .checkLocks(toRemove: ItemPath(from: source.item.number))
+        }
         let above = ItemPath(from: target.start, target.names.dropLast())
         let folder =
             createsParents && !above.names.isEmpty

@@ -76,9 +76,7 @@ package final class EdgeNode: Sendable {
         let signedURLs = SignedURLAPI(
             environment: environment, access: access, cluster: cluster,
             authenticator: authenticator, registry: registry)
-        let dav = WebDAVAPI(drives: drives, users: users) { kind, message in
-            for edge in cluster.otherEdges { cluster.peers.send(edge, kind: kind, message) }
-        }
+        let dav = WebDAVAPI(drives: drives, users: users)
         // A request goes to the first API that handles it, and otherwise to S3.
         self.apis = [
             signedURLs,

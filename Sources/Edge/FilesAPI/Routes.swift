@@ -47,6 +47,8 @@ extension FilesRoute {
         .init(.delete, "files/{}/versions", for: .recentSignIn, VersionOperations.delete),
         .init(.delete, "files/{}/versions/{}", for: .recentSignIn, VersionOperations.delete),
         .init(.post, "files/{}/versions/{}/restore", VersionOperations.restore),
+        .init(.get, "files/{}/locks", LockOperations.list),
+        .init(.delete, "files/{}/locks/{}", LockOperations.delete),
         .init(.post, "folders", FileOperations.createFolder),
         .init(.post, "batch", BatchOperations.run),
         .init(.get, "archive/{*}", ArchiveOperations.get),

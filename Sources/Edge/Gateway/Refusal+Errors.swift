@@ -36,6 +36,8 @@ extension Refusal {
             case .isRoot: (.conflict, "is-drive")
             case .notDeleted: (.conflict, "not-deleted")
             case .folderGone: (.conflict, "folder-gone")
+            case .locked: (.locked, "locked")
+            case .noSuchLock: (.conflict, "no-such-lock")
             case .isOwner: (.conflict, "is-owner")
             case .limitReached: (.conflict, "too-many")
             case .quotaExceeded: (.insufficientStorage, "quota-exceeded")
@@ -86,6 +88,7 @@ extension Refusal {
         case .bucketTaken: self.init(.bucketTaken)
         case .preconditionFailed: self.init(.preconditionFailed)
         case .forbidden: self.init(.forbidden)
+        case .locked: self.init(.locked)
         case .encodedContent: self = .encodedContent
         case .unusablePath(let reason): self.init(.invalidArgument, "This is a drive: \(reason)")
         case .bodyMismatch(.sha256): self.init(.wrongSignedDigest)

@@ -27,6 +27,8 @@ extension Refusal {
         case methodNotAllowed
         case bucketTaken
         case bucketNotEmpty
+        /// A WebDAV lock forbids a change by key, as in S3, which has no status 423.
+        case locked
         case missingLength
         case preconditionFailed
         case noSuchPart
@@ -49,7 +51,7 @@ extension Refusal {
             case .forbidden, .forbiddenOrigin, .wrongSignature: .forbidden
             case .noSuchBucket, .noSuchKey, .noSuchVersion, .noSuchUpload: .notFound
             case .methodNotAllowed: .methodNotAllowed
-            case .bucketTaken, .bucketNotEmpty: .conflict
+            case .bucketTaken, .bucketNotEmpty, .locked: .conflict
             case .missingLength: .lengthRequired
             case .preconditionFailed: .preconditionFailed
             case .noSuchPart, .unsatisfiableRange: .rangeNotSatisfiable
@@ -71,6 +73,7 @@ extension Refusal {
             case .noSuchBucket, .noSuchKey, .noSuchVersion, .noSuchUpload, .noSuchPart: "not-found"
             case .methodNotAllowed: "method-not-allowed"
             case .bucketTaken, .bucketNotEmpty: "conflict"
+            case .locked: "locked"
             case .preconditionFailed: "changed"
             case .unsatisfiableRange: "unsatisfiable-range"
             case .internalError: "internal"
@@ -117,6 +120,7 @@ extension Refusal {
             case .bucketTaken:
                 "The requested bucket name is not available; select a different name and try again"
             case .bucketNotEmpty: "The bucket you tried to delete is not empty"
+            case .locked: "The file or its folder is locked by a WebDAV client; try again later"
             case .missingLength: "You must provide the Content-Length HTTP header"
             case .preconditionFailed:
                 "At least one of the pre-conditions you specified did not hold"

@@ -83,7 +83,8 @@ package struct NextcloudAPI: EdgeAPI {
     private func respondWithWebDAV(to request: DAVRequest) async throws(DAVProblem) {
         let segments = try DAVPath.segments(of: request.head.path)
         let collection = try UserCollection(segments: segments, for: request.user)
-        let path = collection == nil ? try await request.locate(segments: segments) : nil
+        let path =
+            collection == nil ? try await request.locate(segments: segments, isTarget: true) : nil
         do throws(DAVProblem) {
             try await collection?.respond(to: request)
             guard let path else { return }

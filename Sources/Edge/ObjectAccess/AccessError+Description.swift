@@ -11,6 +11,7 @@ extension AccessError: CustomStringConvertible {
         case .preconditionFailed: "precondition failed"
         case .forbidden: "permission denied"
         case .unusablePath(let reason): "invalid path: \(reason)"
+        case .locked: "the file or its folder is locked"
         case .encodedContent: "drives do not accept a Content-Encoding"
         case .bodyMismatch(let digest): "the body does not match its \(digest.rawValue)"
         case .bodyIncomplete: "the body does not match its stated length"

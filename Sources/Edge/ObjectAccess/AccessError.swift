@@ -17,6 +17,8 @@ package enum AccessError: Error, Equatable, Sendable {
     case preconditionFailed
     /// The caller lacks permission in a drive, or its access was revoked.
     case forbidden
+    /// A lock in a drive forbids the change.
+    case locked
     /// The key is not a valid path in a drive, for the given reason.
     case unusablePath(String)
     /// An upload into a drive has a `Content-Encoding`. Drives store files as they are.

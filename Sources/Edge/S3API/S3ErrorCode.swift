@@ -53,6 +53,7 @@ package enum S3ErrorCode: String, CaseIterable, Sendable {
     case noSuchUpload = "NoSuchUpload"
     case noSuchVersion = "NoSuchVersion"
     case notImplemented = "NotImplemented"
+    case operationAborted = "OperationAborted"
     case preconditionFailed = "PreconditionFailed"
     /// An extension, as in Ceph. Amazon S3 has no quotas.
     case quotaExceeded = "QuotaExceeded"
@@ -141,6 +142,7 @@ package enum S3ErrorCode: String, CaseIterable, Sendable {
         case .noSuchUpload: .shared(.noSuchUpload)
         case .noSuchVersion: .shared(.noSuchVersion)
         case .notImplemented: .shared(.notImplemented)
+        case .operationAborted: .shared(.locked)
         case .preconditionFailed: .shared(.preconditionFailed)
         case .quotaExceeded: .shared(.quotaExceeded)
         case .requestTimeout: .shared(.bodyTooSlow)

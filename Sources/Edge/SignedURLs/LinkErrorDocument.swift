@@ -29,6 +29,7 @@ package enum LinkErrorDocument {
         case .methodNotAllowed: "MethodNotAllowed"
         case .bucketTaken: "BucketAlreadyExists"
         case .bucketNotEmpty: "BucketNotEmpty"
+        case .locked: "OperationAborted"
         case .missingLength: "MissingContentLength"
         case .preconditionFailed: "PreconditionFailed"
         case .noSuchPart: "InvalidPartNumber"

@@ -13,7 +13,7 @@ package struct ClientQuirks {
     /// new.
     package let isDesktopSync: Bool
     /// Whether the client treats names that differ only in case as the same file.
-    private let isCaseInsensitive: Bool
+    let isCaseInsensitive: Bool
 
     /// A property to omit. ownCloud for Android expects a number in `creationdate`, and shows no
     /// folder that has a date there.

@@ -44,6 +44,8 @@ package struct DAVProblem: Error, Equatable {
         }
         self.init(refusal)
         if refusal.status == .insufficientStorage { self.condition = "quota-not-exceeded" }
+        if reason == .locked { self.condition = "lock-token-submitted" }
+        if reason == .noSuchLock { self.condition = "lock-token-matches-request-uri" }
     }
 
     package static let notSignedIn = DAVProblem(
@@ -61,9 +63,6 @@ package struct DAVProblem: Error, Equatable {
     /// its folder.
     static let moved = DAVProblem(
         .preconditionFailed, "The item was moved or deleted. Sync again")
-    static let locked = DAVProblem(
-        .locked, "The item is locked. Try again later",
-        condition: "lock-token-submitted")
     package static func malformed(_ message: String) -> DAVProblem {
         DAVProblem(.badRequest, message)
     }

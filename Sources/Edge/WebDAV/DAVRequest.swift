@@ -15,7 +15,6 @@ import Primitives
 package struct DAVRequest {
     package let exchange: APIExchange
     package let drives: DriveAccess
-    package let locks: Locks
     package let mounts: Mounts
     package let signedIn: SignedInUser
     /// The identity that drives check permissions against.
@@ -29,16 +28,19 @@ package struct DAVRequest {
     private static let commitTimeout: Duration = .seconds(30)
 
     init(
-        _ exchange: APIExchange, _ drives: DriveAccess, _ locks: Locks, _ mounts: Mounts,
+        _ exchange: APIExchange, _ drives: DriveAccess, _ mounts: Mounts,
         _ signedIn: SignedInUser
     ) {
         self.exchange = exchange
         self.drives = DriveAccess(drives, lease: exchange.lease)
-        self.locks = locks
         self.mounts = mounts
         self.signedIn = signedIn
         self.deadline = exchange.deadline
-        self.subject = signedIn.subject(at: exchange.clientAddress)
+        var subject = signedIn.subject(at: exchange.clientAddress)
+        let tokens = exchange.head.headers.text("if").flatMap(IfHeader.init)?.tokens ?? []
+        subject.lockTokens = Array(
+            tokens.compactMap { LockToken(uri: $0) }.prefix(CatalogLimits.lockTokensPerRequest))
+        self.subject = subject
     }
 
     package var head: RequestHead { self.exchange.head }
@@ -66,8 +68,14 @@ package struct DAVRequest {
     }
 
     /// Resolves a URL path that is already decoded.
-    package func locate(segments: [String]) async throws(DAVProblem) -> DAVPath {
-        let place = try await self.locate(ignoringMountCase: segments)
+    ///
+    /// - Parameter isTarget: Whether this is the request's own URL. A `SmallUpload` then skips
+    ///   checking that a mounted item still exists, because its command does.
+    package func locate(
+        segments: [String], isTarget: Bool = false
+    ) async throws(DAVProblem) -> DAVPath {
+        let place = try await self.locate(
+            ignoringMountCase: segments, trustsMounts: isTarget && SmallUpload(self.head) != nil)
         if place.mount != nil {
             try ClientQuirks(self.head).checkMount(of: place, for: self.head.method)
         }
@@ -75,7 +83,9 @@ package struct DAVRequest {
     }
 
     /// Resolves a decoded URL path, matching the name of a mount regardless of case.
-    func locate(ignoringMountCase segments: [String]) async throws(DAVProblem) -> DAVPath {
+    func locate(
+        ignoringMountCase segments: [String], trustsMounts: Bool = false
+    ) async throws(DAVProblem) -> DAVPath {
         let path = try DAVPath(segments: segments, for: self.user)
         guard path.isInTree, !path.names.isEmpty else { return path }
         let mounts = try await mappingErrors { () throws(DriveError) in
@@ -83,6 +93,7 @@ package struct DAVRequest {
         }
         let inside = path.entering(mounts)
         guard let item = inside.mount?.item else { return path }
+        if trustsMounts, inside.treeName == inside.mount?.name { return inside }
         // Once a shared item is gone, its name is free for one of the user's own.
         let isThere = try await self.find(ItemPath(from: item.number), in: item.drive) != nil
         return isThere ? inside : path
@@ -146,10 +157,8 @@ package struct DAVRequest {
     private static let elementLimit = 1_000
     private static let maxDocumentBytes: UInt64 = 256 << 10
 
-    /// Reads the body as XML. Returns `nil` if it is empty.
-    ///
-    /// - Throws: Status 400 if it is malformed or too large.
-    package func document() async throws(DAVProblem) -> XMLElement? {
+    /// Reads the whole body of a request that isn't a large upload.
+    func body() async throws(DAVProblem) -> [UInt8] {
         let body = ExchangeBody(self.exchange, limitBytes: Self.maxDocumentBytes)
         var bytes: [UInt8] = []
         while true {
@@ -157,9 +166,16 @@ package struct DAVRequest {
             do throws(BodyError) { next = try await body.next(upTo: 64 << 10) } catch {
                 throw DAVProblem(body.refusal ?? Refusal(of: error))
             }
-            if next.isEmpty { break }
+            if next.isEmpty { return bytes }
             bytes += next
         }
+    }
+
+    /// Reads the body as XML. Returns `nil` if it is empty.
+    ///
+    /// - Throws: Status 400 if it is malformed or too large.
+    package func document() async throws(DAVProblem) -> XMLElement? {
+        let bytes = try await self.body()
         guard !bytes.isEmpty else { return nil }
         do throws(XMLElement.Failure) {
             return try XMLElement.read(bytes, elementLimit: Self.elementLimit)
@@ -186,11 +202,7 @@ extension Item {
     /// A folder's ETag changes with anything below it. A file's changes with its version and
     /// modification time, but not when it moves: sync clients keep the ETag of a file that they
     /// rename, and would mistake a new one for an edit.
-    package var davETag: String {
-        guard let file = self.file else { return "\(self.number)-\(self.change)" }
-        let date = file.details.modifiedNanoseconds.map { "-" + String($0 / 1_000_000, radix: 36) }
-        return "\(self.number)-\(file.head.version)\(date ?? "")"
-    }
+    package var davETag: String { self.stamp?.etag ?? "\(self.number)-\(self.change)" }
 }
 
 extension LocatedItem {

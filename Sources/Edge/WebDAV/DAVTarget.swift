@@ -11,20 +11,8 @@ package struct DAVTarget {
 
     package var item: Item? { self.place?.item }
 
-    /// The item's ancestors, starting at the drive's root if locks require it. A missing item has
-    /// those of its parent, whose locks it inherits.
-    package let ancestors: [ItemNumber]
-
-    init(
-        drive: BucketName, path: ItemPath, place: LocatedItem?, folder: LocatedItem?,
-        ancestors: [ItemNumber]? = nil
-    ) {
-        self.drive = drive
-        self.path = path
-        self.place = place
-        self.folder = folder
-        self.ancestors = ancestors ?? (place ?? folder)?.ancestors ?? []
-    }
+    /// See `LocatedItem.ancestors`. A missing item has those of its parent.
+    package var ancestors: [ItemNumber] { (self.place ?? self.folder)?.ancestors ?? [] }
 
     /// The precondition that the target is unchanged at commit, so that earlier checks still apply.
     package var precondition: ItemPrecondition {

@@ -19,23 +19,13 @@ package struct WebDAVAPI: EdgeAPI {
     package let drives: DriveAccess
     package let users: UserAuthenticator
     package let mounts: Mounts
-    private let locks: Locks
 
     private static let prefix = Array(DAVPath.drivesPrefix.utf8)
-    /// The kind of the messages in which edges exchange locks.
-    private static let lockMessageKind: UInt16 = 0x0302
 
-    /// Creates the API.
-    ///
-    /// - Parameter broadcast: Sends a message of a given kind to all other edges, unreliably.
-    package init(
-        drives: DriveAccess, users: UserAuthenticator,
-        broadcast: @escaping @Sendable (UInt16, [UInt8]) -> Void
-    ) {
+    package init(drives: DriveAccess, users: UserAuthenticator) {
         self.drives = drives
         self.users = users
         self.mounts = Mounts(drives)
-        self.locks = Locks(drives.environment) { broadcast(Self.lockMessageKind, $0) }
     }
 
     package static func handles(_ head: RequestHead) -> Bool {
@@ -44,17 +34,12 @@ package struct WebDAVAPI: EdgeAPI {
         return (isProbe || head.hasPathPrefix(self.prefix)) && !head.isOnlyForS3
     }
 
-    package func begin(on loop: any EventLoop) { self.locks.begin(on: loop) }
-
-    package func receive(_ message: [UInt8], kind: UInt16, reply: ([UInt8]) -> Void) {
-        if kind == Self.lockMessageKind { self.locks.receive(message, reply: reply) }
-    }
-
     package func respond(to exchange: APIExchange) async {
         guard exchange.head.method != .options else { return await Self.options(exchange) }
         do throws(DAVProblem) {
             let request = try await self.authenticate(exchange)
-            try await Self.perform(request, at: request.locate(exchange.head.path))
+            let segments = try DAVPath.segments(of: exchange.head.path)
+            try await Self.perform(request, at: request.locate(segments: segments, isTarget: true))
         } catch {
             await Self.refuse(error, exchange)
         }
@@ -71,7 +56,7 @@ package struct WebDAVAPI: EdgeAPI {
                 withBasicAuth: exchange, label: Self.sessionLabel(exchange.head))
         }
         guard let user else { throw .notSignedIn }
-        return DAVRequest(exchange, self.drives, self.locks, self.mounts, user)
+        return DAVRequest(exchange, self.drives, self.mounts, user)
     }
 
     /// Returns the label of the session that a password opens for this client.

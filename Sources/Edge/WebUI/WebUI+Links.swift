@@ -278,6 +278,8 @@ extension WebUI {
         case .refused(.forbidden): Refusal(.forbidden)
         case .refused(.quotaExceeded), .refused(.trashFull):
             Refusal(.quotaExceeded, "There's no space for this file. Contact the link's sender")
+        case .refused(.locked):
+            Refusal(.locked, code: "locked", "The file or its folder is locked. Try again later")
         case .refused: Self.linkNotFound
         }
     }

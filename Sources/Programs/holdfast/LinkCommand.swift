@@ -5,7 +5,7 @@ import Settings
 
 enum LinkCommand {
     static let subcommand = Subcommand(
-        name: "link", summary: "share files with users and teams, or by link",
+        name: "link", summary: "share files with others, and see who locks them",
         help: """
             Usage: holdfast link [create] BUCKET/KEY  create a signed URL
                    holdfast link show URL [--json]    show its terms and whether it is valid

@@ -4,7 +4,7 @@ import Settings
 
 struct ShareCommand {
     static let subcommand = Subcommand(
-        name: "share", summary: "share files with users and teams, or by link",
+        name: "share", summary: "share files with others, and see who locks them",
         help: """
             Usage: holdfast share PATH [--json]
                    holdfast share PATH --with NAME [--role viewer|uploader|editor|manager]

@@ -32,6 +32,7 @@ struct Subcommand: Sendable {
         DiskUsageCommand.subcommand,
         ShareCommand.subcommand,
         LinkCommand.subcommand,
+        LocksCommand.subcommand,
         LoginCommand.subcommand,
         LoginCommand.logout,
         StatusCommand.subcommand,

@@ -230,7 +230,7 @@ extension AccessError {
         case .noSuchBucket, .noSuchKey, .noSuchVersion, .isDeleteMarker, .noSuchUpload,
             .bucketNotEmpty, .bucketTaken, .preconditionFailed, .forbidden, .bodyMismatch,
             .bodyIncomplete, .bodyTooLarge, .source, .unusablePath, .quotaExceeded, .encodedContent,
-            .broken:
+            .locked, .broken:
             .unexpected
         }
     }

@@ -165,6 +165,28 @@ enum DriveSamples {
         ]
     }
 
+    static let lockToken = LockToken(random: Array(0..<16))
+
+    private static var locks: [AnyCommand] {
+        var holder = Subject(ada)
+        holder.lockTokens = [self.lockToken]
+        var conditions = SaveFile.Conditions()
+        conditions.isCaseSensitive = true
+        conditions.lock = self.lockToken
+        var stale = conditions
+        stale.stamp = FileStamp(item: .root, version: self.revision, modifiedMilliseconds: -5)
+        let put = PutFile(file, content, to: path("f/g"), in: drive, by: holder)
+        let terms = Lock.Terms(isDeep: true, owner: "Ada")
+        let requests: [LockItem.Request] = [.new(self.lockToken, terms), .refresh]
+        return requests.map {
+            AnyCommand(LockItem($0, on: path("f"), in: drive, by: holder, seconds: 60))
+        } + [
+            AnyCommand(SaveFile(put, if: conditions)), AnyCommand(SaveFile(put, if: stale)),
+            AnyCommand(RevokeLocks(of: ada, in: drive, keeping: self.subject.teams)),
+            AnyCommand(UnlockItem(self.lockToken, on: path("f"), in: drive, by: ada)),
+        ]
+    }
+
     /// A notice produced by a real drive.
     private static let notice: ShareNotice = unwrap(
         try? {
@@ -236,7 +258,7 @@ enum DriveSamples {
             AnyCommand(DeleteDriveLink(UsersTests.token(3), in: drive, by: ada)),
             AnyCommand(DeleteOwnAccessKey(unwrap(AccessKeyID("HF1")), of: ada.owner)),
             AnyCommand(RemoveUser(user("bob"), heir: ada)),
-        ] + self.transfers + [AnyCommand(RemoveUser(ada, heir: nil))]
+        ] + self.transfers + self.locks + [AnyCommand(RemoveUser(ada, heir: nil))]
     }
 
     static func results() throws -> [CommandResult] {
@@ -281,6 +303,7 @@ enum DriveSamples {
         AnyQuery(TwoFactorQuery(of: ada)), AnyQuery(TeamQuery(user("design"))),
         AnyQuery(TeamsQuery(after: user("design"))), AnyQuery(JobsQuery(of: ada)),
         AnyQuery(MountsQuery(of: ada)),
+        AnyQuery(LocksQuery(deep, in: drive, for: subject, at: Timestamp(milliseconds: 5))),
         AnyQuery(FilesQuery(in: .root, of: drive, for: subject, after: [1])),
         AnyQuery(UploadPreflightQuery(for: 5, at: deep, in: drive, by: subject)),
         AnyQuery(FileUploadQuery(UploadName(bucket: drive, id: UploadID(rawValue: 7)))),
@@ -309,6 +332,10 @@ enum DriveSamples {
         try world.send(RecordJob(self.job(of: ada, 5), known: Timestamp(milliseconds: 0)))
         try world.send(SetMounts([self.mount], of: ada, replacing: self.noMounts))
         try world.change(SetProperties([1, 2], of: path("Ä"), in: world.drive, by: ada))
+        try world.send(
+            LockItem(
+                .new(self.lockToken, Lock.Terms()), on: path("Ä/b"), in: world.drive, by: ada,
+                seconds: 60))
         let opened = try world.send(
             OpenFileUpload(
                 FileUpload.Plan(sizeBytes: 9, chunkBytes: 4), to: path("d"), in: world.drive,
@@ -342,6 +369,7 @@ enum DriveSamples {
                 AnyQuery(UploadPreflightQuery(for: 5, at: path("x"), in: world.drive, by: ada)),
                 AnyQuery(FileUploadQuery(UploadName(bucket: world.drive, id: upload.id))),
                 AnyQuery(FileUploadsQuery(of: ada, in: world.drive)),
+                AnyQuery(LocksQuery(path("Ä"), in: world.drive, for: ada, at: world.group.time)),
                 AnyQuery(AuditQuery(of: world.drive, for: ada, limit: 1)),
                 AnyQuery(ThumbnailQuery(of: path("Ä/b"), in: world.drive, for: ada)),
             ]

@@ -12,7 +12,7 @@ import Testing
         "TransferDrive", "ApproveLogin", "ClaimUserSession", "SetEdgePorts",
     ]
     private static let removingVerbs = [
-        "Delete", "Remove", "Revoke", "Purge", "Empty", "Abort", "Expire",
+        "Delete", "Remove", "Revoke", "Purge", "Empty", "Abort", "Expire", "Unlock",
     ]
 
     @Test func `no command that signs in, deletes or removes access grows`() throws {

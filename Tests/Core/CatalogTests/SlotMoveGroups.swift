@@ -211,6 +211,10 @@ struct SlotMoveGroups {
         let inbox = try world.change(
             SetGrant(.uploader, to: ada, on: path(folder), in: world.drive, by: Self.user))
         try world.change(world.put(ItemPath(from: inbox.item.number, path("d").names), by: ada))
+        try world.send(
+            LockItem(
+                .new(DriveSamples.lockToken, Lock.Terms()), on: file, in: world.drive,
+                by: Self.user, seconds: 600))
         try world.send(ChargeBucket(photos, sizeBytes: 1, to: Self.user))
         try world.send(CreateTeam(Self.team, wrappedKey: [1], quotaBytes: nil))
         try world.send(SetTwoFactor(DriveSamples.twoFactor, of: Self.user))

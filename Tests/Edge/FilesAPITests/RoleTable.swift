@@ -105,6 +105,8 @@ enum RoleTable {
         Row("DELETE files/<file>/versions", unscopedManagers, 204),
         Row("DELETE files/<file>/versions/<version>", unscopedManagers, 204),
         Row("GET files/<file>/nested-links", editors),
+        Row("GET files/<file>/locks", viewers),
+        Row("DELETE files/<file>/locks/<00000000-0000-0000-0000-000000000000>", editors, 409),
         Row("POST folders", #"{"path": "<new path>"}"#, editors, 201),
         Row("POST batch", #"{"changes": []}"#, signedIn),
         // Strangers find nothing in the trash, and nothing to restore.

@@ -1,5 +1,7 @@
 import Formats
 import SimulatedAPI
+import SimulatedRuntime
+import Simulation
 import Testing
 
 /// WebDAV locks, beyond what `litmus` checks.
@@ -58,15 +60,111 @@ import Testing
         }
     }
 
-    @Test func `a lock ends when the files API moves or deletes its file`() throws {
+    @Test func `of the edges that race for an exclusive lock, exactly one grants it`() throws {
         try DAVClient.run(.plain) { dora, _ in
-            try await dora.create("top/", "top/moved", "top/deleted")
-            try await dora.lock("top/moved")
-            try await dora.lock("top/deleted")
-            try await dora.api.expect(
-                200, "PATCH files/\(dora.id(of: "top/moved"))", ["path": "dora/moved"])
-            try await dora.api.expect(200, "DELETE files/\(dora.id(of: "top/deleted"))")
-            try await dora.expect(204, "DELETE top")
+            try await dora.create("mapped")
+            for edge in 0..<3 { try await dora.at(edge).expectFile("mapped", "old") }
+            for file in ["mapped", "unmapped"] {
+                let statuses = try await withThrowingTaskGroup(of: Int.self) { group in
+                    for edge in 0..<3 {
+                        group.addTask {
+                            try await dora.at(edge).status("LOCK \(file)", DAVClient.lockInfo)
+                        }
+                    }
+                    return try await group.reduce(into: [Int]()) { $0.append($1) }
+                }
+                expectEqual(statuses.map { $0 / 100 == 2 ? 200 : $0 }.sorted(), [200, 423, 423])
+            }
+        }
+    }
+
+    @Test func `a lock survives a restart of all nodes`() throws {
+        try DAVClient.run(.plain) { dora, _ in
+            let token = try await dora.lock("a", status: 201)
+            let cluster = dora.api.testbed.cluster
+            for machine in cluster.machines { machine.crash() }
+            for machine in cluster.machines { cluster.restart(machine) }
+            try await dora.api.testbed.wait("all nodes join") { $0.cluster.running.count == 3 }
+            try await dora.at(1).expect(423, "PUT a", "2")
+            try await dora.at(2).expect(204, "PUT a", "2", headers: ["If": "(\(token))"])
+        }
+    }
+
+    @Test func `the files API can read and share a locked file, but not change it`() throws {
+        try DAVClient.run(.plain) { dora, carl in
+            try await dora.create("top/", "top/a")
+            try await carl.create("inbox/")
+            try await carl.share("inbox", with: dora)
+            try await dora.expect(204, "PUT top/a", "new")
+            try await dora.lock("top/a")
+            let (api, inbox) = (dora.api.at(1), try await carl.id(of: "inbox"))
+            let file = try await dora.share("top/a", with: carl)
+            let top = try await dora.id(of: "top")
+            let old = try await api.get("files/\(file)/versions").string("versions.0.version_id")
+            try await api.expect(423, "PUT content/dora/top/a", text: "2").hasCode("locked")
+            try await api.expect(423, "POST uploads", ["path": "dora/top/a", "size": 9])
+            try await api.expect(423, "POST files/\(file)/versions/\(old)/restore")
+            for id in [file, top] {
+                try await api.expect(423, "PATCH files/\(id)", ["path": "dora/moved"])
+                try await api.expect(423, "PATCH files/\(id)", ["path": .text("\(inbox)/moved")])
+                try await api.expect(423, "DELETE files/\(id)")
+            }
+            expectEqual(try await carl.list("inbox").count, 1)
+            expectEqual(try await api.get("content/dora/top/a").text, "new")
+        }
+    }
+
+    @Test func `a manager sees who holds a lock and can break it, which is audited`() throws {
+        try DAVClient.run(.plain) { dora, carl in
+            try await dora.create("top/", "top/a")
+            let top = try await dora.share("top", with: carl)
+            let token = try await carl.lock("/dav/\(top)/a")
+            try await dora.api.get("files/\(top)/children").has(["files": [["locked_by": "carl"]]])
+            let locks = try await dora.api.get("files/\(top)/locks")
+            let (file, id) = (locks.string("locks.0.file_id"), locks.string("locks.0.id"))
+            try await dora.api.expect(204, "DELETE files/\(file)/locks/\(id)")
+            try await carl.expect(412, "PUT /dav/\(top)/a", "2", headers: ["If": "(\(token))"])
+            let audit = try await dora.api.get("audit?drive=dora")
+            expectEqual(audit.string("entries.0.action"), "lockBroken")
+        }
+    }
+
+    @Test func `a listing shows each child's own and inherited locks`() throws {
+        try DAVClient.run(.plain) { dora, _ in
+            try await dora.create("top/", "top/a", "top/b/", "top/b/c", "top/d")
+            let (file, folder) = (try await dora.lock("top/a"), try await dora.lock("top/b"))
+            func tokens(_ target: String) async throws -> [[String]] {
+                try await dora.list(target, "d:lockdiscovery").map { item in
+                    [file, folder].filter {
+                        item["d:lockdiscovery"]?.contains($0.dropFirst().dropLast()) == true
+                    }
+                }
+            }
+            expectEqual(try await tokens("top"), [[], [file], [folder], []])
+            expectEqual(try await tokens("top/b"), [[folder], [folder]])
+        }
+    }
+
+    @Test func `a lock ends when its holder leaves the team or is disabled`() throws {
+        try APIClient.run { ada, ben in
+            let dav = DAVClient(ben, root: "/dav/")
+            try await ada.expect(201, "POST teams", ["name": "crew"])
+            for name in ["ada", "ben"] {
+                try await ada.expect(204, "PUT teams/crew/members/\(name)", ["role": "editor"])
+            }
+            try await ada.wait(.seconds(1))
+            let own = try await ada.put("ada/a", "1").string("id")
+            try await ada.expect(
+                201, "POST files/\(own)/grants", ["username": "ben", "role": "editor"])
+            try await dav.lock("crew/a", status: 201)
+            try await dav.lock(own)
+            try await ada.wait(.seconds(2))
+            try await ada.expect(423, "PUT content/crew/a", text: "2")
+            try await ada.expect(204, "DELETE teams/crew/members/ben")
+            try await ada.put("crew/a", "2")
+            try await ada.expect(423, "PUT content/ada/a", text: "2")
+            try await ada.expect(204, "PATCH users/ben", ["disabled": true])
+            try await ada.put("ada/a", "2")
         }
     }
 

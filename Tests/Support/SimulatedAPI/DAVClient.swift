@@ -28,6 +28,11 @@ package struct DAVClient: Sendable {
     /// The headers of every request.
     package private(set) var headers: [String: String] = [:]
 
+    package init(_ api: APIClient, root: String) {
+        self.api = api
+        self.root = root
+    }
+
     /// Runs a test on a new three-node cluster with two ordinary users, `dora` and `carl`.
     ///
     /// - Parameters:
@@ -43,8 +48,8 @@ package struct DAVClient: Sendable {
         settings.buckets += (["dora", "carl"] + names).compactMap { BucketName($0) }
         try Testbed(settings).run { testbed in
             try await test(
-                DAVClient(api: APIClient(testbed, "dora"), root: dialect.rawValue + "dora/"),
-                DAVClient(api: APIClient(testbed, "carl"), root: dialect.rawValue + "carl/"))
+                DAVClient(APIClient(testbed, "dora"), root: dialect.rawValue + "dora/"),
+                DAVClient(APIClient(testbed, "carl"), root: dialect.rawValue + "carl/"))
         }
     }
 
@@ -82,9 +87,13 @@ package struct DAVClient: Sendable {
     // MARK: Requests
 
     /// Sends a request such as `PUT a.txt`, and returns its status.
-    package func status(_ line: String, headers: [String: String] = [:]) async throws -> Int {
+    package func status(
+        _ line: String, _ text: String? = nil, headers: [String: String] = [:]
+    ) async throws -> Int {
         let (line, headers) = self.resolve(line, headers, nil)
-        return Int(try await self.api.anonymous.request(line, headers: headers).status.rawValue)
+        return Int(
+            try await self.api.anonymous.request(line, text: text, headers: headers).status.rawValue
+        )
     }
 
     /// Sends a request such as `PUT a.txt`, and ends the test unless the response has this status.
@@ -229,17 +238,19 @@ package struct DAVClient: Sendable {
 
     // MARK: Locks
 
+    /// The body that requests an exclusive write lock.
+    package static let lockInfo = """
+        <d:lockinfo xmlns:d="DAV:"><d:lockscope><d:exclusive/></d:lockscope>
+        <d:locktype><d:write/></d:locktype></d:lockinfo>
+        """
+
     /// Takes an exclusive write lock, and returns its token in angle brackets.
     @discardableResult
     package func lock(
         _ target: String, status: Int = 200, sourceLocation: SourceLocation = #_sourceLocation
     ) async throws -> String {
-        let document = """
-            <d:lockinfo xmlns:d="DAV:"><d:lockscope><d:exclusive/></d:lockscope>
-            <d:locktype><d:write/></d:locktype></d:lockinfo>
-            """
-        return try await self.expect(
-            status, "LOCK \(target)", document, sourceLocation: sourceLocation
+        try await self.expect(
+            status, "LOCK \(target)", Self.lockInfo, sourceLocation: sourceLocation
         ).headers.text("lock-token") ?? ""
     }
 

@@ -48,6 +48,8 @@ package enum AuditAction: UInt8, CaseIterable, Sendable {
     /// A manager was shown the URL of an existing link.
     case linkCopied = 12
     case versionsDeleted = 21
+    /// A manager released another user's lock.
+    case lockBroken = 22
     case signedIn = 32
     case passwordChanged = 33
     case userChanged = 34

@@ -59,7 +59,7 @@ struct AtomicSave {
         // Storing may have updated the source's ancestors, so read them again.
         let folders = try tree.view.find(ItemPath(from: source.number)).folders
         if isTemporary {
-            tree.detach(source, of: folders)
+            try tree.detach(source, of: folders)
             try tree.purge(source)
         } else {
             try tree.delete(source, in: folders, by: subject.user)
@@ -122,9 +122,10 @@ struct AtomicSave {
                 original.updated == backup.time, original.updatedBy == subject.user,
                 let file = original.file,
                 try tree.refusal(of: subject, as: .editor, on: place.folders) == nil,
-                try tree.allowance.admits(original.bytes)
+                try tree.allowance.admits(original.bytes),
+                try tree.locks.view.rows(below: place.folders + [original]).isEmpty
             else { continue }
-            tree.detach(original, of: place.folders)
+            try tree.detach(original, of: place.folders)
             var renamed = original
             renamed.name = name
             renamed.markUpdated(by: subject.user, entry)

@@ -37,6 +37,9 @@ package struct ChildrenQuery: Query {
             found.isVisible(with: access)
         else { return .absent }
         var page = FolderPage(folder: LocatedItem(folder, in: found.folders, for: access))
+        // The caller drops expired locks, since log time stands still in an idle group.
+        let locks = LockView(view, self.drive, try drive.row(), at: Timestamp(milliseconds: 0))
+        if found.isPresent { page.locks = try locks.covering(found.items) }
         guard folder.isFolder, self.limit > 0 else { return .found(page) }
         let prefix = CatalogKeys.children(of: folder.number, in: self.drive)
         let cursor = view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
@@ -53,6 +56,11 @@ package struct ChildrenQuery: Query {
             page.roles = try drive.roles(of: self.subject, on: page.children)
                 .filter { $0.value > access.role }
         }
+        let below = try locks.rows(below: found.items).flatMap(\.locks)
+        if !below.isEmpty {
+            let children = Set(page.children.map(\.number))
+            page.locks += below.filter { children.contains($0.item) }
+        }
         return .found(page)
     }
 }
@@ -68,6 +76,21 @@ package struct FolderPage: Equatable, Sendable {
 
     /// Returns the user's effective role on one of `children`.
     package func role(on child: Item) -> DriveRole { self.roles[child.number] ?? self.folder.role }
+
+    /// The locks that cover the folder, and those on `children`. Some may have expired.
+    fileprivate var locks: [Lock] = []
+
+    /// Returns a function that gives the unexpired locks that cover the folder or one of
+    /// `children`, from the top down.
+    package func locks(at now: Timestamp) -> (Item) -> [Lock] {
+        let locks = self.locks.filter { $0.expires > now }
+        guard !locks.isEmpty else { return { _ in [] } }
+        let children = Set(self.children.map(\.number))
+        let covering = locks.filter { !children.contains($0.item) }
+        let inherited = covering.filter(\.terms.isDeep)
+        let own = Dictionary(grouping: locks, by: \.item)
+        return { children.contains($0.number) ? inherited + (own[$0.number] ?? []) : covering }
+    }
 }
 
 extension ChildrenQuery: WireMessage {
@@ -95,15 +118,19 @@ extension ChildrenQuery: WireMessage {
 }
 
 extension FolderPage: WireMessage {
-    /// Bits of the flags byte. A page without `roles` keeps the encoding that predates them.
+    /// Bits of the flags byte. A page without `roles` and `locks` keeps the encoding that predates
+    /// them.
     private static let hasMoreBit: UInt8 = 1
     private static let hasRolesBit: UInt8 = 2
+    private static let hasLocksBit: UInt8 = 4
 
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.folder)
         writer.writeMessages(self.children)
         writer.write(
-            (self.hasMore ? Self.hasMoreBit : 0) | (self.roles.isEmpty ? 0 : Self.hasRolesBit))
+            (self.hasMore ? Self.hasMoreBit : 0) | (self.roles.isEmpty ? 0 : Self.hasRolesBit)
+                | (self.locks.isEmpty ? 0 : Self.hasLocksBit))
+        if !self.locks.isEmpty { writer.writeMessages(self.locks) }
         guard !self.roles.isEmpty else { return }
         writer.writeArray(self.roles.sorted { $0.key < $1.key }) {
             $0.write($1.key.rawValue)
@@ -116,10 +143,13 @@ extension FolderPage: WireMessage {
         self.children = try reader.readMessages(field: "items", limit: CatalogLimits.itemPage)
         let at = reader.offset
         let bits = try reader.read(UInt8.self)
-        guard bits <= Self.hasMoreBit | Self.hasRolesBit else {
+        guard bits <= Self.hasMoreBit | Self.hasRolesBit | Self.hasLocksBit else {
             throw .invalid(field: "page flags", offset: at)
         }
         self.hasMore = bits & Self.hasMoreBit != 0
+        if bits & Self.hasLocksBit != 0 {
+            self.locks = try reader.readMessages(field: "locks", limit: CatalogLimits.locksPerDrive)
+        }
         guard bits & Self.hasRolesBit != 0 else { return }
         let roles = try reader.readArray(field: "roles", limit: CatalogLimits.itemPage) {
             (reader) throws(FormatError) in

@@ -102,7 +102,7 @@ extension DriveTree {
     /// Moves an item to the trash.
     @discardableResult
     func delete(_ item: Item, in folders: [Item], by user: UserName) throws(StoreError) -> Item {
-        self.detach(item, of: folders)
+        try self.detach(item, of: folders)
         var deleted = item
         deleted.state = .deleted(at: self.entry.now, by: user)
         deleted.recordChange(self.entry.version)

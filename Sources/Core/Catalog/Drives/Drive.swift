@@ -24,6 +24,8 @@ package struct Drive: Equatable, Sendable {
     var evictionCursor: [UInt8] = []
     /// Files that editors have just renamed to a backup name, oldest first.
     var backups: [AtomicSave.Backup] = []
+    /// The number of locks in `LockRows`. While it is 0, nothing looks for locks.
+    var lockCount = 0
 
     init(quotaBytes: UInt64?) { self.quotaBytes = quotaBytes }
 
@@ -38,11 +40,12 @@ package struct Drive: Equatable, Sendable {
 }
 
 extension Drive: WireMessage {
-    /// Version 2 added `reservedBytes`; version 3 added `evictionCursor` and `backups`.
-    private static let formatVersion: UInt8 = 3
+    /// Version 2 added `reservedBytes`; version 3 added `evictionCursor` and `backups`. Version 4
+    /// appends `lockCount`, and is written only if there are locks.
+    private static let formatVersion: UInt8 = 4
 
     package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
+        writer.write(self.lockCount == 0 ? 3 : Self.formatVersion)
         writer.write(self.nextItem.rawValue)
         writer.writeOptional(self.quotaBytes) { $0.write($1) }
         writer.write(self.trashBytes)
@@ -51,6 +54,7 @@ extension Drive: WireMessage {
         writer.write(self.reservedBytes)
         writer.writeBytes(self.evictionCursor)
         writer.writeMessages(self.backups)
+        if self.lockCount > 0 { writer.write(UInt16(clamping: self.lockCount)) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -67,5 +71,6 @@ extension Drive: WireMessage {
         self.evictionCursor = Array(
             try reader.readBytes(field: "eviction cursor", limit: CatalogLimits.rowKeyBytes))
         self.backups = try reader.readMessages(field: "backups", limit: AtomicSave.maxBackups)
+        if version >= 4 { self.lockCount = Int(try reader.read(UInt16.self)) }
     }
 }

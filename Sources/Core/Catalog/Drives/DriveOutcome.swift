@@ -63,6 +63,8 @@ package struct LocatedItem: Equatable, Sendable {
     package let folders: [Folder]
     /// Whether neither the item nor any of its ancestors is deleted.
     package let isPresent: Bool
+    /// Whether the path already had a file. Only the outcome of `SaveFile` sets it.
+    package internal(set) var isReplacement = false
 
     package struct Folder: Equatable, Sendable {
         package let number: ItemNumber
@@ -95,13 +97,18 @@ extension LocatedItem {
 }
 
 extension LocatedItem: WireMessage {
+    private static let isPresentBit: UInt8 = 1
+    private static let isReplacementBit: UInt8 = 2
+
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.item)
         writer.write(self.owner)
         writer.write(self.role.rawValue)
         writer.write(self.top.rawValue)
         writer.writeMessages(self.folders)
-        writer.write(self.isPresent)
+        writer.write(
+            (self.isPresent ? Self.isPresentBit : 0)
+                | (self.isReplacement ? Self.isReplacementBit : 0))
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -110,7 +117,13 @@ extension LocatedItem: WireMessage {
         self.role = try DriveRole(from: &reader)
         self.top = ItemNumber(rawValue: try reader.read())
         self.folders = try reader.readMessages(field: "folders", limit: CatalogLimits.itemDepth)
-        self.isPresent = try reader.readBool()
+        let at = reader.offset
+        let bits = try reader.read(UInt8.self)
+        guard bits <= Self.isPresentBit | Self.isReplacementBit else {
+            throw .invalid(field: "item flags", offset: at)
+        }
+        self.isPresent = bits & Self.isPresentBit != 0
+        self.isReplacement = bits & Self.isReplacementBit != 0
     }
 }
 

@@ -26,6 +26,9 @@ package enum DriveRefusal: UInt8, CaseIterable, Sendable {
     case trashFull = 15
     /// An upload's destination folder was deleted. The upload can be completed with another path.
     case folderGone = 16
+    /// A lock whose token the subject doesn't present forbids the change.
+    case locked = 200
+    case noSuchLock = 201
 }
 
 extension DriveRefusal: CustomStringConvertible {
@@ -48,11 +51,16 @@ extension DriveRefusal: CustomStringConvertible {
         case .forbidden: "You don't have permission to do this. Ask the owner for access"
         case .isOwner: "This user already owns the drive"
         case .limitReached:
-            "There are too many shares, links or unfinished uploads. Remove some and try again"
+            "There are too many shares, links, locks or unfinished uploads. Remove some and try "
+                + "again"
         case .trashFull:
             "There's no space left for deleted files and old versions. Empty the trash or delete "
                 + "old versions"
         case .folderGone: "The destination folder was deleted. Choose a different folder"
+        case .locked:
+            "This item, its folder or something in it is locked. Try again later, or ask a "
+                + "manager to unlock it"
+        case .noSuchLock: "This lock has expired, or doesn't apply to this item"
         }
     }
 }

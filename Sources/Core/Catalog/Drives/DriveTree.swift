@@ -55,6 +55,9 @@ final class DriveTree {
     var view: DriveView { DriveView(self.entry.view, self.name, self.folders, self.grants) }
     var allowance: HistoryAllowance { HistoryAllowance(tree: self) }
     var atomicSave: AtomicSave { AtomicSave(tree: self) }
+    var locks: DriveLocks { DriveLocks(tree: self) }
+    /// The subject of the running command, if it has one.
+    var subject: Subject? { (self.entry.command as? any SubjectCommand)?.subject }
 
     // MARK: Permissions
 
@@ -275,7 +278,10 @@ final class DriveTree {
 
     /// Subtracts an item from its ancestors' sums, or from the size of the trash, before it is
     /// moved or deleted. Unless the item is in the trash, this leaves a tombstone in its folder.
-    func detach(_ item: Item, of folders: [Item]) {
+    ///
+    /// - Throws: `StoreError.aborted`, which rolls the command back, if a lock forbids it.
+    func detach(_ item: Item, of folders: [Item]) throws(StoreError) {
+        try self.locks.itemWillLeave(item, folders)
         if !item.isPresent {
             self.drive.trashBytes = self.drive.trashBytes.adding(-Int64(clamping: item.bytes))
             return

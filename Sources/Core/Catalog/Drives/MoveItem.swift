@@ -96,7 +96,7 @@ package struct MoveItem: DriveCommand {
         guard let name = self.target.names.last else {
             brokenInvariant("a missing target must be refused earlier")
         }
-        tree.detach(item, of: source.folders)
+        try tree.detach(item, of: source.folders)
         // Detaching may have updated the target's ancestors, so read them again.
         let above = try tree.view.find(
             ItemPath(from: target.folders[target.folders.count - 1].number))

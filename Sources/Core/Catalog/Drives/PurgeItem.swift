@@ -30,7 +30,7 @@ package struct PurgeItem: DriveCommand {
         guard access.role >= .manager else { return .driveRefused(.forbidden) }
         guard !found.isPresent else { return .driveRefused(.notDeleted) }
         // The item is in the trash only because an ancestor was deleted.
-        if item.isPresent { tree.detach(item, of: found.folders) }
+        if item.isPresent { try tree.detach(item, of: found.folders) }
         try tree.purge(item)
         return try tree.report(
             item, in: found.folders, for: self.subject, as: .permanentlyDeleted)

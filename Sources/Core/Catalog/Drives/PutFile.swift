@@ -11,7 +11,7 @@ package struct PutFile: DriveCommand {
     package let subject: Subject
     package let path: ItemPath
     package let missingFolders: MissingFolders
-    package let file: NewFile
+    package internal(set) var file: NewFile
     package let content: FileContent
     package let precondition: ItemPrecondition
     /// If set, the content is stored as an old version instead of the current one.
@@ -52,7 +52,7 @@ package struct PutFile: DriveCommand {
         } else if let refusal = try self.refusal(for: found, in: tree) {
             return .driveRefused(refusal)
         }
-        if let refusal = try self.refusalOfSize(at: found, in: tree) {
+        if let refusal = try self.refusal(toStoreAt: found, in: tree) {
             return .driveRefused(refusal)
         }
         let manifest: ManifestID
@@ -98,9 +98,13 @@ package struct PutFile: DriveCommand {
         return outcome
     }
 
-    private func refusalOfSize(
-        at found: FoundPath, in tree: DriveTree
+    private func refusal(
+        toStoreAt found: FoundPath, in tree: DriveTree
     ) throws(StoreError) -> DriveRefusal? {
+        // `WriteRules` would refuse too, but by rolling back a whole `PutFiles`.
+        guard try tree.locks.view.allowsChanging(found.items, by: self.subject) else {
+            return .locked
+        }
         if let imported { return try imported.refusal(ofSize: self.file.size, at: found, in: tree) }
         var held: UInt64 = 0
         if case .upload(let id, _, _, _) = self.content {
@@ -182,7 +186,7 @@ package struct NewFile: Equatable, Sendable {
     package let etag: ObjectETag
     package let sha256: [UInt8]?
     package let checksums: [ObjectChecksum]
-    package let attributes: ObjectAttributes
+    package internal(set) var attributes: ObjectAttributes
     package let details: FileDetails
 
     package init(

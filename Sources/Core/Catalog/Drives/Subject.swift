@@ -12,6 +12,8 @@ package struct Subject: Equatable, Sendable {
     package var scope: AccessScope?
     /// The origin of the request, or `nil` if it isn't audited.
     package var origin: RequestOrigin?
+    /// The lock tokens that the request presents, at most `CatalogLimits.lockTokensPerRequest`.
+    package var lockTokens: [LockToken] = []
 
     package init(_ user: UserName) { self.user = user }
 }
@@ -69,18 +71,21 @@ extension UserName: SubjectConvertible {
 
 /// A plain user is encoded as just the name. The full form starts with an empty name.
 extension Subject: WireMessage {
-    private static let formatVersion: UInt8 = 1
+    /// Version 2 appends `lockTokens`, and is written only if there are any.
+    private static let formatVersion: UInt8 = 2
 
     package func encode(into writer: inout ByteWriter) {
-        guard !self.teams.isEmpty || self.scope != nil || self.origin != nil else {
+        let hasTokens = !self.lockTokens.isEmpty
+        guard !self.teams.isEmpty || self.scope != nil || self.origin != nil || hasTokens else {
             return writer.write(self.user)
         }
         writer.writeString("")
-        writer.write(Self.formatVersion)
+        writer.write(hasTokens ? Self.formatVersion : 1)
         writer.write(self.user)
         writer.writeMessages(self.teams)
         writer.writeOptionalMessage(self.scope)
         writer.writeOptionalMessage(self.origin)
+        if hasTokens { writer.writeMessages(self.lockTokens) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -92,11 +97,14 @@ extension Subject: WireMessage {
             return
         }
         guard text.isEmpty else { throw .invalid(field: "user", offset: at) }
-        try reader.readVersion(Self.formatVersion)
+        let version = try reader.readVersion(upTo: Self.formatVersion)
         self.init(try UserName(from: &reader))
         self.teams = try reader.readMessages(field: "teams", limit: CatalogLimits.teamsPerUser)
         self.scope = try reader.readOptionalMessage()
         self.origin = try reader.readOptionalMessage()
+        guard version >= 2 else { return }
+        self.lockTokens = try reader.readMessages(
+            field: "lock tokens", limit: CatalogLimits.lockTokensPerRequest)
     }
 }
 

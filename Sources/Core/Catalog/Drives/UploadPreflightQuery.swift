@@ -2,7 +2,8 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Checks permission and quota before a file's content is uploaded. `PutFile` checks them again.
+/// Checks permission, locks and quota before a file's content is uploaded. `PutFile` checks them
+/// again.
 package struct UploadPreflightQuery: Query {
     package static let rules = QueryRules(tag: 79, answerTag: 79, mayAnswerFromMemory: true)
 
@@ -10,6 +11,8 @@ package struct UploadPreflightQuery: Query {
     package let subject: Subject
     package let path: ItemPath
     package let sizeBytes: UInt64
+    /// The time at which to check locks, or `nil` to ignore them.
+    package var now: Timestamp?
 
     package init(
         for sizeBytes: UInt64, at path: ItemPath, in drive: BucketName,
@@ -30,6 +33,13 @@ package struct UploadPreflightQuery: Query {
         guard let rights = try drive.rights(of: self.subject, to: found.items, ownedBy: owner)
         else { return .found(UploadPreflight(refusal: .noSuchItem)) }
         guard rights.mayAdd else { return .found(UploadPreflight(refusal: .forbidden)) }
+        // An uploader's file never replaces another, whose lock would reveal that it exists.
+        if let now, rights.role >= .editor,
+            try !LockView(view, self.drive, row, at: now)
+                .allowsChanging(found.items, by: self.subject)
+        {
+            return .found(UploadPreflight(refusal: .locked))
+        }
         guard let quota = row.quotaBytes, let root = found.items.first else {
             return .found(UploadPreflight(refusal: nil))
         }
@@ -53,6 +63,7 @@ extension UploadPreflightQuery: WireMessage {
         writer.write(self.subject)
         writer.write(self.path)
         writer.write(self.sizeBytes)
+        writer.writeOptional(self.now) { $0.write($1) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -60,6 +71,9 @@ extension UploadPreflightQuery: WireMessage {
         let subject = try Subject(from: &reader)
         let path = try ItemPath(from: &reader)
         self.init(for: try reader.read(), at: path, in: drive, by: subject)
+        self.now = try reader.readOptional { (reader) throws(FormatError) in
+            try reader.readTimestamp()
+        }
     }
 }
 

@@ -1,7 +1,7 @@
 internal import OrderedStorage
 
-/// The invariants and permissions that every write of an item must satisfy, regardless of the
-/// command. `DriveTree.write` rolls the command back on a violation.
+/// The invariants, permissions and locks that every write of an item must satisfy, regardless of
+/// the command. `DriveTree.write` rolls the command back on a violation.
 ///
 /// Commands also check permissions before anything else, so that an error reveals nothing about an
 /// item that the user may not see.
@@ -22,7 +22,20 @@ struct WriteRules {
         {
             return violation
         }
-        return try self.permits(item, over: before, in: folders) ? nil : .forbidden
+        guard try self.permits(item, over: before, in: folders) else { return .forbidden }
+        return try self.isLocked(item, over: before, in: folders) ? .locked : nil
+    }
+
+    /// Returns whether a lock forbids changing the item, or adding it to its folder.
+    /// `DriveTree.detach` checks the folder that an item leaves.
+    private func isLocked(
+        _ item: Item, over before: Item?, in folders: [Item]
+    ) throws(StoreError) -> Bool {
+        guard self.tree.drive.lockCount > 0, item.isPresent, let subject = self.tree.subject else {
+            return false
+        }
+        let changed = before?.location == item.location ? folders + [item] : folders
+        return try !self.tree.locks.view.allowsChanging(changed, by: subject)
     }
 
     private func violation(
@@ -40,7 +53,7 @@ struct WriteRules {
     ) throws(StoreError) -> Bool {
         guard let command = self.tree.entry.command else { return true }
         // A command without a subject must come from a leader or an operator.
-        guard let subject = (command as? any SubjectCommand)?.subject else {
+        guard let subject = self.tree.subject else {
             return command.proposer != .anyNode
         }
         func mayEdit(_ items: [Item]?) throws(StoreError) -> Bool {

@@ -67,6 +67,7 @@ package enum CatalogKeys {
         case driveJob = 0x6d
         case mounts = 0x6e
         case thumbnail = 0x6f
+        case itemLocks = 0x70
         case expiry = 0x63
         case itemChange = 0x64
         case trashByAge = 0x65

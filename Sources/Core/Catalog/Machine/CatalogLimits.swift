@@ -129,6 +129,14 @@ package enum CatalogLimits {
     package static let fileUploadsPerDrive = 1_000
     /// The maximum number of descendants and file versions that one command permanently deletes.
     package static let itemsPurgedPerCommand = 128
+    /// The maximum number of shared locks on one item.
+    package static let locksPerItem = 16
+    /// The maximum number of locks in a drive. Moving or deleting a folder may read them all.
+    package static let locksPerDrive = 1_000
+    /// The longest log time for which a lock lasts without being refreshed.
+    package static let lockSeconds: UInt32 = 3_600
+    package static let lockOwnerBytes = 1_024
+    package static let lockTokensPerRequest = 64
 
     /// The maximum plaintext size of an object that is stored inline in its manifest.
     package static let inlineBytes = 16 << 10

@@ -78,6 +78,7 @@ enum CommandTable {
         // Drives.
         PutFile.self,
         PutFiles.self,
+        SaveFile.self,
         CreateFolder.self,
         SetProperties.self,
         SetFileMetadata.self,
@@ -94,6 +95,11 @@ enum CommandTable {
         CompleteFileUpload.self,
         RecordAudit.self,
         StoreThumbnail.self,
+
+        // Locks.
+        LockItem.self,
+        UnlockItem.self,
+        RevokeLocks.self,
 
         // Sharing.
         SetGrant.self,

@@ -41,6 +41,7 @@ enum QueryTable {
         TrashQuery.self,
         FileVersionsQuery.self,
         SearchQuery.self,
+        LocksQuery.self,
         FileUploadQuery.self,
         FileUploadsQuery.self,
         AuditQuery.self,

@@ -56,6 +56,7 @@ package enum RowSchema {
         case .chunk: ChunkRow.self
         case .version: ObjectVersion.self
         case .drive: Drive.self
+        case .itemLocks: ItemLocks.self
         case .item: Item.self
         case .itemLocation: ItemLocation.self
         case .itemTombstone: ItemTombstone.self

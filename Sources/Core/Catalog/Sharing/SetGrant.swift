@@ -62,6 +62,10 @@ package struct SetGrant: DriveCommand {
         } else {
             entry.delete(rows, key)
         }
+        if self.role ?? .viewer < .editor {
+            let basis = Lock.Basis(principal: self.recipient, grantedOn: item.number)
+            try tree.locks.release(below: found.items) { $0.basis == basis }
+        }
         tree.notify(self.recipient, of: self.role, on: item, by: self.subject.user)
         return try tree.report(
             item, in: found.folders, for: self.subject, as: self.role == nil ? .unshared : .shared)

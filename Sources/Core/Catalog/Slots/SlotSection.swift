@@ -44,6 +44,7 @@ package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable
         BucketChargeRows.self,
         LoginApprovalRows.self,
         UploadReceiptRows.self,
+        LockRows.self,
     ]
 
     package let rawValue: UInt8

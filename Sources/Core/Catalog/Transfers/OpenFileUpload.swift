@@ -143,6 +143,9 @@ package struct OpenFileUpload: SubjectCommand {
         if let refusal = try tree.refusal(of: self.subject, as: .editor, on: found.items) {
             return refusal
         }
+        // Completion checks locks again, but the chunks shouldn't be sent in vain.
+        let changed = self.plan.keepsBoth ? found.folders : found.items
+        guard try tree.locks.view.allowsChanging(changed, by: self.subject) else { return .locked }
         if let item = found.item {
             guard found.isPresent else { return .noSuchItem }
             if item.isFolder { return .wrongKind }

@@ -46,6 +46,9 @@ extension OpenEntry {
         _ drive: BucketName, from former: UserName, to heir: UserName?
     ) throws(StoreError) {
         try self.quotas.set(BucketCharges(), of: drive)
+        try self.tree(of: drive)?.locks.release(below: []) {
+            heir == nil || $0.basis == Lock.Basis(principal: former, grantedOn: .none)
+        }
         guard let heir else {
             if let tree = try self.tree(of: drive), let root = try tree.view.item(.root) {
                 try tree.purge(root)

@@ -156,6 +156,7 @@ package struct Accounts: Sendable {
         else {
             throw .noSuchUser(name)
         }
+        if changes.isDisabled == true { await self.revokeLocks(of: name, deadline: deadline) }
     }
 
     /// Sets the quota of a user's drive in bytes, or removes it if `quotaBytes` is `nil`.
@@ -225,6 +226,7 @@ package struct Accounts: Sendable {
         else {
             throw .noSuchUser(name)
         }
+        await self.revokeLocks(of: name, deadline: deadline)
     }
 
     /// Throws if the user is the only enabled administrator.

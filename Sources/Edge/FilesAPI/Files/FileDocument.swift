@@ -65,10 +65,12 @@ enum FileDocument {
     /// - Parameters:
     ///   - folderPath: The path of its parent folder.
     ///   - top: See `LocatedItem.top`.
+    ///   - locks: The locks that cover it, if they are known.
     ///   - fields: The members to include, or `nil` for all.
     static func make(
         _ item: Item, in drive: BucketName, folderPath: String, owner: OwnerID, role: DriveRole?,
-        top: ItemNumber = .root, isPresent: Bool = true, fields: Set<String>? = nil
+        top: ItemNumber = .root, isPresent: Bool = true, locks: [Lock] = [],
+        fields: Set<String>? = nil
     ) -> JSONValue {
         let isRoot = item.number == .root
         let isTop = item.number == top
@@ -100,6 +102,7 @@ enum FileDocument {
             members.add("files", .size(sums.files))
             members.add("folders", .size(sums.folders))
         }
+        if let lock = locks.last { members.add("locked_by", .text(lock.holder.text)) }
         if let role { members.add("role", .text("\(role)")) }
         return .object(members.members)
     }

@@ -92,10 +92,11 @@ enum FileOperations {
         let fields = request.parameter("fields").map {
             Set($0.split(separator: ",").map(String.init))
         }
+        let locks = page.locks(at: request.drives.environment.wallClock)
         let children = page.children.map {
             FileDocument.make(
                 $0, in: drive, folderPath: path, owner: page.folder.owner, role: page.role(on: $0),
-                isPresent: page.folder.isPresent, fields: fields)
+                isPresent: page.folder.isPresent, locks: locks($0), fields: fields)
         }
         let next = page.nextKey.map { Base64.encodeForURL($0) }
         return .object([

@@ -78,8 +78,6 @@ struct VersionCollection {
     /// Restores a version. The current content is kept as another version.
     private func restore(_ version: VersionID, of item: DriveItem) async throws(DAVProblem) {
         let path = ItemPath(from: item.number)
-        try await self.request.checkLocks(
-            try await self.request.target(path, in: item.drive), .item)
         try await self.request.drive(item.drive).copyFile(path, version: version, to: path)
         await self.request.respond(.noContent)
     }

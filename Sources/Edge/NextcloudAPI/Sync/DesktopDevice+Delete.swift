@@ -12,7 +12,6 @@ extension DesktopDevice {
     private struct Part: Sendable {
         let number: ItemNumber
         let change: VersionID
-        let folders: [ItemNumber]
     }
 
     /// Deletes only what the device has seen.
@@ -66,7 +65,7 @@ extension DesktopDevice {
                     continue
                 }
             }
-            parts.append(Part(number: child.number, change: child.change, folders: ancestors))
+            parts.append(Part(number: child.number, change: child.change))
         }
         return isAllSeen
     }
@@ -78,9 +77,7 @@ extension DesktopDevice {
             try await self.renewETag(of: folder)
         }
         for start in stride(from: 0, to: parts.count, by: Self.maxConcurrency) {
-            let (drives, locks, deadline) = (
-                self.request.drives, self.request.locks, self.request.stepDeadline
-            )
+            let (drives, deadline) = (self.request.drives, self.request.stepDeadline)
             let errors = await withTaskGroup(of: DriveError?.self) { group in
                 for part in parts[start...].prefix(Self.maxConcurrency) {
                     let (name, subject) = (self.drive, self.request.subject)
@@ -88,7 +85,6 @@ extension DesktopDevice {
                         do throws(DriveError) {
                             try await drives.drive(name, for: subject, deadline: deadline).delete(
                                 ItemPath(from: part.number), precondition: .change(part.change))
-                            locks.remove(below: part.folders + [part.number], in: name)
                             return nil
                         } catch {
                             return error.isLostRace ? nil : error

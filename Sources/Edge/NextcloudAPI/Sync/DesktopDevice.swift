@@ -106,7 +106,6 @@ struct DesktopDevice: SyncDevice {
                 place.item.name.description.prefix(bytes: 200)
                     + " (conflicted copy \(place.item.number))")
         else { return target }
-        try await self.request.checkLocks(target, .membership)
         try await self.request.drive(self.drive)
             .move(target.path, to: ItemPath(from: place.item.folder, [name]))
         return try await self.request.target(target.path, in: self.drive)

@@ -107,17 +107,11 @@ struct BulkUpload {
         }
         var upload = DriveAccess.Upload(to: item, in: drive, by: self.request.subject)
         upload.precondition = .absent
-        let etag = part.headers["if-match"]
-        if etag != nil || !self.request.locks.isEmpty {
-            let target = try await self.request.target(place)
-            try await self.request.checkLocks(target, .item)
-            if let etag {
-                guard let present = target.item, "\"\(present.davETag)\"" == etag else {
-                    throw .failed
-                }
-                upload.precondition = target.precondition
-                upload.attributes.metadata = DeadProperties(of: present).headers
-            }
+        if let etag = part.headers["if-match"] {
+            let target = try await self.request.target(place, withFolder: false)
+            guard let present = target.item, "\"\(present.davETag)\"" == etag else { throw .failed }
+            upload.precondition = target.precondition
+            upload.attributes.metadata = DeadProperties(of: present).headers
         }
         upload.stated.sizeBytes = UInt64(part.bytes.count)
         upload.details.modifiedNanoseconds = try FileMethods.modified(

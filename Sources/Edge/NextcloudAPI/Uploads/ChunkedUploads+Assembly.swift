@@ -18,7 +18,7 @@ extension ChunkedUploads {
         guard target.place == nil || self.request.overwrites != false else {
             throw DAVProblem(.preconditionFailed, "The destination already exists")
         }
-        try await self.request.check(target, .item)
+        try await self.request.checkConditions(target)
         let precondition = try self.request.precondition(forBytesAt: target)
         let sums = try ClientChecksums(self.request.head.headers)
         let (parts, revision) = try await self.parts(of: folder)
@@ -38,10 +38,7 @@ extension ChunkedUploads {
         guard target.drive == self.drive else {
             return try await self.copy(table, of: folder, to: target, if: precondition, sums)
         }
-        if let sha1 = sums.sha1 {
-            try await self.check(table, of: folder, against: sha1)
-            try await self.request.checkLocksAgain(target)
-        }
+        if let sha1 = sums.sha1 { try await self.check(table, of: folder, against: sha1) }
         let file = try self.file(
             of: parts.filter { chosen.contains($0.number) }, table, sha1: sums.sha1, at: target)
         let put = PutFile(
@@ -106,9 +103,7 @@ extension ChunkedUploads {
         copy.details.modifiedNanoseconds = try FileMethods.modified(self.request.head.headers)
         copy.precondition = precondition
         let body = try await self.body(of: parts, in: folder)
-        let checked = SHA1Body(body, expected: sums.sha1) {
-            () throws(DAVProblem) in try await self.request.checkLocksAgain(target)
-        }
+        let checked = SHA1Body(body, expected: sums.sha1)
         let place: LocatedItem
         do throws(DAVProblem) {
             place = try await FileMethods.store(checked, copy, self.request)

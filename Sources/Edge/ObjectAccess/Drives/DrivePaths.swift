@@ -200,10 +200,11 @@ struct DrivePaths {
         case .noSuchItem, .folderGone: .noSuchKey
         case .forbidden: .forbidden
         case .changed: .preconditionFailed
+        case .locked: .locked
         case .noSuchUpload: .noSuchUpload
         case .quotaExceeded, .trashFull, .wrongKind, .nameTaken, .tooDeep:
             .unusablePath(refusal.description)
-        case .insideItself, .isRoot, .notDeleted, .isOwner, .limitReached:
+        case .insideItself, .isRoot, .notDeleted, .isOwner, .limitReached, .noSuchLock:
             .broken("unexpected refusal from the drive: \(refusal)")
         }
     }

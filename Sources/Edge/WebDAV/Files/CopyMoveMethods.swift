@@ -69,7 +69,7 @@ package enum CopyMoveMethods {
         guard target.place != nil || target.folder?.item.isFolder == true else { throw .noFolder }
         let isInside = target.drive == source.drive && target.ancestors.contains(place.item.number)
         guard isSame || !isInside else { throw DAVProblem(DriveRefusal.insideItself) }
-        try await self.check(source, target, request, isMove: isMove)
+        try await request.checkConditions(source)
         var removed: Item?
         var precondition = target.precondition
         if let replaced = target.item, !isRenamed, replaced.isFolder || place.item.isFolder {
@@ -77,6 +77,7 @@ package enum CopyMoveMethods {
             guard target.drive != source.drive || !place.ancestors.contains(replaced.number) else {
                 throw DAVProblem(.conflict, "The destination contains the source")
             }
+            if isMove { try await request.drive(source.drive).checkLocks(toRemove: source.path) }
             try await FileMethods.delete(target, if: .change(replaced.change), request)
             precondition = .absent
             removed = replaced
@@ -97,17 +98,6 @@ package enum CopyMoveMethods {
             result, in: target.drive, isNew: target.place == nil || isRenamed, request)
     }
 
-    private static func check(
-        _ source: DAVTarget, _ target: DAVTarget, _ request: DAVRequest, isMove: Bool
-    ) async throws(DAVProblem) {
-        if isMove {
-            try await request.check(source, .membership)
-        } else {
-            try await request.checkConditions(source)
-        }
-        try await request.checkLocks(target, .membership)
-    }
-
     /// Restores the deleted destination after a failed copy or move.
     private static func restore(_ item: Item, in drive: BucketName, _ request: DAVRequest) async {
         do throws(DriveError) {
@@ -123,29 +113,15 @@ package enum CopyMoveMethods {
         _ source: DAVTarget, to target: DAVTarget, if precondition: ItemPrecondition,
         _ request: DAVRequest
     ) async throws(DAVProblem) -> LocatedItem {
-        let moved: LocatedItem
-        if source.drive == target.drive {
-            moved = try await request.drive(source.drive)
+        guard source.drive != target.drive else {
+            return try await request.drive(source.drive)
                 .move(source.path, to: target.path, replaces: precondition != .absent)
-        } else {
-            let copy = self.copy(of: source, to: target, if: precondition, request)
-            moved = try await mappingErrors { () throws(DriveError) in
-                try await request.drives.move(
-                    copy, on: request.exchange.loop, stepTimeout: Self.stepTimeout)
-            }
         }
-        // Locks don't move with their item (RFC 4918 §7.6).
-        request.locks.remove(below: source.ancestors, in: source.drive)
-        // The destination keeps its locks, even if it is now a different item.
-        if let replaced = target.item, replaced.number != moved.item.number {
-            let locks = request.locks.with { (table, now) in
-                table.locks(on: [replaced.number], in: target.drive, at: now)
-            }
-            for lock in locks {
-                request.locks.place(lock, at: target.ancestors.dropLast() + [moved.item.number])
-            }
+        let copy = self.copy(of: source, to: target, if: precondition, request)
+        return try await mappingErrors { () throws(DriveError) in
+            try await request.drives.move(
+                copy, on: request.exchange.loop, stepTimeout: Self.stepTimeout)
         }
-        return moved
     }
 
     private static func copy(

@@ -40,11 +40,6 @@ package enum FileMethods {
     // MARK: Writing
 
     static func put(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
-        let target = try await request.prepareForFile(
-            at: request.target(path, withFolder: !request.locks.isEmpty))
-        guard target.item?.isFolder != true else {
-            throw DAVProblem(.methodNotAllowed, "A folder with this name already exists")
-        }
         guard !request.head.headers.contains("content-range") else {
             // A partial PUT must not replace the whole file (RFC 9110 §14.5).
             throw .malformed("Partial PUT with Content-Range is not supported")
@@ -54,17 +49,32 @@ package enum FileMethods {
             throw DAVProblem(
                 .notImplemented, "The client is too old to upload large files. Update it")
         }
-        try await request.check(target, .item)
-        var upload = self.upload(to: target, request)
-        try self.describe(&upload, by: request.head)
-        let sums = try ClientChecksums(request.head.headers)
-        upload.precondition = try request.precondition(forBytesAt: target, sums)
-        upload.createsParents = request.head.headers.text("x-nc-webdav-auto-mkcol") == "1"
-        upload.stated.md5 = sums.md5
-        let body = SHA1Body(ExchangeBody(request.exchange), expected: sums.sha1) {
-            () throws(DAVProblem) in try await request.checkLocksAgain(target)
+        guard let small = SmallUpload(request.head) else {
+            return try await self.put(ExchangeBody(request.exchange), at: path, request)
         }
-        let stored = try await self.store(body, upload, request)
+        let bytes = try await request.body()
+        var request = request
+        // The client may have taken long to send the body.
+        request.deadline = max(request.deadline, request.exchange.loop.now + Self.minCommitTime)
+        if try await small.store(bytes, at: path, request) { return }
+        try await self.put(BytesSource(bytes), at: request.locate(request.head.path), request)
+    }
+
+    private static let minCommitTime: Duration = .seconds(10)
+
+    /// Looks the target up, checks the conditions, and stores the file.
+    private static func put(
+        _ source: any BodySource, at path: DAVPath, _ request: DAVRequest
+    ) async throws(DAVProblem) {
+        let target = try await request.prepareForFile(at: request.target(path, withFolder: false))
+        guard target.item?.isFolder != true else {
+            throw DAVProblem(.methodNotAllowed, "A folder with this name already exists")
+        }
+        try await request.checkConditions(target)
+        var upload = self.upload(to: target, request)
+        let sums = try self.describe(&upload, by: request.head)
+        upload.precondition = try request.precondition(forBytesAt: target, sums)
+        let stored = try await self.store(SHA1Body(source, expected: sums.sha1), upload, request)
         await self.respond(stored, in: target.drive, isNew: target.place == nil, request)
     }
 
@@ -76,10 +86,11 @@ package enum FileMethods {
         return upload
     }
 
-    /// Copies the content type, size and modification time from the request's headers.
-    private static func describe(
+    /// Copies the file's type, size, time and options from the request's headers, and returns the
+    /// checksums that they declare.
+    static func describe(
         _ upload: inout DriveAccess.Upload, by head: RequestHead
-    ) throws(DAVProblem) {
+    ) throws(DAVProblem) -> ClientChecksums {
         if let type = head.headers.stated("content-type"), type != "application/octet-stream",
             type.utf8.count <= CatalogLimits.contentTypeBytes
         {
@@ -94,6 +105,10 @@ package enum FileMethods {
             upload.stated.sizeBytes = size
         }
         upload.details.modifiedNanoseconds = try self.modified(head.headers)
+        upload.createsParents = head.headers.text("x-nc-webdav-auto-mkcol") == "1"
+        let sums = try ClientChecksums(head.headers)
+        upload.stated.md5 = sums.md5
+        return sums
     }
 
     /// Parses `X-OC-Mtime`, the modification time in Unix seconds, and returns it in nanoseconds.
@@ -180,7 +195,7 @@ package enum FileMethods {
     ) async throws(DAVProblem) -> LocatedItem {
         guard target.place == nil else { throw DAVProblem(DriveRefusal.nameTaken) }
         guard target.folder?.item.isFolder == true else { throw .noFolder }
-        try await request.check(target, .membership)
+        try await request.checkConditions(target)
         return try await request.drive(target.drive).createFolder(target.path)
     }
 
@@ -198,11 +213,15 @@ package enum FileMethods {
         guard let place = target.place,
             ClientQuirks(request.head).mayDelete(place, by: target.path)
         else { throw .notFound }
-        try await request.check(target, .membership)
+        try await request.checkConditions(target)
         if let mount = path.mount, path.isMount {
             return try await MountOperations.hide(mount, request)
         }
         if let device = request.device(in: target.drive), !request.hasConditions {
+            // The device may delete a folder in several steps.
+            if place.item.isFolder {
+                try await request.drive(target.drive).checkLocks(toRemove: target.path)
+            }
             try await device.delete(place, at: target)
         } else {
             try await self.delete(target, if: request.precondition(of: target), request)
@@ -217,6 +236,5 @@ package enum FileMethods {
         _ target: DAVTarget, if precondition: ItemPrecondition, _ request: DAVRequest
     ) async throws(DAVProblem) {
         try await request.drive(target.drive).delete(target.path, precondition: precondition)
-        request.locks.remove(below: target.ancestors, in: target.drive)
     }
 }

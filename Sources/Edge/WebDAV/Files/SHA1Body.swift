@@ -9,20 +9,12 @@ package final class SHA1Body: BodySource {
     private let expected: [UInt8]?
     private var digest = SHA1Digest()
     private var result: [UInt8]?
-    private let checkAtEnd: () async throws(DAVProblem) -> Void
     /// The reason why the body was rejected after its last byte.
     package private(set) var problem: DAVProblem?
 
-    /// Wraps `source`.
-    ///
-    /// - Parameter checkAtEnd: Runs after the last byte. If it throws, the content isn't stored.
-    package init(
-        _ source: any BodySource, expected: [UInt8]? = nil,
-        checkAtEnd: @escaping () async throws(DAVProblem) -> Void = {}
-    ) {
+    package init(_ source: any BodySource, expected: [UInt8]? = nil) {
         self.source = source
         self.expected = expected
-        self.checkAtEnd = checkAtEnd
     }
 
     package var verifiedChecksums: [ObjectChecksum] {
@@ -32,28 +24,24 @@ package final class SHA1Body: BodySource {
 
     package func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
         let bytes = try await self.source.next(upTo: limit)
-        try await self.take(bytes[...])
+        try self.take(bytes[...])
         return bytes
     }
 
     package func read(into bytes: inout [UInt8], at part: Range<Int>) async throws(BodyError) -> Int
     {
         let count = try await self.source.read(into: &bytes, at: part)
-        try await self.take(bytes[part.lowerBound..<(part.lowerBound + count)])
+        try self.take(bytes[part.lowerBound..<(part.lowerBound + count)])
         return count
     }
 
-    private func take(_ bytes: ArraySlice<UInt8>) async throws(BodyError) {
+    private func take(_ bytes: ArraySlice<UInt8>) throws(BodyError) {
         guard bytes.isEmpty else { return self.digest.update(bytes) }
         guard self.result == nil else { return }
         let result = self.digest.finish()
         self.result = result
-        do throws(DAVProblem) {
-            if let expected, expected != result { throw ClientChecksums.mismatch }
-            try await self.checkAtEnd()
-        } catch {
-            self.problem = error
-            throw .malformed(error.message)
-        }
+        guard let expected, expected != result else { return }
+        self.problem = ClientChecksums.mismatch
+        throw .malformed(ClientChecksums.mismatch.message)
     }
 }

@@ -16,11 +16,6 @@ package struct IfHeader: Equatable {
             self.state = state
             self.isNegated = isNegated
         }
-
-        /// The lock token that the client claims to hold.
-        var heldToken: String? {
-            if !self.isNegated, case .token(let token) = self.state { token } else { nil }
-        }
     }
 
     /// Conditions that must all hold for one resource.

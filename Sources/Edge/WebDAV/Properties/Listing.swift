@@ -2,6 +2,7 @@ import Catalog
 import DriveAccess
 import Gateway
 import HTTPSyntax
+import IORuntime
 import Primitives
 
 /// Produces the `PROPFIND` entries of an item and optionally its children, one page at a time.
@@ -10,8 +11,6 @@ struct Listing {
     /// The most items tracked to detect concurrent renames. The listing fails, and the client
     /// retries, if a larger folder changes during it or if it misses more than `pageItems` items.
     private static let maxRememberedItems = 1_000_000
-    /// The maximum number of locks reported per item.
-    private static let maxLocks = 16
 
     let drive: BucketName
     let folder: ItemPath
@@ -63,7 +62,7 @@ struct Listing {
                 ? ListedPage(
                     children: children, folder: place, isSyncRoot: self.isSyncRoot,
                     mounts: self.mounts.present) : ListedPage(children: children))
-        if isFirst { try await self.describeTop(place, &response) }
+        if isFirst { try await self.describeTop(page, &response) }
         for child in children {
             // The item was just created. Given two entries with one name, a client would drop one.
             guard !self.mounts.present.contains(where: { $0.mount.name.key == child.name.key })
@@ -73,7 +72,7 @@ struct Listing {
             }
             self.describe(
                 child, in: place, at: self.path(of: child, named: child.name),
-                as: page.role(child), &response)
+                as: page.role(child), locks: page.locks(child), &response)
         }
         self.after = children.last?.name.key
         self.isAtEnd = !hasMore
@@ -123,10 +122,13 @@ struct Listing {
 
     /// Adds the folder itself and its mounts.
     private func describeTop(
-        _ place: LocatedItem, _ response: inout MultiStatus
+        _ page: Page, _ response: inout MultiStatus
     ) async throws(DAVProblem) {
+        let place = page.place
         let isOpen = place.item.isFolder && !self.href.hasByteSuffix("/")
-        self.describe(place.item, in: place, at: isOpen ? self.href + "/" : self.href, &response)
+        self.describe(
+            place.item, in: place, at: isOpen ? self.href + "/" : self.href,
+            locks: page.locks(place.item), &response)
         guard self.hasChildren else { return }
         for found in self.mounts.present {
             let (mount, item) = (found.mount, found.place.item)
@@ -142,7 +144,8 @@ struct Listing {
                 listing.availableBytes = try await PropertyMethods.availableBytes(
                     in: mount.item.drive, self.request)
             }
-            listing.describe(item, in: found.place, at: listing.href, &response)
+            let locks = self.wanted.needsLocks ? try await listing.page().locks(item) : []
+            listing.describe(item, in: found.place, at: listing.href, locks: locks, &response)
         }
     }
 
@@ -164,42 +167,41 @@ struct Listing {
         var hasMore = false
         /// Returns the user's role on a child.
         let role: (Item) -> DriveRole
+        /// Returns the locks that cover the item or a child.
+        var locks: (Item) -> [Lock] = { _ in [] }
     }
 
     private func page() async throws(DAVProblem) -> Page {
-        guard self.hasChildren else {
+        guard self.hasChildren || self.wanted.needsLocks else {
             guard let found = try await self.request.find(self.folder, in: self.drive),
                 self.quirks.matches(found.place, by: self.folder)
             else { throw .notFound }
-            return Page(place: found.place) { _ in found.role }
+            return Page(place: found.place, role: { _ in found.role })
         }
         let page = try await self.request.drive(self.drive)
-            .page(of: self.folder, after: self.after, limit: Self.pageItems)
+            .page(of: self.folder, after: self.after, limit: self.hasChildren ? Self.pageItems : 0)
         guard page.folder.isPresent, self.quirks.matches(page.folder, by: self.folder) else {
             throw .notFound
         }
-        return Page(place: page.folder, children: page.children, hasMore: page.hasMore) {
-            page.role(on: $0)
-        }
+        return Page(
+            place: page.folder, children: page.children, hasMore: page.hasMore,
+            role: page.role(on:), locks: page.locks(at: self.request.drives.environment.wallClock))
     }
 
     private func describe(
         _ item: Item, in place: LocatedItem, at href: String, as role: DriveRole? = nil,
-        _ response: inout MultiStatus
+        locks: [Lock] = [], _ response: inout MultiStatus
     ) {
         let isSelf = item.number == place.item.number
-        let ancestors = isSelf ? place.ancestors : place.ancestors + [item.number]
-        let nameCount = self.folder.names.count + (isSelf ? 0 : 1)
-        let locks = self.request.locks.with { (table, now) -> [ActiveLock] in
-            guard !table.isEmpty else { return [] }
-            return table.locks(on: ancestors, in: self.drive, at: now).prefix(Self.maxLocks).map {
-                ActiveLock($0, seenAt: href, nameCount: nameCount, ancestors: ancestors, now: now)
-            }
-        }
         var view = ItemView(
             item, id: self.request.syncID(of: item, in: self.drive), owner: place.owner,
             role: role ?? place.role, mount: self.mount)
-        view.locks = locks
+        view.locks = locks.map { lock in
+            ActiveLock(
+                lock, seenAt: href, nameCount: self.folder.names.count + (isSelf ? 0 : 1),
+                ancestors: place.ancestors + (isSelf ? [] : [item.number]),
+                now: self.request.drives.environment.wallClock)
+        }
         view.availableBytes = self.availableBytes
         view.displayName = isSelf ? self.displayName : nil
         if isSelf, !self.isEntry {

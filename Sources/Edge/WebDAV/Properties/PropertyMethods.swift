@@ -93,7 +93,7 @@ enum PropertyMethods {
         guard let place = target.place, ClientQuirks(request.head).matches(place, by: target.path)
         else { throw .notFound }
         let item = place.item
-        try await request.check(target, .item)
+        try await request.checkConditions(target)
         let before = EditableProperties(of: item)
         var description = before
         let refused = patches.filter { !description.take($0) }
@@ -104,6 +104,8 @@ enum PropertyMethods {
             status = .insufficientStorage
         } else if description != before {
             try await self.store(description, on: item, at: target, request)
+        } else if try await !request.drive(target.drive).locks(of: target.path).allowsChanging {
+            throw DAVProblem(DriveRefusal.locked)
         }
         var response = MultiStatus()
         let isRefused = { (patch: Patch) in

@@ -90,6 +90,14 @@ package enum PropertySelection: Equatable {
         return names.contains(.ownCloud("data-fingerprint"))
     }
 
+    var needsLocks: Bool {
+        switch self {
+        case .named(let names): names.contains(.dav("lockdiscovery"))
+        case .all: true
+        case .names: false
+        }
+    }
+
     var needsQuota: Bool {
         switch self {
         case .named(let names), .all(let names):

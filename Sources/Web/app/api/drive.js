@@ -120,6 +120,14 @@ export function remove(file) {
     return change("delete", file).then(result => result.deleted_at);
 }
 
+export function locksOf(file) {
+    return send("GET", `files/${file.id}/locks`).then(response => response.locks);
+}
+
+export function unlock(lock) {
+    return send("DELETE", `files/${lock.file_id}/locks/${lock.id}`);
+}
+
 export function versionsOf(file) {
     return send("GET", `files/${file.id}/versions`).then(response => response.versions);
 }

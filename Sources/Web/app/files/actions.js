@@ -12,6 +12,7 @@ import {folderName, locationOf} from "../core/locations.js";
 import {pickFolder} from "./folder-picker.js";
 import {waitForJob} from "./jobs.js";
 import {foldName, uniqueName} from "./names.js";
+import {showLocks} from "./locks.js";
 import {showVersions} from "./versions.js";
 
 /** Browsers open six connections per host. Two remain for listings and the change feed. */
@@ -189,6 +190,10 @@ export class FileActions {
             if (created) this.#changed(created);
         });
         if (copied.length > 0) toast(`Copied ${format.items(copied)} to “${folderName(folder)}”`);
+    }
+
+    showLocks(file) {
+        return showLocks(file, this.#feed);
     }
 
     showVersions(file) {

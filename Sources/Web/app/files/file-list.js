@@ -91,7 +91,9 @@ function nameCell(file) {
         download: opensInApp ? null : file.name, tabindex: -1, draggable: "false", title: file.name,
     }, file.name);
     return element("div", {class: "names"}, link,
-        element("small", {}, `${format.date(changedAt(file))} · ${format.size(file.size)}`));
+        file.locked_by
+            ? element("small", {class: "lock"}, `Locked by ${file.locked_by}`)
+            : element("small", {}, `${format.date(changedAt(file))} · ${format.size(file.size)}`));
 }
 
 function readOrder() {

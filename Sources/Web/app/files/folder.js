@@ -82,7 +82,9 @@ export class Folder {
 
     #upsert(file) {
         const known = this.#files.get(file.id);
-        if (known && BigInt(known.change) >= BigInt(file.change)) return false;
+        // Unlocking a file doesn't advance its change number.
+        const isUnlocked = file.locked_by === null && known?.change === file.change;
+        if (known && BigInt(known.change) >= BigInt(file.change) && !isUnlocked) return false;
         // Changes include neither the path nor the user's role.
         this.#files.set(file.id, {...file, path: `${this.file.path}/${file.name}`, role: this.file.role});
         return true;

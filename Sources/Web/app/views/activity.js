@@ -20,6 +20,7 @@ const actions = {
     linkCreated: {icon: "link", text: "Created a link to"}, linkDeleted: {icon: "link", text: "Deleted a link to"},
     linkChanged: {icon: "link", text: "Edited a link to"}, linkCopied: {icon: "link", text: "Copied a link to"},
     versionsDeleted: {icon: "trash", text: "Deleted versions of"},
+    lockBroken: {icon: "lock", text: "Unlocked"},
     signedIn: {icon: "user", text: "Signed in"}, passwordChanged: {icon: "key", text: "Changed the password"},
     userChanged: {icon: "user", text: "Updated the account"},
     userRemoved: {icon: "user", text: "Deleted the account"},

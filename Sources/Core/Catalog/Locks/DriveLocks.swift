@@ -1,0 +1,83 @@
+internal import OrderedStorage
+internal import Primitives
+internal import Wire
+
+/// Changes the locks of one drive while a log entry is applied.
+///
+/// In every method, `items` are an item's ancestors from the root down, followed by the item.
+struct DriveLocks {
+    let tree: DriveTree
+
+    var view: LockView {
+        LockView(self.tree.entry.view, self.tree.name, self.tree.drive, at: self.tree.entry.now)
+    }
+
+    /// Rewrites an item's row, dropping expired locks. Only this method writes lock rows.
+    ///
+    /// - Parameter change: Takes the unexpired locks, and returns the new ones.
+    /// - Throws: `StoreError.aborted` if the item or the drive would have too many locks.
+    func update(_ key: [UInt8], _ change: ([Lock]) -> [Lock]) throws(StoreError) {
+        let (tree, entry) = (self.tree, self.tree.entry)
+        let before = try entry.view.row(CatalogFamilies.rows, key, as: ItemLocks.self)?.locks ?? []
+        let after = change(before.filter { $0.expires > entry.now })
+        let count = max(tree.drive.lockCount - before.count, 0) + after.count
+        guard after.count <= CatalogLimits.locksPerItem, count <= CatalogLimits.locksPerDrive else {
+            throw tree.abort(.limitReached)
+        }
+        tree.drive.lockCount = count
+        try entry.slotRows.set(
+            LockRows.self, key, to: after.isEmpty ? nil : ItemLocks(locks: after).encoded)
+    }
+
+    /// Releases some of the locks on an item and its descendants, or in the whole drive if `items`
+    /// is empty.
+    func release(below items: [Item], where isReleased: (Lock) -> Bool) throws(StoreError) {
+        for row in try self.view.rows(below: items)
+        where row.locks.isEmpty || row.locks.contains(where: isReleased) {
+            try self.update(row.key) { $0.filter { !isReleased($0) } }
+        }
+    }
+
+    /// Releases the locks on and below an item that is leaving its folder.
+    ///
+    /// - Throws: `StoreError.aborted` if a lock forbids that to the command's subject.
+    func itemWillLeave(_ item: Item, _ folders: [Item]) throws(StoreError) {
+        guard self.tree.drive.lockCount > 0, item.isPresent, folders.allSatisfy(\.isPresent) else {
+            return
+        }
+        let items = folders + [item]
+        if let subject = self.tree.subject, try !self.view.allowsRemoving(items, by: subject) {
+            throw self.tree.abort(.locked)
+        }
+        try self.release(below: items) { _ in true }
+    }
+
+    /// Returns why the subject may edit an item, or `nil` if they may not. Of several reasons it
+    /// returns the broadest.
+    func basis(of subject: Subject, on items: [Item]) throws(StoreError) -> Lock.Basis? {
+        let tree = self.tree
+        guard try tree.refusal(of: subject, as: .editor, on: items) == nil else { return nil }
+        let editors = [subject.user] + subject.teams.filter { $0.role >= .editor }.map(\.team)
+        if let owner = editors.first(where: { $0.owner == tree.owner }) {
+            return Lock.Basis(principal: owner, grantedOn: .none)
+        }
+        for item in items {
+            for principal in [subject.user] + subject.teams.map(\.team) {
+                let key = CatalogKeys.grant(on: item.number, to: principal, in: tree.name)
+                let grant = try tree.entry.view.row(CatalogFamilies.rows, key, as: Grant.self)
+                if let grant, grant.role >= .editor {
+                    return Lock.Basis(principal: principal, grantedOn: item.number)
+                }
+            }
+        }
+        return nil
+    }
+}
+
+extension FoundPath {
+    /// Returns the leading part of `items` that ends with the item that a covering lock is on.
+    func items(through lock: Lock) -> [Item] {
+        let items = self.items
+        return items.firstIndex { $0.number == lock.item }.map { Array(items[...$0]) } ?? []
+    }
+}

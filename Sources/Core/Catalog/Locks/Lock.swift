@@ -1,0 +1,108 @@
+package import Primitives
+internal import Wire
+
+/// A write lock on a file or folder (RFC 4918 §6). It blocks every change whose subject isn't the
+/// holder presenting the token. It never blocks reading, sharing or revoking.
+package struct Lock: Equatable, Sendable {
+    package let token: LockToken
+    package let item: ItemNumber
+    package let holder: UserName
+    package let terms: Terms
+    /// The log time at which the lock ends unless it is refreshed.
+    package let expires: Timestamp
+    /// The lock ends when this stops giving the holder write access.
+    let basis: Basis
+
+    /// What a client chooses about a new lock.
+    package struct Terms: Equatable, Sendable {
+        /// Whether the lock also covers the item's descendants.
+        package let isDeep: Bool
+        package let isShared: Bool
+        /// The client's description of itself, opaque to the catalog. At most
+        /// `CatalogLimits.lockOwnerBytes`.
+        package let owner: String
+
+        package init(isDeep: Bool = false, isShared: Bool = false, owner: String = "") {
+            self.isDeep = isDeep
+            self.isShared = isShared
+            self.owner = owner
+        }
+    }
+
+    /// The reason why a holder may edit the locked item.
+    struct Basis: Equatable, Sendable {
+        /// The holder or one of their teams.
+        let principal: UserName
+        /// The item on which the principal has a grant, or `.none` if they own the drive.
+        let grantedOn: ItemNumber
+    }
+}
+
+/// The random, 128-bit ID of a lock. It is no secret: only the holder can use it.
+package struct LockToken: Hashable, Sendable, CustomStringConvertible {
+    package static let sizeBytes = 16
+    private let bytes: [UInt8]
+
+    package init(random bytes: [UInt8]) {
+        invariant(bytes.count == Self.sizeBytes, "a lock token has a fixed size")
+        self.bytes = bytes
+    }
+
+    /// Parses the form that `description` produces.
+    package init?(_ text: String) {
+        let digits = String(decoding: text.utf8.filter { $0 != UInt8(ascii: "-") }, as: UTF8.self)
+        guard let bytes = Hex.decode(digits), bytes.count == Self.sizeBytes else { return nil }
+        self.bytes = bytes
+        guard self.description == text else { return nil }
+    }
+
+    /// The token in the format of a UUID.
+    package var description: String {
+        [0..<4, 4..<6, 6..<8, 8..<10, 10..<16].map { Hex.encode(Array(self.bytes[$0])) }
+            .joined(separator: "-")
+    }
+}
+
+extension LockToken: WireMessage {
+    package func encode(into writer: inout ByteWriter) { writer.writeRaw(self.bytes) }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.bytes = Array(try reader.readRaw(Self.sizeBytes))
+    }
+}
+
+extension Lock.Terms: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.isDeep)
+        writer.write(self.isShared)
+        writer.writeString(self.owner)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(
+            isDeep: try reader.readBool(), isShared: try reader.readBool(),
+            owner: try reader.readString(field: "owner", limit: CatalogLimits.lockOwnerBytes))
+    }
+}
+
+extension Lock: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.token)
+        writer.write(self.item.rawValue)
+        writer.write(self.holder)
+        writer.write(self.terms)
+        writer.write(self.expires)
+        writer.write(self.basis.principal)
+        writer.write(self.basis.grantedOn.rawValue)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(
+            token: try LockToken(from: &reader), item: ItemNumber(rawValue: try reader.read()),
+            holder: try UserName(from: &reader), terms: try Terms(from: &reader),
+            expires: try reader.readTimestamp(),
+            basis: Basis(
+                principal: try UserName(from: &reader),
+                grantedOn: ItemNumber(rawValue: try reader.read())))
+    }
+}

@@ -1,0 +1,57 @@
+internal import OrderedStorage
+internal import Primitives
+internal import Wire
+
+/// The locks of each locked item, keyed by the item numbers on its path.
+///
+/// Moving or deleting an item releases the locks on it and below it (RFC 4918 §7.6), so a key never
+/// changes, and the locks of a subtree are one key range.
+enum LockRows: SlotRowKind {
+    static let section: UInt8 = 40
+    static let firstByte: CatalogKeys.Kind? = .itemLocks
+    static let isIndexed = true
+
+    static func expiry(of value: [UInt8]) throws(FormatError) -> Timestamp? {
+        try ItemLocks(decoding: value).locks.map(\.expires).min()
+    }
+
+    static func expire(
+        _ key: [UInt8], _ value: [UInt8], in entry: OpenEntry
+    ) throws(StoreError) {
+        guard let tree = try entry.tree(of: try DriveView.name(ofRow: key)) else {
+            return try entry.slotRows.set(Self.self, key, to: nil)
+        }
+        try tree.locks.update(key) { $0 }
+    }
+}
+
+/// The locks on one item: one exclusive lock, or several shared ones. Some may have expired.
+struct ItemLocks {
+    let locks: [Lock]
+}
+
+extension ItemLocks: WireMessage {
+    private static let formatVersion: UInt8 = 1
+
+    func encode(into writer: inout ByteWriter) {
+        writer.write(Self.formatVersion)
+        writer.writeMessages(self.locks)
+    }
+
+    init(from reader: inout ByteReader) throws(FormatError) {
+        try reader.readVersion(Self.formatVersion)
+        self.locks = try reader.readMessages(field: "locks", limit: CatalogLimits.locksPerItem)
+    }
+}
+
+extension CatalogKeys {
+    /// Returns the key of an item's locks, which is also the prefix of its descendants' locks.
+    ///
+    /// - Parameter items: The item's ancestors from the root down, followed by the item.
+    static func locks(on items: some Sequence<Item>, in drive: BucketName) -> [UInt8] {
+        Self.key(.itemLocks) { writer in
+            writer.write(bucketPrefix: drive)
+            for item in items { writer.write(item.number.rawValue) }
+        }
+    }
+}

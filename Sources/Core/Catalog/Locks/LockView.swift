@@ -1,0 +1,82 @@
+internal import OrderedStorage
+internal import Primitives
+
+/// Read-only access to the locks of one drive that haven't expired by `now`. If the drive has no
+/// locks, it reads no rows.
+///
+/// In every method, `items` are an item's ancestors from the root down, followed by the item.
+struct LockView {
+    private let view: CatalogView
+    private let name: BucketName
+    private let now: Timestamp
+    private let isEmpty: Bool
+
+    init(_ view: CatalogView, _ name: BucketName, _ drive: Drive?, at now: Timestamp) {
+        self.view = view
+        self.name = name
+        self.now = now
+        self.isEmpty = (drive?.lockCount ?? 0) == 0
+    }
+
+    /// Returns the locks on an item, and the deep locks on its ancestors.
+    func covering(_ items: [Item]) throws(StoreError) -> [Lock] {
+        guard !self.isEmpty else { return [] }
+        var locks: [Lock] = []
+        for index in items.indices {
+            let key = CatalogKeys.locks(on: items[...index], in: self.name)
+            let row = try self.view.row(CatalogFamilies.rows, key, as: ItemLocks.self)
+            locks += self.unexpired(row).filter { $0.terms.isDeep || index == items.count - 1 }
+        }
+        return locks
+    }
+
+    /// Returns the rows of an item and its descendants, or of the whole drive if `items` is empty.
+    func rows(below items: [Item]) throws(StoreError) -> [(key: [UInt8], locks: [Lock])] {
+        guard !self.isEmpty else { return [] }
+        let family = CatalogFamilies.rows
+        let range = KeyRange(prefix: CatalogKeys.locks(on: items, in: self.name))
+        let cursor = self.view.scan(family, range)
+        var rows: [(key: [UInt8], locks: [Lock])] = []
+        while let pair = try cursor.next() {
+            let row: ItemLocks = try CatalogView.decode(pair.value, of: family, pair.key)
+            rows.append((pair.key, self.unexpired(row)))
+        }
+        return rows
+    }
+
+    /// Returns the locks that cover an item, followed by those on its descendants.
+    func coveringOrBelow(_ items: [Item]) throws(StoreError) -> [Lock] {
+        try self.covering(items)
+            + self.rows(below: items).flatMap(\.locks).filter { $0.item != items.last?.number }
+    }
+
+    /// Returns whether the subject may change an item, or add a child to it.
+    func allowsChanging(_ items: [Item], by subject: Subject) throws(StoreError) -> Bool {
+        subject.satisfies(try self.covering(items))
+    }
+
+    /// Returns whether the subject may move or delete an item, which also changes its folder.
+    func allowsRemoving(_ items: [Item], by subject: Subject) throws(StoreError) -> Bool {
+        guard try self.allowsChanging(items.dropLast(), by: subject) else { return false }
+        return subject.satisfies(try self.rows(below: items).flatMap(\.locks))
+    }
+
+    private func unexpired(_ row: ItemLocks?) -> [Lock] {
+        row?.locks.filter { $0.expires > self.now } ?? []
+    }
+}
+
+extension Subject {
+    /// Returns whether this is the lock's holder, presenting its token.
+    func holds(_ lock: Lock) -> Bool {
+        lock.holder == self.user && self.lockTokens.contains(lock.token)
+    }
+
+    /// Returns whether the subject holds a lock on each of the locked items. One is enough for all
+    /// the shared locks on an item.
+    fileprivate func satisfies(_ locks: [Lock]) -> Bool {
+        guard !locks.isEmpty else { return true }
+        let held = Set(locks.filter(self.holds).map(\.item))
+        return locks.allSatisfy { held.contains($0.item) }
+    }
+}

@@ -1,0 +1,45 @@
+import Catalog
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import Primitives
+
+/// Listing and breaking the locks that WebDAV clients hold.
+enum LockOperations {
+    /// Lists the locks that cover an item, and those on its descendants.
+    static func list(_ request: FilesRequest) async throws(Refusal) {
+        let file = try request.file
+        let found = try await request.drive(file.drive).locks(of: file.path)
+        let place = found.place
+        let visible = [place.top, place.item.number] + place.folders.map(\.number)
+        // A lock above a shared folder appears to be on that folder.
+        let locks =
+            found.covering.map {
+                self.describe($0, on: visible.contains($0.item) ? $0.item : place.top, file.drive)
+            } + found.below.map { self.describe($0, on: $0.item, file.drive) }
+        await request.respond(.ok, .object([Member("locks", .array(locks))]))
+    }
+
+    private static func describe(
+        _ lock: Lock, on item: ItemNumber, _ drive: BucketName
+    ) -> JSONValue {
+        .object([
+            Member("id", .text(lock.token.description)),
+            Member("file_id", .text(FileDocument.id(item, in: drive))),
+            Member("locked_by", .text(lock.holder.text)),
+            Member("expires_at", .text(ISOTime.text(lock.expires))),
+        ])
+    }
+
+    /// Releases the user's own lock, or lets a manager break another user's.
+    static func delete(_ request: FilesRequest) async throws(Refusal) {
+        let file = try request.file
+        guard let token = LockToken(request.captures[1]) else {
+            throw .invalid("lock_id", "lock_id is not a valid lock ID")
+        }
+        try await request.drive(file.drive, requiring: .manager, on: file)
+            .unlock(file.path, token: token)
+        await request.respond(.noContent)
+    }
+}

@@ -1,0 +1,103 @@
+import Catalog
+import DriveAccess
+import Gateway
+import HTTPSyntax
+import ObjectAccess
+import Primitives
+
+/// A `PUT` whose body is stored inline, and whose conditions `SaveFile` can check. It takes one
+/// command and no query.
+///
+/// If the drive refuses the command, `FileMethods` looks the target up and handles the request like
+/// any other. That path has the precise errors, and the cases that need more than one command.
+struct SmallUpload {
+    private var conditions = SaveFile.Conditions()
+    private var precondition = ItemPrecondition.none
+
+    /// Returns `nil` unless the request is such a `PUT`.
+    init?(_ head: RequestHead) {
+        guard head.method == .put, !head.isChunked, let size = head.contentLength,
+            size <= CatalogLimits.inlineBytes, var rest = Conditions(head.headers)
+        else { return nil }
+        let quirks = ClientQuirks(head)
+        self.conditions.isCaseSensitive = !quirks.isCaseInsensitive
+        // See `ClientQuirks.isDesktopSync`.
+        if quirks.isDesktopSync, rest.isEmpty, !head.headers.contains("if") {
+            self.precondition = .absent
+        }
+        if case .tags(let tags)? = rest.match, tags.count == 1, self.expect(tags[0]) {
+            rest.match = nil
+        } else if rest.noneMatch == .any {
+            (self.precondition, rest.noneMatch) = (.absent, nil)
+        }
+        guard rest.isEmpty else { return nil }
+        guard let text = head.headers.text("if") else { return }
+        guard let lists = IfHeader(text)?.lists, lists.count == 1,
+            lists[0].resource.map({ DAVPath.path(ofURL: $0)?.path == head.path }) ?? true
+        else { return nil }
+        for condition in lists[0].conditions {
+            guard self.expect(condition) else { return nil }
+        }
+    }
+
+    /// Adds a condition. Returns `false` if `SaveFile` can't check it.
+    private mutating func expect(_ condition: IfHeader.Condition) -> Bool {
+        guard !condition.isNegated else { return false }
+        switch condition.state {
+        case .etag(let etag): return self.expect(etag)
+        case .token(let uri):
+            guard self.conditions.lock == nil, let token = LockToken(uri: uri) else { return false }
+            self.conditions.lock = token
+            return true
+        }
+    }
+
+    private mutating func expect(_ etag: ETag) -> Bool {
+        guard self.conditions.stamp == nil, !etag.isWeak, let stamp = FileStamp(etag: etag.opaque)
+        else { return false }
+        self.conditions.stamp = stamp
+        return true
+    }
+
+    /// Stores the file and sends the response. Returns `false` if the drive refused the file.
+    func store(
+        _ bytes: [UInt8], at path: DAVPath, _ request: DAVRequest
+    ) async throws(DAVProblem) -> Bool {
+        guard case .item(let drive, let item) = path.place else { return false }
+        var upload = DriveAccess.Upload(to: item, in: drive, by: request.subject)
+        let sums = try FileMethods.describe(&upload, by: request.head)
+        upload.precondition = self.precondition
+        upload.conditions = self.conditions
+        let body = SHA1Body(BytesSource(bytes), expected: sums.sha1)
+        let stored: LocatedItem
+        do throws(DriveError) {
+            stored = try await request.drives.store(
+                body, upload, on: request.exchange.loop, deadline: request.deadline)
+        } catch {
+            if case .refused(let refusal) = error, refusal != .locked { return false }
+            throw body.problem ?? DAVProblem(error)
+        }
+        await FileMethods.respond(stored, in: drive, isNew: !stored.isReplacement, request)
+        return true
+    }
+}
+
+extension FileStamp {
+    /// The file's ETag in WebDAV, without quotes.
+    var etag: String {
+        let date = self.modifiedMilliseconds.map { "-" + String($0, radix: 36) }
+        return "\(self.item)-\(self.version)\(date ?? "")"
+    }
+
+    /// Parses the form that `etag` produces.
+    init?(etag: String) {
+        let parts = etag.split(separator: "-", maxSplits: 2)
+        guard parts.count >= 2, let item = ItemNumber(text: parts[0]),
+            let version = UInt64(parts[1], radix: 16)
+        else { return nil }
+        self.init(
+            item: item, version: VersionID(rawValue: version),
+            modifiedMilliseconds: parts.count > 2 ? Int64(parts[2], radix: 36) : nil)
+        guard self.etag == etag else { return nil }
+    }
+}

@@ -1,0 +1,63 @@
+import FileClient
+import IORuntime
+import Settings
+
+/// `holdfast locks`: lists and breaks the locks that WebDAV clients hold.
+enum LocksCommand {
+    static let subcommand = Subcommand(
+        name: "locks", summary: ShareCommand.subcommand.summary,
+        help: """
+            Usage: holdfast locks PATH [--json]
+                   holdfast locks PATH --break
+
+            List the locks on a file or folder in a drive, and on everything in it: expiry
+            (UTC), user and path. Office applications lock the files that they open over
+            WebDAV. Nobody else can change, move or delete a locked file.
+
+              --break            release these locks. Their holders may be unable to save.
+                                 Requires the manager role for other users' locks
+              --json             print one JSON object per line, with the fields id, path,
+                                 user and expires
+
+            Connection options: holdfast help connection
+
+            """,
+        parser: ClientCommand.parser(
+            flags: ["json", "break"], operands: 1...1, operandName: "PATH"),
+        run: { options, environment async throws(CommandError) in
+            guard !options.flag("break") || !options.flag("json") else {
+                throw .usage("option '--json' cannot be used with '--break'")
+            }
+            let drives = try await ClientCommand.drives(options, environment, for: "locks")
+            let text: String
+            do throws(FileClientError) {
+                text = try await LocksCommand.run(options, drives)
+            } catch { throw .transfer(error) }
+            return Terminal.write(text, to: .output) ? ExitStatus.success : ExitStatus.failure
+        })
+
+    private struct Line: Encodable {
+        let id: String
+        let path: String
+        let user: String
+        let expires: String
+    }
+
+    /// Returns the command's output.
+    private static func run(
+        _ options: ParsedOptions, _ drives: DriveClient
+    ) async throws(FileClientError) -> String {
+        var lines: [Line] = []
+        for lock in try await drives.locks(of: drives.existing(options.operands[0])) {
+            let path = try await drives.existing(lock.fileID).path
+            if options.flag("break") { try await drives.release(lock, at: path) }
+            lines.append(Line(id: lock.id, path: path, user: lock.user, expires: lock.expires))
+        }
+        if options.flag("json") { return lines.map { JSONLine.text($0) }.joined() }
+        guard options.flag("break") else {
+            return ListedRows.text(lines.map { [ListTime.text($0.expires), $0.user, $0.path] })
+        }
+        return lines.map { TransferText.printable("unlocked \($0.path) (\($0.user))") + "\n" }
+            .joined()
+    }
+}

@@ -1,0 +1,240 @@
+import Catalog
+import Primitives
+import Testing
+
+/// Locks, on a drive with the files `top/in/a`, `top/b` and `c`, where `bob` may edit `top`.
+@Suite struct LockTests {
+    private let world: DriveWorld
+    private let bob = user("bob")
+    private var drive: BucketName { self.world.drive }
+
+    init() throws {
+        self.world = try DriveWorld()
+        for file in ["top/in/a", "top/b", "c"] {
+            try self.world.change(self.world.put(path(file), createsParents: true))
+        }
+        try self.grant(.editor, to: self.bob)
+    }
+
+    private func grant(_ role: DriveRole?, to recipient: UserName) throws {
+        try self.world.change(
+            SetGrant(role, to: recipient, on: path("top"), in: self.drive, by: ada))
+    }
+
+    private static func token(_ number: Int) -> LockToken {
+        LockToken(random: [UInt8(number >> 8), UInt8(number & 255)] + Array(2..<16))
+    }
+
+    /// Returns why the lock was refused, or `nil` if it was granted.
+    @discardableResult
+    private func lock(
+        _ text: String, _ number: Int = 1, deep: Bool = false, shared: Bool = false,
+        by subject: Subject? = nil, seconds: UInt32 = 60
+    ) throws -> DriveRefusal? {
+        let request = LockItem.Request.new(
+            Self.token(number), Lock.Terms(isDeep: deep, isShared: shared))
+        let outcome = try self.world.send(
+            LockItem(
+                request, on: path(text), in: self.drive, by: subject ?? Subject(self.bob),
+                seconds: seconds))
+        if case .driveRefused(let refusal) = outcome { return refusal }
+        return nil
+    }
+
+    private func presenting(_ numbers: Int..., as name: UserName) -> Subject {
+        var subject = Subject(name)
+        subject.lockTokens = numbers.map(Self.token)
+        return subject
+    }
+
+    private func put(_ text: String, by subject: Subject = Subject(ada)) -> PutFile {
+        let file = self.world.file(path(text), size: 3)
+        return PutFile(
+            file.file, .object(file.content), to: path(text), in: self.drive, by: subject,
+            missingFolders: .created)
+    }
+
+    private func refusal(_ command: any Command) throws -> DriveRefusal? {
+        let result = try self.world.group.send(AnyCommand(command))
+        if case .driveRefused(let refusal) = result?.read(as: DriveOutcome.self) { return refusal }
+        return nil
+    }
+
+    private func locks(_ text: String = "") throws -> [Lock] {
+        let query = LocksQuery(path(text), in: self.drive, for: ada, at: self.world.group.time)
+        let found = unwrap(try self.world.ask(query).found)
+        return found.covering + found.below
+    }
+
+    @Test func `a lock on a file blocks every command that would change, move or delete it`() throws
+    {
+        try self.lock("top/in/a")
+        let (world, file) = (self.world, path("top/in/a"))
+        let plan = FileUpload.Plan(sizeBytes: 9, chunkBytes: 4)
+        let commands: [any Command] = [
+            self.put("top/in/a"), SaveFile(self.put("top/in/a"), if: SaveFile.Conditions()),
+            OpenFileUpload(plan, to: file, in: self.drive, by: ada),
+            CopyFile(path("c"), to: file, in: self.drive, by: ada),
+            SetFileMetadata(
+                file, in: self.drive, by: ada, attributes: ObjectAttributes(),
+                modifiedNanoseconds: 1),
+            world.move(file, to: path("d")), world.move(file, to: path("top/in/A")),
+            world.move(file, to: path("c"), replaces: true),
+            world.move(path("c"), to: file, replaces: true), world.move(path("top"), to: path("d")),
+            world.delete(file), world.delete(path("top")),
+        ]
+        let before = try world.item(path(""))
+        for command in commands { #expect(try self.refusal(command) == .locked, "\(command)") }
+        #expect(try world.item(path("")) == before)
+        #expect(try self.refusal(self.put("top/in/other")) == nil)
+        #expect(
+            try self.refusal(SetGrant(.viewer, to: user("eve"), on: file, in: self.drive, by: ada))
+                == nil)
+    }
+
+    @Test func `only the holder can use a token`() throws {
+        try self.lock("top/b")
+        #expect(try self.refusal(self.put("top/b", by: self.presenting(1, as: ada))) == .locked)
+        #expect(try self.refusal(self.put("top/b", by: Subject(self.bob))) == .locked)
+        #expect(try self.refusal(self.put("top/b", by: self.presenting(1, as: self.bob))) == nil)
+        #expect(try self.locks().count == 1)
+    }
+
+    @Test(arguments: [false, true])
+    func `a lock on a folder protects its list of children, and a deep one all descendants`(
+        deep: Bool
+    ) throws {
+        try self.lock("top", deep: deep)
+        let world = self.world
+        let ofMembers: [any Command] = [
+            self.put("top/new"), world.makeFolder(path("top/new")), world.delete(path("top/b")),
+            world.move(path("c"), to: path("top/c")), world.move(path("top/b"), to: path("b")),
+            SetProperties([1], of: path("top"), in: self.drive, by: ada),
+        ]
+        for command in ofMembers { #expect(try self.refusal(command) == .locked, "\(command)") }
+        for file in ["top/b", "top/in/a", "top/in/new"] {
+            #expect(try self.refusal(self.put(file)) == (deep ? .locked : nil))
+        }
+    }
+
+    @Test func `a locked file fails alone in a batch`() throws {
+        try self.lock("top/b")
+        let files = ["top/b", "d"].map { self.world.file(path($0), size: 3) }
+        let outcome = try self.world.send(PutFiles(files, in: self.drive, by: ada))
+        #expect(outcome.files.map { $0 == .refused(.locked) } == [true, false])
+    }
+
+    @Test func `overlapping locks conflict unless all are shared`() throws {
+        try self.lock("top/in", deep: true, shared: true)
+        #expect(try self.lock("top/in", 2) == .locked)
+        #expect(try self.lock("top/in/a", 2) == .locked)
+        #expect(try self.lock("top", 2, deep: true) == .locked)
+        #expect(try self.lock("top", 2) == nil)
+        #expect(try self.lock("top/in", 3, deep: true, shared: true, by: Subject(ada)) == nil)
+        #expect(try self.refusal(self.put("top/in/a", by: self.presenting(3, as: ada))) == nil)
+    }
+
+    @Test func `moving a folder releases the locks in it, and a replaced file keeps its own`()
+        throws
+    {
+        try self.lock("top/in/a")
+        try self.lock("top/b", 2)
+        let holder = self.presenting(1, 2, as: self.bob)
+        try self.world.change(
+            MoveItem(path("top/in"), to: path("top/out"), in: self.drive, by: holder))
+        try self.world.change(
+            MoveItem(
+                path("top/out/a"), to: path("top/b"), in: self.drive, by: holder, replaces: true))
+        #expect(try self.locks().map(\.token) == [Self.token(2)])
+    }
+
+    @Test func `a lock ends an hour after its last refresh, and leaves no row`() throws {
+        let before = try self.world.group.drive(self.drive)
+        try self.lock("top/b")
+        let refresh = LockItem(
+            .refresh, on: path("top/b"), in: self.drive, by: self.presenting(1, as: self.bob),
+            seconds: .max)
+        try self.world.send(refresh)
+        self.world.group.pass(.seconds(3_599))
+        #expect(try self.refusal(self.put("top/b")) == .locked)
+        self.world.group.pass(.seconds(1))
+        #expect(try self.world.send(refresh) == .driveRefused(.noSuchLock))
+        #expect(try self.world.group.drive(self.drive) != before)
+        try self.world.expireRows()
+        #expect(try self.world.group.drive(self.drive) == before)
+        #expect(!refresh.grows)
+    }
+
+    @Test(arguments: [nil, DriveRole.viewer, .uploader])
+    func `a lock ends with its holder's grant`(role: DriveRole?) throws {
+        try self.lock("top/in/a")
+        try self.lock("top/b", 2, by: Subject(ada))
+        try self.grant(.manager, to: self.bob)
+        #expect(try self.locks().count == 2)
+        try self.grant(role, to: self.bob)
+        try self.grant(.editor, to: self.bob)
+        #expect(try self.locks().map(\.holder) == [ada])
+    }
+
+    @Test func `leaving a team ends only the locks that depend on it`() throws {
+        var member = Subject(user("eve"))
+        member.teams = [Membership(.viewer, in: user("crew"))]
+        try self.grant(.editor, to: user("crew"))
+        try self.lock("top/in/a", by: member)
+        try self.lock("top/b", 2)
+        try self.world.send(RevokeLocks(of: member.user, in: self.drive, keeping: member.teams))
+        try self.world.send(RevokeLocks(of: self.bob, in: self.drive, keeping: []))
+        #expect(try self.locks().count == 2)
+        try self.world.send(RevokeLocks(of: member.user, in: self.drive, keeping: []))
+        #expect(try self.locks().map(\.holder) == [self.bob])
+        try self.world.send(RevokeLocks(of: self.bob, in: self.drive, keeping: nil))
+        #expect(try self.locks() == [])
+    }
+
+    @Test func `a manager can break a lock on an item that they manage, but not above it`() throws {
+        try self.lock("", deep: true, by: Subject(ada))
+        try self.grant(.manager, to: self.bob)
+        func unlock(by name: UserName) -> UnlockItem {
+            UnlockItem(Self.token(1), on: path("top/b"), in: self.drive, by: name)
+        }
+        #expect(try self.refusal(unlock(by: self.bob)) == .forbidden)
+        #expect(try self.refusal(unlock(by: ada)) == nil)
+        #expect(try self.refusal(unlock(by: ada)) == .noSuchLock)
+        try self.lock("top/b", by: Subject(ada))
+        #expect(try self.refusal(unlock(by: self.bob)) == nil)
+    }
+
+    @Test func `locks are limited per item and per drive, and one command can release them all`()
+        throws
+    {
+        let perItem = CatalogLimits.locksPerItem
+        for number in 0..<CatalogLimits.locksPerDrive {
+            let file = "top/in/\(number / perItem)"
+            if number % perItem == 0 { try self.world.change(self.put(file)) }
+            try #require(try self.lock(file, number, shared: true) == nil)
+            if number == perItem - 1 {
+                #expect(try self.lock(file, 9_999, shared: true) == .limitReached)
+            }
+        }
+        #expect(try self.lock("top/b", 9_999) == .limitReached)
+        try self.grant(nil, to: self.bob)
+        #expect(try self.locks() == [])
+        #expect(try self.lock("top/b", by: Subject(ada)) == nil)
+    }
+
+    @Test func `saving a file checks the client's conditions, and tells whether it was new`() throws
+    {
+        func save(_ text: String, _ change: (inout SaveFile.Conditions) -> Void) -> SaveFile {
+            var conditions = SaveFile.Conditions()
+            change(&conditions)
+            return SaveFile(self.put(text), if: conditions)
+        }
+        let stamp = try self.world.item(path("c"))?.stamp
+        #expect(try self.refusal(save("C") { $0.isCaseSensitive = true }) == .changed)
+        #expect(try self.refusal(save("c") { $0.lock = Self.token(1) }) == .changed)
+        #expect(try self.refusal(save("d") { $0.stamp = stamp }) == .changed)
+        #expect(try self.world.change(save("c") { $0.stamp = stamp }).isReplacement)
+        #expect(try self.refusal(save("c") { $0.stamp = stamp }) == .changed)
+        #expect(try !self.world.change(save("d") { _ in }).isReplacement)
+    }
+}

@@ -1,0 +1,52 @@
+import ClusterClient
+import HTTPSyntax
+import Node
+import SimulatedAPI
+import Telemetry
+import Testing
+
+@Suite struct SmallUploadTests {
+    @Test(arguments: [DAVClient.Dialect.plain, .nextcloud])
+    func `a small PUT takes one command and no query, whoever holds locks`(
+        dialect: DAVClient.Dialect
+    ) throws {
+        try DAVClient.run(dialect) { dora, carl in
+            try await dora.create("own/", "open")
+            try await carl.create("shared/", "open")
+            let id = try await carl.share("shared", with: dora)
+            let shared = dialect == .plain ? "/dav/\(id)" : "shared (carl)"
+            try await dora.api.eventually { try await dora.status("HEAD \(shared)") == 200 }
+            for client in [dora, carl] { try await client.lock("open") }
+            for folder in ["own", shared] {
+                let file = "\(folder)/a"
+                try await Self.put(201, file, dora)
+                let etag = try await Self.put(204, file, dora)
+                try await Self.put(204, file, dora, headers: ["If-Match": etag])
+                try await Self.put(201, "\(folder)/b", dora, headers: ["If-None-Match": "*"])
+                let token = try await dora.lock(file)
+                try await Self.put(423, file, dora)
+                try await Self.put(204, file, dora, headers: ["If": "(\(token))"])
+            }
+        }
+    }
+
+    /// Sends a PUT, checks the edge's calls to the groups, and returns the ETag.
+    @discardableResult
+    private static func put(
+        _ status: Int, _ file: String, _ client: DAVClient, headers: [String: String] = [:],
+        sourceLocation: SourceLocation = #_sourceLocation
+    ) async throws -> String {
+        // Let the edge's caches of credentials and mounts expire, and fill them again, so that none
+        // is refreshed during the request.
+        try await client.api.wait(.seconds(2))
+        try await client.expect(200, "GET open")
+        let counters = try client.api.testbed.node(client.api.edge).cluster.counters
+        let (commands, queries) = (counters.commands.value, counters.queries.value)
+        let response = try await client.expect(
+            status, "PUT \(file)", "new", headers: headers, sourceLocation: sourceLocation)
+        expectEqual(
+            [counters.commands.value - commands, counters.queries.value - queries], [1, 0],
+            sourceLocation: sourceLocation)
+        return response.headers.text("etag") ?? ""
+    }
+}
