@@ -98,12 +98,13 @@ def test_an_uploader_adds_files_but_cannot_read_them(ada, bob, notes):
     bob.stderr(NOT_FOUND, "cat", path)
 
 
-def test_a_link_is_created_listed_changed_and_revoked(ada, plan):
+def test_a_link_is_created_listed_copied_changed_and_revoked(ada, plan):
     url = ada.run("link", plan, "--expires", "30d", "--label", "for Eve").strip()
     assert fetch(url).body == b"first"
     (link,) = ada.json("link", plan, "--list")
     assert link["label"] == "for Eve" and link["expires"] and not link["hasPassword"]
     assert "for Eve" in ada.run("link", plan, "--list")
+    assert ada.run("link", plan, "--copy", link["id"]).strip().partition("/s/")[2] == url.partition("/s/")[2]
     assert "unchanged" in ada.run("link", plan, "--change", link["id"], "--label", "for all", "--downloads", "9")
     assert ada.json("link", plan, "--list") == [link | {"label": "for all", "maxDownloads": 9}]
 

@@ -177,6 +177,9 @@ def test_editing_a_link_changes_its_label_expiry_date_and_password(ada, visit):
 def test_a_link_enforces_its_password_its_download_limit_and_its_deletion(ada, visit):
     ada.open_sharing("trip")
     url = ada.create_link("for eve", password="open sesame", max_downloads=1)
+    ada.press("Copy link “for eve”")
+    expect(ada.page.get_by_role("textbox", name="Link URL")).to_have_value(url)
+    ada.press("Done")
     eve = visit(url, device=PHONE, allow=["status of 403", "status of 404"])
     eve.expect_accessible()
     for password, result in (("wrong", eve.text("Incorrect password")), ("open sesame", eve.link("plan.txt"))):
