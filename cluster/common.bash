@@ -78,7 +78,7 @@ is_exiting() {
 # Succeeds if a program is listening on the address.
 is_in_use() { (exec 3<>"/dev/tcp/${1%:*}/${1##*:}") 2>/dev/null; }
 
-is_ready() { curl -fsS -m 2 -o /dev/null "http://$(setting "$1" admin)/healthz" 2>/dev/null; }
+is_ready() { curl -fsS -m 2 -o /dev/null "http://$(setting "$1" admin)/readyz" 2>/dev/null; }
 
 # Exits if any of a node's ports is in use.
 check_ports() {

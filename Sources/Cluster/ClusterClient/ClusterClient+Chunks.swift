@@ -38,10 +38,14 @@ extension ClusterClient {
     }
 
     /// Returns whether a node responds by the deadline, whatever its roles.
-    package func responds(_ node: NodeID, by deadline: Instant) async -> Bool {
+    ///
+    /// - Parameter kind: The kind of the empty request to send.
+    package func responds(
+        _ node: NodeID, to kind: UInt16 = StoreCallKind.status, by deadline: Instant
+    ) async -> Bool {
         do throws(CallError) {
             _ = try await self.peers.call(
-                node, PeerRequest(kind: StoreCallKind.status, head: []), deadline: deadline)
+                node, PeerRequest(kind: kind, head: []), deadline: deadline)
             return true
         } catch {
             if case .refused = error { return true }

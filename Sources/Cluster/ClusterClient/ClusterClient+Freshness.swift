@@ -33,8 +33,9 @@ extension ClusterClient {
         _ group: GroupID, after: LogIndex, at node: NodeID, deadline: Instant
     ) async throws(CallError) -> FollowResponse {
         let head = FollowRequest(group: group, after: after).encoded
-        let response = try await self.peers.call(
-            node, PeerRequest(kind: MetaCallKind.follow, head: head), deadline: deadline)
+        let response = try await self.call(
+            GroupRoutes.Route(node), PeerRequest(kind: MetaCallKind.follow, head: head),
+            deadline: deadline)
         do throws(FormatError) { return try FollowResponse(decoding: response.fittedMessage) } catch
         {
             throw .malformed(error)
@@ -47,6 +48,11 @@ extension ClusterClient {
         _ query: AnyQuery, in group: GroupID
     ) -> (answer: CatalogAnswer, applied: LogIndex)? {
         self.state.withLock { $0.localReplicas }?.answerFromMemory(query, in: group)
+    }
+
+    /// Returns a group whose replica on this node is stuck applying its log, if there is one.
+    package func stalledGroup() async -> GroupID? {
+        await self.state.withLock { $0.localReplicas }?.stalledGroup()
     }
 
     /// Enables reads from this node's replicas without a call.
@@ -62,14 +68,17 @@ extension ClusterClient {
     }
 
     /// Returns the replicas that can be followed, in order of preference: the local one, then the
-    /// others, rotated by node ID to spread the load. Uses the configured meta nodes until a group
-    /// table is known.
+    /// others, rotated by node ID to spread the load, with suspects last. Uses the configured meta
+    /// nodes until a group table is known.
     package func replicasToFollow(in group: GroupID) -> [NodeID] {
         let voters = self.groupTable?.descriptor(of: group)?.voters ?? []
         let nodes = (voters.isEmpty ? self.settings.metaNodes : voters).sorted()
         let others = nodes.filter { $0 != self.node }
         let first = others.firstIndex { $0 > self.node } ?? 0
-        return nodes.filter { $0 == self.node } + others[first...] + others[..<first]
+        let order = nodes.filter { $0 == self.node } + others[first...] + others[..<first]
+        return self.state.withLock { state in
+            order.filter { !state.routes.isSuspect($0) } + order.filter(state.routes.isSuspect)
+        }
     }
 }
 
@@ -82,4 +91,7 @@ package protocol LocalReplicas: Sendable {
     func answerFromMemory(
         _ query: AnyQuery, in group: GroupID
     ) -> (answer: CatalogAnswer, applied: LogIndex)?
+
+    /// Returns a group that has been applying the same entries for several seconds, if any.
+    func stalledGroup() async -> GroupID?
 }

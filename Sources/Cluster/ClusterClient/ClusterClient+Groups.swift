@@ -96,7 +96,7 @@ extension ClusterClient {
                 $0.windows[group, default: CommandWindow()].begin(in: session)
             }) {
             case .command(let identity): return identity
-            case .mustWait: try await self.pause(before: deadline)
+            case .mustWait: try await self.backOff(from: group, before: deadline)
             case .mustOpen: try await self.openSession(session, in: group, deadline: deadline)
             }
         }
@@ -260,96 +260,12 @@ extension ClusterClient {
         self.counters.queries.add()
         let head = QueryRequest(group: group, freshness: freshness, query: query).encoded
         return try await self.callLeader(
-            of: group, PeerRequest(kind: MetaCallKind.query, head: head), deadline: deadline
+            of: group, PeerRequest(kind: MetaCallKind.query, head: head), deadline: deadline,
+            ignoringBreaker: freshness == .local
         ) { (answer: QueryResponse) in
             switch answer {
             case .answer(let found, let applied): .answer((found, applied))
             case .refused(let refusal): .refused(refusal)
-            }
-        }
-    }
-
-    // MARK: Finding the leader
-
-    enum LeaderReply<Value> {
-        case answer(Value)
-        case refused(GroupRefusal)
-        case malformed(String)
-    }
-
-    /// Calls the presumed leader, then other replicas, until one answers or the deadline passes.
-    func callLeader<Answer: WireMessage, Value>(
-        of group: GroupID, _ request: PeerRequest, deadline: Instant,
-        _ read: (Answer) -> LeaderReply<Value>, onError: (CallError) -> Void = { _ in }
-    ) async throws(ClusterError) -> Value {
-        try await self.callLeader(
-            of: group, each: { _ in request }, deadline: deadline, read, onError: onError)
-    }
-
-    /// Like `callLeader(of:_:deadline:_:onError:)`, with a new request for each attempt.
-    ///
-    /// - Parameter makeRequest: Receives the number of attempts that were refused with `.timedOut`.
-    func callLeader<Answer: WireMessage, Value>(
-        of group: GroupID, each makeRequest: (Int) async throws(ClusterError) -> PeerRequest,
-        deadline: Instant, _ read: (Answer) -> LeaderReply<Value>,
-        onError: (CallError) -> Void = { _ in }
-    ) async throws(ClusterError) -> Value {
-        var (attempts, timeouts) = (0, 0)
-        while true {
-            let request = try await makeRequest(timeouts)
-            let now = self.environment.now
-            guard now < deadline else { throw .unavailable("no answer before the deadline") }
-            let node = self.state.withLock { $0.routes.target(of: group, at: now) }
-            attempts += 1
-            if attempts > 1 { self.counters.retries.add() }
-            let response: PeerResponse
-            do throws(CallError) {
-                response = try await self.peers.call(
-                    node, request, deadline: min(deadline, now + self.settings.attemptTimeout))
-            } catch {
-                onError(error)
-                let later = self.environment.now
-                self.state.withLock { state in
-                    // A timeout shorter than a full attempt says nothing about the node.
-                    if case .deadlineExceeded = error, later - now >= self.settings.attemptTimeout {
-                        state.routes.wasSilent(node, for: group, at: later)
-                    } else {
-                        state.routes.failed(node, for: group)
-                    }
-                }
-                if case .cancelled = error { throw .unavailable("the request was cancelled") }
-                if case .tooLarge = error { throw .malformed("\(error)") }
-                try await self.pause(before: deadline)
-                continue
-            }
-            let answer: Answer
-            do throws(FormatError) { answer = try Answer(decoding: response.fittedMessage) } catch {
-                // The call was executed, but its answer is lost.
-                onError(.malformed(error))
-                throw .malformed("cannot decode the response of node \(node): \(error)")
-            }
-            switch read(answer) {
-            case .answer(let value):
-                self.state.withLock { $0.routes.answered(node, for: group) }
-                return value
-            case .malformed(let reason):
-                onError(.malformed(.invalid(field: "answer", offset: 0)))
-                throw .malformed(reason)
-            case .refused(.notLeader(let hint)):
-                let isFollowed = self.state.withLock {
-                    $0.routes.refused(node, for: group, hint: hint, at: self.environment.now)
-                }
-                // Follow a hint at once. Without one, an election may be in progress.
-                if !isFollowed || attempts % 4 == 0 { try await self.pause(before: deadline) }
-            case .refused(.overloaded): try await self.pause(before: deadline)
-            case .refused(.timedOut):
-                timeouts += 1
-                try await self.pause(before: deadline)
-            case .refused(.diskFull):
-                throw .diskFull("group \(group) is out of disk space")
-            case .refused(.noSuchGroup):
-                self.state.withLock { $0.routes.failed(node, for: group) }
-                try await self.pause(before: deadline)
             }
         }
     }

@@ -3,6 +3,7 @@
 // nodes serve (`MetaCallKind`), and estimates cluster time (`ClockView`).
 //
 // Start with `ClusterClient`, then `submit` and `query` in ClusterClient+Groups.swift.
+// ClusterClient+Routing.swift has the retry loop, forwarding and the circuit breaker.
 
 import Catalog
 import IORuntime
@@ -33,6 +34,7 @@ package final class ClusterClient: Sendable {
 
     struct State: Sendable {
         var routes: GroupRoutes
+        var breaker = CircuitBreaker()
         var incarnation: UInt64?
         var nextChunk: UInt64 = 0
         var windows: [GroupID: CommandWindow] = [:]
@@ -97,6 +99,11 @@ package final class ClusterClient: Sendable {
         self.state.withLock { state in
             !state.gone.contains(node) && !state.nodes.contains { $0.id == node && $0.isRemoved }
         }
+    }
+
+    /// Returns whether a node is known to have been removed from the cluster.
+    package func isRemoved(_ node: NodeID) -> Bool {
+        self.state.withLock { $0.nodes.contains { $0.id == node && $0.isRemoved } }
     }
 
     /// The node records as of the last refresh. Empty before the first.
@@ -189,7 +196,7 @@ package final class ClusterClient: Sendable {
         }
     }
 
-    private var callDeadline: Instant { self.environment.now + self.settings.callTimeout }
+    var callDeadline: Instant { self.environment.now + self.settings.callTimeout }
 
     /// Fetches the tables that are newer than the cached ones. A late answer never replaces a newer
     /// table.
@@ -268,6 +275,8 @@ package struct ClusterClientCounters: Sendable {
     package let queries: Counter
     package let readIndexes: Counter
     package let retries: Counter
+    package let forwarded: Counter
+    package let cutOff: Counter
     package let staleSlots: Counter
     package let outcomesUnknown: Counter
     package let refreshesFailed: Counter
@@ -281,6 +290,12 @@ package struct ClusterClientCounters: Sendable {
             "holdfast_cluster_read_indexes_total", help: "Read index requests sent to leaders.")
         self.retries = registry.counter(
             "holdfast_cluster_retries_total", help: "Calls to a group that were retries.")
+        self.forwarded = registry.counter(
+            "holdfast_cluster_forwarded_calls_total",
+            help: "Calls sent through another voter because the leader was unreachable.")
+        self.cutOff = registry.counter(
+            "holdfast_cluster_cut_off_calls_total",
+            help: "Calls that failed early because no leader was reached for 4 s.")
         self.staleSlots = registry.counter(
             "holdfast_cluster_stale_slots_total",
             help: "Requests sent to a group that does not own the slot.")

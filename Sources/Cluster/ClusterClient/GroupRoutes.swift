@@ -1,19 +1,31 @@
 import Primitives
 
-/// Caches each group's presumed leader, and picks a node when it is unknown. A pure value.
+/// Caches the route to each group's presumed leader, and picks a node when there is none. A pure
+/// value.
 package struct GroupRoutes: Sendable {
+    /// The path of one call.
+    package struct Route: Equatable, Sendable {
+        /// The node that should answer.
+        package let node: NodeID
+        /// The voter that forwards the call, or `nil` to call `node` directly.
+        package let forwarder: NodeID?
+
+        package init(_ node: NodeID, via forwarder: NodeID? = nil) {
+            self.node = node
+            self.forwarder = forwarder
+        }
+
+        /// The node to which the caller connects.
+        package var firstHop: NodeID { self.forwarder ?? self.node }
+    }
+
     private var metaNodes: [NodeID]
     private let local: NodeID
-    private var leaders: [GroupID: NodeID] = [:]
+    private var leaders: [GroupID: Route] = [:]
     /// The round-robin position for groups without a known leader.
     private var turn = 0
-    /// The nodes that timed out, and until when they are avoided.
-    private var silentUntil: [NodeID: Instant] = [:]
-
-    /// How long a node that timed out is avoided. An attempt times out after 1 s, and an election
-    /// starts 1 to 2 s after a leader stops, usually soon after 1 s. A longer period would
-    /// needlessly avoid a node that lost only one response.
-    package static let silence: Duration = .milliseconds(600)
+    /// The voters that did not respond to a direct call, and haven't since.
+    private var suspects: Set<NodeID> = []
 
     /// - Parameters:
     ///   - metaNodes: All voters in ascending order. Must not be empty.
@@ -33,55 +45,72 @@ package struct GroupRoutes: Sendable {
         let ordered = Self.ordered(metaNodes, self.local)
         guard !ordered.isEmpty, ordered != self.metaNodes else { return }
         self.metaNodes = ordered
-        self.leaders = self.leaders.filter { ordered.contains($0.value) }
+        self.leaders = self.leaders.filter {
+            ordered.contains($0.value.node) && ordered.contains($0.value.firstHop)
+        }
+        self.suspects.formIntersection(ordered)
     }
 
-    /// Returns the node to call next, avoiding those that timed out recently if possible.
-    package func target(of group: GroupID, at now: Instant) -> NodeID {
+    // MARK: Leaders
+
+    /// Returns a group's presumed leader, if any.
+    package func leader(of group: GroupID) -> NodeID? { self.leaders[group]?.node }
+
+    /// Returns the route for the next call, avoiding suspects if possible.
+    package func route(to group: GroupID) -> Route {
         if let leader = self.leaders[group] { return leader }
         let count = self.metaNodes.count
         let order = (0..<count).lazy.map { self.metaNodes[(self.turn + $0) % count] }
-        return order.first { !self.isSilent($0, at: now) } ?? self.metaNodes[self.turn % count]
+        return Route(order.first { !self.isSuspect($0) } ?? self.metaNodes[self.turn % count])
     }
 
-    /// Records that `node` answered as the leader.
-    package mutating func answered(_ node: NodeID, for group: GroupID) {
-        self.leaders[group] = node
-        self.silentUntil[node] = nil
+    /// Records that the route's node answered as the leader.
+    package mutating func answered(_ route: Route, for group: GroupID) {
+        self.responded(route.firstHop)
+        self.leaders[group] = self.isSuspect(route.node) ? route : Route(route.node)
     }
 
-    /// Records that `node` is not the leader.
+    /// Records that the route's node is not the leader.
     ///
-    /// - Returns: Whether its hint is followed. A hint at a node that timed out is not, because
-    ///   followers keep naming a stopped leader until their election timeout.
-    package mutating func refused(
-        _ node: NodeID, for group: GroupID, hint: NodeID?, at now: Instant
-    ) -> Bool {
-        if let hint, hint != node, self.metaNodes.contains(hint), !self.isSilent(hint, at: now) {
-            self.leaders[group] = hint
-            return true
+    /// If its hint names a suspect, either that node has stopped and its followers haven't noticed,
+    /// or only the link to it is broken. The sender of the hint can tell, so it is asked to
+    /// forward.
+    ///
+    /// - Returns: Whether the hint is followed.
+    package mutating func refused(_ route: Route, for group: GroupID, hint: NodeID?) -> Bool {
+        self.responded(route.firstHop)
+        guard let hint, hint != route.node, self.metaNodes.contains(hint),
+            !self.isSuspect(hint) || route.firstHop != self.local
+        else {
+            self.failed(route, for: group)
+            return false
         }
-        self.forget(node, for: group)
-        return false
+        self.leaders[group] = Route(hint, via: self.isSuspect(hint) ? route.firstHop : nil)
+        return true
     }
 
-    /// Records that a call to `node` failed.
-    package mutating func failed(_ node: NodeID, for group: GroupID) {
-        self.forget(node, for: group)
-    }
-
-    /// Records that a call to `node` timed out.
-    package mutating func wasSilent(_ node: NodeID, for group: GroupID, at now: Instant) {
-        self.silentUntil[node] = now + Self.silence
-        self.forget(node, for: group)
-    }
-
-    private func isSilent(_ node: NodeID, at now: Instant) -> Bool {
-        self.silentUntil[node].map { now < $0 } ?? false
-    }
-
-    private mutating func forget(_ node: NodeID, for group: GroupID) {
-        if self.leaders[group] == node { self.leaders[group] = nil }
+    /// Records that a call failed.
+    package mutating func failed(_ route: Route, for group: GroupID) {
+        if self.leaders[group] == route { self.leaders[group] = nil }
         self.turn += 1
+    }
+
+    // MARK: Suspects
+
+    package func isSuspect(_ node: NodeID) -> Bool { self.suspects.contains(node) }
+
+    /// Records that a direct call to `node` timed out or could not connect.
+    ///
+    /// - Returns: Whether it is a new suspect, which the caller must ping until it responds.
+    package mutating func suspect(_ node: NodeID) -> Bool {
+        guard node != self.local, self.metaNodes.contains(node) else { return false }
+        self.leaders = self.leaders.filter { $0.value.firstHop != node }
+        return self.suspects.insert(node).inserted
+    }
+
+    /// Records that `node` responded to a direct call. Calls to it are no longer forwarded.
+    package mutating func responded(_ node: NodeID) {
+        guard self.suspects.remove(node) != nil else { return }
+        self.leaders = self.leaders.mapValues { $0.node == node ? Route(node) : $0 }
     }
 }

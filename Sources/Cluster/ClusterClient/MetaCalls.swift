@@ -22,6 +22,10 @@ package enum MetaCallKind {
     package static let follow: UInt16 = 0x0140
     package static let readIndex: UInt16 = 0x0141
     package static let syncNotes: UInt16 = 0x0150
+    package static let probe: UInt16 = 0x0154
+    /// The two hops of a `ForwardedCall`.
+    package static let forward: UInt16 = 0x0155
+    package static let forwarded: UInt16 = 0x0156
 }
 
 /// The codes with which a meta node refuses a call. The values are part of the wire protocol.
@@ -35,6 +39,8 @@ package enum MetaCallRefusal {
     package static let forbidden: UInt16 = 0x0105
     /// The node lacks the master key that wraps a secret.
     package static let masterKeyMissing: UInt16 = 0x0106
+    /// A voter could not forward the call, which has not run.
+    package static let notForwarded: UInt16 = 0x0154
 }
 
 /// Asks a group's leader to propose commands. They travel encoded, so that the leader can put them

@@ -329,6 +329,9 @@ package actor MetaNode {
     }
 
     private func take(_ envelope: RaftEnvelope, from peer: NodeID, at received: Instant) {
+        if let echo = envelope.clock?.echo {
+            self.activity.echoed(echo.sent, by: peer, at: received)
+        }
         self.disk.reported(envelope.space, by: peer)
         self.activity.heard(peer, at: received)
         if let clock = envelope.clock { self.clockWatch.take(clock, from: peer, at: received) }

@@ -27,6 +27,7 @@ import WebUI
 ///
 /// It keeps no durable state, and responds with 503 until the cluster client has started.
 package final class EdgeNode: Sendable {
+    package let health: HealthEndpoints
     private let plain: HTTPServer
     private let secure: HTTPServer?
     private let bound = Mutex<Addresses>(Addresses())
@@ -57,6 +58,7 @@ package final class EdgeNode: Sendable {
         registry: MetricsRegistry, logger: Logger
     ) {
         self.logger = logger
+        self.health = HealthEndpoints(cluster)
         if MediaTypes.system.isEmpty {
             logger.warning(
                 "no media type table found; install the media-types package",
@@ -91,7 +93,7 @@ package final class EdgeNode: Sendable {
             CloudFrontAPI(signedURLs),
         ]
         let router = EdgeRouter(
-            environment: environment, cluster: cluster,
+            environment: environment, cluster: cluster, health: self.health,
             hosts: EdgeHosts(
                 domains: settings.domains, publicURL: settings.publicURL, isOwnName: isOwnName),
             apis: self.apis,
@@ -126,6 +128,7 @@ package final class EdgeNode: Sendable {
             self.bound.withLock { $0.https = https }
             self.logger.info("edge listening", ["address": https, "security": "TLS"])
         }
+        self.cluster.loop.spawn { await self.cluster.probeLeaders() }
         for api in self.apis { api.begin(on: self.cluster.loop) }
         let ports = EdgePorts(http: edge.port, https: self.addresses.https?.port)
         self.cluster.loop.spawn { await self.cluster.publish(ports) }
@@ -146,9 +149,14 @@ package final class EdgeNode: Sendable {
         }
     }
 
+    /// Makes `/readyz` fail, so that load balancers stop sending requests. The edge still serves
+    /// those that arrive.
+    package func beginDrain() { self.health.beginDrain() }
+
     /// Stops accepting requests and waits for those in flight. Any that remain at `deadline` are
     /// aborted. Then it flushes the audit entries of their reads.
     package func drain(by deadline: Instant) async {
+        self.beginDrain()
         await self.plain.drain(by: deadline)
         await self.secure?.drain(by: deadline)
         await self.drives.reads.drain(

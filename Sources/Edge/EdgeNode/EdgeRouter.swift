@@ -12,6 +12,7 @@ import Telemetry
 final class EdgeRouter: HTTPResponder {
     private let environment: any Environment
     private let cluster: ClusterClient
+    private let health: HealthEndpoints
     private let hosts: EdgeHosts
     private let apis: [any EdgeAPI]
     /// Serves the requests that none of `apis` handles.
@@ -25,12 +26,14 @@ final class EdgeRouter: HTTPResponder {
     private let requestCount = Atomic<UInt64>(0)
 
     init(
-        environment: any Environment, cluster: ClusterClient, hosts: EdgeHosts,
+        environment: any Environment, cluster: ClusterClient, health: HealthEndpoints,
+        hosts: EdgeHosts,
         apis: [any EdgeAPI], s3: S3API, crossOrigin: CrossOriginGate, limits: ClientLimits,
         metrics: EdgeMetrics, logger: Logger, requestTimeout: Duration
     ) {
         self.environment = environment
         self.cluster = cluster
+        self.health = health
         self.hosts = hosts
         self.apis = apis
         self.s3 = s3
@@ -51,6 +54,10 @@ final class EdgeRouter: HTTPResponder {
         let host = self.hosts.meaning(of: request.head.host)
         var bucket: String?
         if case .bucket(let name) = host { bucket = name }
+        // Load balancers send any host name, and must not be rate limited or fill the log.
+        if bucket == nil, HealthEndpoints.handles(request.head) {
+            return await self.health.respond(to: request.head, transport)
+        }
         let exchange = APIExchange(
             request, transport, id: id, deadline: began + self.requestTimeout,
             commonHeaders: self.commonHeaders, bucket: bucket, publicURL: self.hosts.publicURL)

@@ -84,9 +84,8 @@ package final class LinkScopes: Sendable {
     package func scope(
         of name: BucketName, deadline: Instant
     ) async throws(AccessError) -> LinkScope {
-        let timeout = min(deadline, self.environment.now + MetadataOutage.timeout)
         let scope = try await self.scopes.valueOrStale(
-            name, in: self.environment, deadline: timeout, isUnavailable: Self.isUnavailable
+            name, in: self.environment, deadline: deadline, isUnavailable: Self.isUnavailable
         ) { (deadline) async throws(AccessError) -> LinkScope? in
             try await self.fetch(name, deadline: deadline)
         }

@@ -45,9 +45,8 @@ final class SignerKeys: Sendable {
     }
 
     func signers(deadline: Instant) async throws(ClusterError) -> Signers {
-        let timeout = min(deadline, self.environment.now + MetadataOutage.timeout)
         let signers = try await self.cache.valueOrStale(
-            .all, in: self.environment, deadline: timeout
+            .all, in: self.environment, deadline: deadline
         ) {
             (deadline) async throws(ClusterError) -> Signers? in
             var signers: Signers = [:]

@@ -3,6 +3,7 @@ import ChunkProtocol
 import ChunkStore
 import ClusterClient
 import Consensus
+import EdgeNode
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
@@ -11,8 +12,8 @@ import PeerTransport
 import Primitives
 import Telemetry
 
-/// The operator's read-only endpoints: `/metrics` (Prometheus), `/healthz` and `/status` (JSON).
-/// They listen on loopback unless `node.conf` says otherwise.
+/// The operator's read-only endpoints: `/metrics` (Prometheus), `/healthz`, `/readyz` and
+/// `/status` (JSON). They listen on loopback unless `node.conf` says otherwise.
 final class AdminAPI: HTTPResponder {
     private let identity: NodeIdentity
     private let registry: MetricsRegistry
@@ -20,10 +21,11 @@ final class AdminAPI: HTTPResponder {
     private let peers: PeerConnections
     private let meta: MetaNode?
     private let store: ChunkStore?
+    private let health: HealthEndpoints
 
     init(
         identity: NodeIdentity, registry: MetricsRegistry, cluster: ClusterClient,
-        peers: PeerConnections, meta: MetaNode?, store: ChunkStore?
+        peers: PeerConnections, meta: MetaNode?, store: ChunkStore?, health: HealthEndpoints
     ) {
         self.identity = identity
         self.registry = registry
@@ -31,6 +33,7 @@ final class AdminAPI: HTTPResponder {
         self.peers = peers
         self.meta = meta
         self.store = store
+        self.health = health
     }
 
     func respond(to request: HTTPRequest, _ exchange: HTTPExchange) async {
@@ -43,11 +46,7 @@ final class AdminAPI: HTTPResponder {
                 let links = PeerLink.exposition(of: await self.links())
                 try await Self.send(
                     exchange, "text/plain; version=0.0.4", self.registry.exposition + links)
-            case "/healthz":
-                let health = self.health
-                try await Self.send(
-                    exchange, "text/plain", health + "\n",
-                    status: health == "ok" ? .ok : .unavailable)
+            case "/healthz", "/readyz": await self.health.respond(to: request.head, exchange)
             case "/status":
                 try await Self.send(exchange, "application/json", await self.status())
             default:
@@ -59,22 +58,14 @@ final class AdminAPI: HTTPResponder {
     }
 
     private static func send(
-        _ exchange: HTTPExchange, _ type: String, _ text: String, status: Status = .ok
+        _ exchange: HTTPExchange, _ type: String, _ text: String
     ) async throws(HTTPExchangeError) {
-        var response = OutgoingResponse(status)
+        var response = OutgoingResponse(.ok)
         do throws(HeaderError) {
             try response.headers.add("Content-Type", type)
             try response.headers.add("Cache-Control", "no-store")
         } catch { brokenInvariant("constant headers are valid: \(error)") }
         try await exchange.respond(response, body: Array(text.utf8))
-    }
-
-    /// `ok`, or the reason why the node isn't fully operational.
-    private var health: String {
-        if self.cluster.incarnation == nil { return "joining" }
-        let verdict = self.cluster.clock.verdict
-        guard verdict.exceedsEdgeLimit, let offset = verdict.offset else { return "ok" }
-        return "clock offset is \(offset); rejecting signed requests and links"
     }
 
     private func links() async -> [PeerLink] {

@@ -86,7 +86,8 @@ package final class Node: Sendable {
         let edge = try await startup.startEdge(access, cluster)
         if let edge { router.serve(edge: edge) }
 
-        self.admin = try await startup.startAdmin(cluster, peers: peers, meta: meta, store: store)
+        self.admin = try await startup.startAdmin(
+            cluster, peers: peers, meta: meta, store: store, edge: edge)
         self.janitor = store.map { startup.makeJanitor($0, cluster) }
         (self.identity, self.registry) = (startup.identity, startup.registry)
         (self.loop, self.logger) = (startup.loop, startup.logger)

@@ -1,6 +1,7 @@
 import Catalog
 import ChunkStore
 import ClusterClient
+import EdgeNode
 import HTTPTransport
 import IORuntime
 import MetaNode
@@ -162,11 +163,12 @@ struct NodeStartup: Sendable {
     }
 
     func startAdmin(
-        _ cluster: ClusterClient, peers: PeerConnections, meta: MetaNode?, store: ChunkStore?
+        _ cluster: ClusterClient, peers: PeerConnections, meta: MetaNode?, store: ChunkStore?,
+        edge: EdgeNode?
     ) async throws(NodeError) -> HTTPServer {
         let responder = AdminAPI(
             identity: self.identity, registry: self.registry, cluster: cluster, peers: peers,
-            meta: meta, store: store)
+            meta: meta, store: store, health: edge?.health ?? HealthEndpoints(cluster))
         let admin = HTTPServer(self.environment, responder: responder)
         do throws(StreamError) { _ = try await admin.start(on: self.configuration.admin) } catch {
             throw .cannotListen(self.configuration.admin, "\(error)")

@@ -5,85 +5,140 @@ import Primitives
 import Testing
 
 @Suite struct GroupRoutesTests {
+    private typealias Route = GroupRoutes.Route
+
     private static let group = GroupID(1)
     private static let nodes = [NodeID(1), NodeID(2), NodeID(3)]
-    private static let now = Instant(nanoseconds: 0)
+    private static let (first, second, third) = (
+        Route(NodeID(1)), Route(NodeID(2)), Route(NodeID(3))
+    )
+    private static let forwarded = Route(NodeID(2), via: NodeID(3))
 
-    private func targets(_ routes: inout GroupRoutes, _ count: Int) -> [UInt32] {
+    private var routes = GroupRoutes(metaNodes: Self.nodes, local: NodeID(1))
+    private var next: Route { self.routes.route(to: Self.group) }
+
+    private mutating func targets(_ count: Int) -> [UInt32] {
         (0..<count).map { _ in
-            let node = routes.target(of: Self.group, at: Self.now)
-            routes.failed(node, for: Self.group)
-            return node.rawValue
+            let route = self.next
+            self.routes.failed(route, for: Self.group)
+            return route.node.rawValue
         }
     }
 
-    @Test func `without a leader, attempts start locally and go round robin`() {
-        var routes = GroupRoutes(metaNodes: Self.nodes, local: NodeID(2))
-        #expect(self.targets(&routes, 7) == [2, 1, 3, 2, 1, 3, 2])
-        var stranger = GroupRoutes(metaNodes: Self.nodes, local: NodeID(9))
-        #expect(self.targets(&stranger, 4) == [1, 2, 3, 1])
+    private mutating func follows(_ hint: UInt32, from route: Route) -> Bool {
+        self.routes.refused(route, for: Self.group, hint: NodeID(hint))
     }
 
-    @Test func `the leader is remembered per group`() {
-        var routes = GroupRoutes(metaNodes: Self.nodes, local: NodeID(1))
-        routes.answered(NodeID(3), for: Self.group)
-        #expect(routes.target(of: Self.group, at: Self.now) == NodeID(3))
-        #expect(routes.target(of: GroupID(2), at: Self.now) == NodeID(1))
+    @Test mutating func `without a leader, attempts start locally and go round robin`() {
+        self.routes = GroupRoutes(metaNodes: Self.nodes, local: NodeID(2))
+        #expect(self.targets(7) == [2, 1, 3, 2, 1, 3, 2])
+        self.routes = GroupRoutes(metaNodes: Self.nodes, local: NodeID(9))
+        #expect(self.targets(4) == [1, 2, 3, 1])
     }
 
-    @Test func `a hint is followed unless it names its sender or a non-voter`() {
-        var routes = GroupRoutes(metaNodes: Self.nodes, local: NodeID(1))
-        let leadsToThird = routes.refused(NodeID(1), for: Self.group, hint: NodeID(3), at: Self.now)
-        #expect(leadsToThird)
-        #expect(routes.target(of: Self.group, at: Self.now) == NodeID(3))
-        let leadsToItself = routes.refused(
-            NodeID(3), for: Self.group, hint: NodeID(3), at: Self.now)
-        #expect(!leadsToItself)
-        #expect(
-            routes.target(of: Self.group, at: Self.now) == NodeID(2),
-            "forgotten, and the turn goes on")
-        let leadsToStranger = routes.refused(
-            NodeID(2), for: Self.group, hint: NodeID(77), at: Self.now)
-        #expect(!leadsToStranger)
-        #expect(routes.target(of: Self.group, at: Self.now) == NodeID(3))
+    @Test mutating func `the leader is remembered per group`() {
+        self.routes.answered(Self.third, for: Self.group)
+        #expect(self.next == Self.third)
+        #expect(self.routes.route(to: GroupID(2)) == Self.first)
     }
 
-    @Test func `only its own failure makes a leader forgotten`() {
-        var routes = GroupRoutes(metaNodes: Self.nodes, local: NodeID(1))
-        routes.answered(NodeID(3), for: Self.group)
-        routes.failed(NodeID(2), for: Self.group)
-        #expect(routes.target(of: Self.group, at: Self.now) == NodeID(3))
-        routes.failed(NodeID(3), for: Self.group)
-        routes.failed(NodeID(3), for: Self.group)
-        #expect(routes.target(of: Self.group, at: Self.now) == NodeID(1))
+    @Test mutating func `a hint is followed unless it names its sender or a non-voter`() {
+        #expect(self.follows(3, from: Self.first) == true)
+        #expect(self.next == Self.third)
+        #expect(self.follows(3, from: Self.third) == false)
+        #expect(self.next == Self.second, "forgotten, and the turn goes on")
+        #expect(self.follows(77, from: Self.second) == false)
+        #expect(self.next == Self.third)
     }
 
-    @Test func `a node that timed out is avoided for a while, despite hints`() {
-        var routes = GroupRoutes(metaNodes: Self.nodes, local: NodeID(1))
-        routes.answered(NodeID(2), for: Self.group)
-        routes.wasSilent(NodeID(2), for: Self.group, at: Self.now)
-        let soon = Self.now + .milliseconds(599)
-        for _ in 0..<6 {
-            let asked = routes.target(of: Self.group, at: soon)
-            #expect(asked != NodeID(2))
-            let leadsToSilent = routes.refused(asked, for: Self.group, hint: NodeID(2), at: soon)
-            #expect(!leadsToSilent)
-        }
-        #expect(routes.target(of: GroupID(2), at: soon) != NodeID(2), "nor for another group")
-        let later = Self.now + GroupRoutes.silence
-        let leadsToItLater = routes.refused(NodeID(1), for: Self.group, hint: NodeID(2), at: later)
-        #expect(leadsToItLater)
-        #expect(routes.target(of: Self.group, at: later) == NodeID(2))
+    @Test mutating func `only its own failure makes a leader forgotten`() {
+        self.routes.answered(Self.third, for: Self.group)
+        self.routes.failed(Self.second, for: Self.group)
+        #expect(self.next == Self.third)
+        self.routes.failed(Self.third, for: Self.group)
+        self.routes.failed(Self.third, for: Self.group)
+        #expect(self.next == Self.first)
     }
 
-    @Test
-    func `if all nodes timed out one is still called, and an answer clears its timeout`() {
-        var routes = GroupRoutes(metaNodes: Self.nodes, local: NodeID(1))
-        for node in Self.nodes { routes.wasSilent(node, for: Self.group, at: Self.now) }
-        #expect(Self.nodes.contains(routes.target(of: Self.group, at: Self.now)))
-        routes.answered(NodeID(3), for: Self.group)
-        let leadsToIt = routes.refused(NodeID(1), for: GroupID(2), hint: NodeID(3), at: Self.now)
-        #expect(leadsToIt)
+    @Test mutating func `a suspect is avoided in all groups, and pinged by one caller`() {
+        self.routes.answered(Self.second, for: Self.group)
+        let areNew = [2, 2, 1, 77].map { self.routes.suspect(NodeID($0)) }
+        #expect(areNew == [true, false, false, false])
+        #expect(self.targets(4) == [1, 3, 3, 1])
+    }
+
+    @Test mutating func `a suspected leader is called through the other voter that names it`() {
+        _ = self.routes.suspect(NodeID(2))
+        #expect(self.follows(2, from: Self.first) == false, "this node has the same links")
+        #expect(self.follows(2, from: Self.third) == true)
+        #expect(self.next == Self.forwarded)
+        self.routes.answered(Self.forwarded, for: Self.group)
+        self.routes.failed(Self.second, for: Self.group)
+        #expect(self.next == Self.forwarded, "despite an earlier direct call that fails late")
+    }
+
+    @Test mutating func `calls are direct again once the leader responds`() {
+        _ = self.routes.suspect(NodeID(2))
+        _ = self.follows(2, from: Self.third)
+        self.routes.responded(NodeID(2))
+        #expect(self.next == Self.second)
+        self.routes.answered(Self.forwarded, for: Self.group)
+        #expect(self.next == Self.second, "despite a forwarded call that is answered late")
+    }
+
+    @Test mutating func `if all voters are suspects, one is still called`() {
+        self.routes = GroupRoutes(metaNodes: Self.nodes, local: NodeID(9))
+        for node in Self.nodes { _ = self.routes.suspect(node) }
+        #expect(self.targets(3) == [1, 2, 3])
+        self.routes.answered(Self.third, for: Self.group)
+        #expect(Self.nodes.map(self.routes.isSuspect) == [true, true, false])
+    }
+}
+
+@Suite struct CircuitBreakerTests {
+    private static let groups = [GroupID(0), GroupID(1), GroupID(2)]
+
+    private var breaker = CircuitBreaker()
+    private var routes = GroupRoutes(metaNodes: [NodeID(1), NodeID(2)], local: NodeID(1))
+
+    private static func time(_ milliseconds: Int) -> Instant {
+        Instant(nanoseconds: 0) + .milliseconds(milliseconds)
+    }
+
+    private mutating func probes(at milliseconds: Int) -> [GroupID] {
+        self.breaker.beginProbes(of: Self.groups, self.routes, at: Self.time(milliseconds))
+    }
+
+    private func isOpen(at milliseconds: Int) -> [Bool] {
+        Self.groups.map { self.breaker.isOpen(for: $0, at: Self.time(milliseconds)) }
+    }
+
+    @Test mutating func `it opens for a group 4 s after the last contact, until the next`() {
+        _ = self.probes(at: 0)
+        self.breaker.reached(GroupID(1), at: Self.time(1_000))
+        #expect(self.isOpen(at: 3_999) == [false, false, false])
+        #expect(self.isOpen(at: 4_000) == [true, false, true])
+        self.breaker.reached(GroupID(0), at: Self.time(9_000))
+        #expect(self.isOpen(at: 9_000) == [false, true, true])
+    }
+
+    @Test mutating func `it never opens without probes`() {
+        self.breaker.reached(GroupID(1), at: Self.time(0))
+        #expect(self.isOpen(at: 60_000) == [false, false, false])
+    }
+
+    @Test mutating func `each leader gets one probe, and a group that it omits gets its own`() {
+        for group in Self.groups { self.routes.answered(.init(NodeID(2)), for: group) }
+        #expect(self.probes(at: 0) == [GroupID(0)])
+        self.breaker.probeEnded(of: GroupID(0))
+        for group in Self.groups.prefix(2) { self.breaker.reached(group, at: Self.time(1_000)) }
+        #expect(self.probes(at: 2_000) == [GroupID(0), GroupID(2)])
+    }
+
+    @Test mutating func `a group has one probe at a time`() {
+        #expect(self.probes(at: 0) == Self.groups)
+        self.breaker.probeEnded(of: GroupID(1))
+        #expect(self.probes(at: 1_000) == [GroupID(1)])
     }
 }
 

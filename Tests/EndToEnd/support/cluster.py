@@ -118,7 +118,7 @@ class Cluster:
         assert self.processes[node].poll() is None, self.log_tails()
         with contextlib.closing(http.client.HTTPConnection(self.setting(node, "admin"), timeout=2)) as admin:
             try:
-                admin.request("GET", "/healthz")
+                admin.request("GET", "/readyz")
                 return admin.getresponse().status == 200
             except OSError:
                 return False

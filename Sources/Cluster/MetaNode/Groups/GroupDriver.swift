@@ -17,7 +17,9 @@ final class GroupDriver {
 
     /// Committed entries not yet handed to the pool.
     var toApply: [Entry] = []
-    var isApplying = false
+    /// When the pool was handed the entries that it is applying, or `nil` if there are none.
+    var applyingSince: Instant?
+    var isApplying: Bool { self.applyingSince != nil }
     var applied: LogIndex
     var flushing: StateFlushing
     /// The progress of creating a snapshot.

@@ -13,11 +13,18 @@ import Wire
 /// The calls that a meta node serves, for other nodes and for its own process.
 extension MetaNode {
     /// Handles a call from `peer`. A malformed or unknown call is refused.
-    package nonisolated func answer(_ request: PeerRequest, from peer: NodeID) async -> PeerReply {
+    ///
+    /// - Parameter forwarder: The voter that forwarded the call, if any.
+    package nonisolated func answer(
+        _ request: PeerRequest, from peer: NodeID, via forwarder: NodeID? = nil
+    ) async -> PeerReply {
         do throws(FormatError) {
             switch request.kind {
             case MetaCallKind.propose:
-                return try await self.answer(ProposeRequest(decoding: request.head), from: peer)
+                return try await self.answer(
+                    ProposeRequest(decoding: request.head), from: peer, via: forwarder)
+            case MetaCallKind.probe, MetaCallKind.forward, MetaCallKind.forwarded:
+                return try await RoutingCalls(self).answer(request, from: peer)
             case MetaCallKind.clock:
                 self.activity.heard(peer, at: self.environment.now)
                 let answer = ClockResponse(wall: self.environment.wallClock)
@@ -95,12 +102,13 @@ extension MetaNode {
     // MARK: Commands
 
     private nonisolated func answer(
-        _ proposal: ProposeRequest, from peer: NodeID
+        _ proposal: ProposeRequest, from peer: NodeID, via forwarder: NodeID?
     ) async throws(FormatError) -> PeerReply {
         for command in proposal.commands {
-            guard
-                try CatalogCommand.proposer(ofEncoded: command).allows(
-                    peer, metaNodes: self.metaNodes)
+            let proposer = try CatalogCommand.proposer(ofEncoded: command)
+            // A forwarder could name any caller, so it needs the permission too.
+            guard proposer.allows(peer, metaNodes: self.metaNodes),
+                proposer.allows(forwarder ?? peer, metaNodes: self.metaNodes)
             else {
                 return .refused(
                     code: MetaCallRefusal.forbidden,
@@ -249,6 +257,10 @@ extension MetaNode {
         guard let feed = self.states[request.group]?.feed else { return .refused(.noSuchGroup) }
         guard !self.isFenced(request.group) else { return .refused(.notLeader(hint: nil)) }
         if let update = feed.invalidations(after: request.after) { return .invalidations(update) }
+        // A replica that is cut off would report that nothing has changed, indefinitely.
+        guard await RoutingCalls(self).hasResponsiveLeader(request.group, on: self) else {
+            return .refused(.notLeader(hint: nil))
+        }
         // `next` would overflow.
         guard request.after.rawValue < .max else { return .nothing }
         _ = await feed.wait(for: request.after.next, atMost: Self.followHold, on: self.loop)
@@ -281,5 +293,13 @@ extension MetaNode: LocalReplicas {
         self.counters.queries.add()
         self.counters.queriesFromCache.add()
         return (answer.withoutSecrets, through)
+    }
+
+    /// How long one batch of entries may take to apply before its group counts as stalled.
+    private static let stallTimeout: Duration = .seconds(4)
+
+    package func stalledGroup() -> GroupID? {
+        let limit = self.environment.now - Self.stallTimeout
+        return self.groupOrder.first { self.groups[$0]?.applyingSince.map { $0 <= limit } ?? false }
     }
 }

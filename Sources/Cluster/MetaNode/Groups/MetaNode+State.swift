@@ -15,7 +15,7 @@ extension MetaNode {
         guard !driver.copying.isBlockingApply, !driver.toApply.isEmpty else { return }
         let entries = driver.toApply
         driver.toApply = []
-        driver.isApplying = true
+        driver.applyingSince = self.environment.now
         let state = driver.state
         let applied = driver.applied
         self.loop.spawn {
@@ -31,7 +31,7 @@ extension MetaNode {
 
     func finishApplying(_ run: AppliedRun, in group: GroupID) {
         guard let driver = self.groups[group] else { return }
-        driver.isApplying = false
+        driver.applyingSince = nil
         driver.applied = run.through
         driver.flushing.unflushedBytes += run.batchBytes
         self.disk.wrote(run.batchBytes)

@@ -6,6 +6,8 @@ import Synchronization
 final class PeerActivity: Sendable {
     /// The time of each node's last heartbeat or, outside group 0, its last clock request.
     private let lastSeen = Mutex<[NodeID: Instant]>([:])
+    /// The latest heartbeat that each node has echoed, and when that echo first arrived.
+    private let echoes = Mutex<[NodeID: (stamp: Instant, received: Instant)]>([:])
     /// The disk sizes that stores have reported, and when.
     private let diskSizes = Mutex<[NodeID: (bytes: UInt64, time: Instant)]>([:])
     /// When stores last reported a full disk.
@@ -15,6 +17,17 @@ final class PeerActivity: Sendable {
 
     func heard(_ node: NodeID, at time: Instant) {
         self.lastSeen.withLock { $0[node] = time }
+    }
+
+    /// Records the stamp of the last heartbeat that `node` has received from this one.
+    func echoed(_ stamp: Instant, by node: NodeID, at time: Instant) {
+        self.echoes.withLock { if $0[node]?.stamp != stamp { $0[node] = (stamp, time) } }
+    }
+
+    /// Returns whether `node` has echoed a new heartbeat since `time`, which shows that the link
+    /// works in both directions.
+    func hasAcknowledged(_ node: NodeID, since time: Instant) -> Bool {
+        self.echoes.withLock { $0[node].map { $0.received >= time } ?? false }
     }
 
     /// Returns the nodes seen at or after `time`.

@@ -78,9 +78,12 @@ package final class Buckets: Sendable {
 
     /// Returns the bucket whose key encrypted a version. The cache may hold an earlier bucket of
     /// the same name, whose key would make every intact copy of a chunk look corrupt.
+    ///
+    /// A bucket's key never changes, so this accepts an expired entry. Use only its key.
     func open(
         _ name: BucketName, deadline: Instant, sealing version: VersionID
     ) async throws(AccessError) -> OpenBucket {
+        if let last = self.known.lastValue(name), last.bucket.version == version { return last }
         let known = try await self.open(name, deadline: deadline)
         if known.bucket.version == version { return known }
         let fresh = try await self.open(name, deadline: deadline, bypassCache: true)

@@ -192,7 +192,7 @@ final class HeadCache: Sendable {
             case .success(let index): return index
             case .failure(let error):
                 guard case .unavailable = error, self.environment.now < deadline,
-                    !Task.isCancelled
+                    !Task.isCancelled, !self.cluster.isCutOff(from: group)
                 else { throw error }
             }
         }

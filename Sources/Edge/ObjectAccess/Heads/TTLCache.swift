@@ -7,8 +7,8 @@ import Synchronization
 /// Concurrent misses for a key share one load. Once an entry is older than `refreshAge`, one caller
 /// reloads it while the others use the cached value, so a hot entry never expires.
 ///
-/// If metadata is unavailable, `valueOrStale` waits 500 ms and then serves a stale value, up to
-/// `maxStaleAge`.
+/// `valueOrStale` reloads a hot entry in the background instead. If metadata is unavailable, it
+/// serves a stale value, up to `maxStaleAge`.
 ///
 /// The methods are inlinable because links and signatures need several lookups per request, and
 /// generic code is slow across modules unless it is specialized.
@@ -142,7 +142,8 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable, Failure:
     }
 
     /// Like `value`, but falls back on a value no older than `maxStaleAge` if metadata doesn't
-    /// respond within 500 ms.
+    /// respond within 500 ms. During the first 500 ms after a refresh is due, it doesn't wait at
+    /// all (stale-while-revalidate, RFC 5861).
     ///
     /// - Parameters:
     ///   - deadline: The deadline for the load if there is no stale value.
@@ -150,25 +151,55 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable, Failure:
     /// - Throws: The error of `fetch`, if it is another error or there is no stale value.
     @inlinable package func valueOrStale(
         _ key: Key, in environment: any Environment, deadline: Instant,
-        isUnavailable: (Failure) -> Bool = { _ in true },
-        fetch: (_ deadline: Instant) async throws(Failure) -> Value?
+        isUnavailable: @escaping @Sendable (Failure) -> Bool = { _ in true },
+        fetch: @escaping @Sendable (_ deadline: Instant) async throws(Failure) -> Value?
     ) async throws(Failure) -> Value? {
         let now = environment.now
         if let fresh = self.fresh(key, at: now) { return fresh }
+        let timeout = now + MetadataOutage.timeout
+        let fetchOrPostpone = { @Sendable (end: Instant) async throws(Failure) -> Value? in
+            do throws(Failure) { return try await fetch(end) } catch {
+                // Spare other callers the wait until the next refresh is due.
+                if isUnavailable(error) { self.postponeRefresh(of: key, at: environment.now) }
+                throw error
+            }
+        }
+        if let cached = self.valid(key, at: now), let value = cached.value,
+            now - cached.attemptedAt < self.refreshAge + MetadataOutage.timeout
+        {
+            guard
+                case .fetch(let load) = self.find(key, at: now, deadline: timeout, mustLoad: false)
+            else { return value }
+            environment.loops[0].spawn {
+                let outcome: Outcome
+                do throws(Failure) { outcome = .success(try await fetchOrPostpone(timeout)) } catch
+                {
+                    outcome = .failure(error)
+                }
+                self.end(load, of: key, outcome, startedAt: now)
+            }
+            return value
+        }
+        let end = self.stale(key, at: now) == nil ? deadline : min(deadline, timeout)
         do throws(Failure) {
-            let timeout = now + MetadataOutage.timeout
-            let mayWait = deadline <= timeout || self.stale(key, at: now) == nil
-            let end = mayWait ? deadline : timeout
             return try await self.value(key, in: environment, deadline: end) {
-                () async throws(Failure) -> Value? in try await fetch(end)
+                () async throws(Failure) -> Value? in try await fetchOrPostpone(end)
             }
         } catch {
-            let now = environment.now
-            guard isUnavailable(error), let last = self.stale(key, at: now) else { throw error }
-            // Spare other callers the wait until the next refresh is due.
-            self.state.withLock { $0.cached[key]?.attemptedAt = now }
+            guard isUnavailable(error), let last = self.stale(key, at: environment.now) else {
+                throw error
+            }
             return last.value
         }
+    }
+
+    @inlinable func postponeRefresh(of key: Key, at now: Instant) {
+        self.state.withLock { $0.cached[key]?.attemptedAt = now }
+    }
+
+    /// Returns the cached value, however old it is.
+    @inlinable package func lastValue(_ key: Key) -> Value? {
+        self.state.withLock { $0.cached[key]?.value }
     }
 
     /// Returns whether the cache has a valid entry for the key.

@@ -235,7 +235,7 @@ final class ChunkReader: Sendable {
         for place in standings.indices {
             let node = standings[place].node
             standings[place].isLocal = node == self.cluster.node
-            standings[place].isLive = self.cluster.isLive(node)
+            standings[place].isLive = self.cluster.isLive(node) && !self.cluster.isSuspect(node)
             standings[place].isLikely = isLikely(node)
         }
         return ChunkRead.ranked(standings)

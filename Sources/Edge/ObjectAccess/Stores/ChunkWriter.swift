@@ -57,16 +57,7 @@ final class ChunkWriter: Sendable {
     func write(
         _ chunk: SealedChunk, slot: Slot, on loop: any EventLoop, deadline: Instant
     ) async throws(AccessError) -> (reference: ChunkReference, placedBy: LayoutVersion) {
-        guard let layout = self.cluster.layout else {
-            throw .unavailable("this node has not loaded the layout yet")
-        }
-        let partition = chunk.name.partition(partitionBits: layout.partitionBits)
-        let set: WriteSet
-        switch layout.chooseWriteSet(for: partition, isLive: self.cluster.isLive) {
-        case .write(let chosen): set = chosen
-        case .refused(let live, let needed):
-            throw .unavailable("only \(live) stores are reachable; \(needed) are required")
-        }
+        let (layout, partition, set) = try self.place(chunk, in: slot)
         let homes = layout.homes(of: partition)
         let scores = self.scores(of: chunk)
         var write = ChunkWrite(set, homes: homes)
@@ -76,7 +67,9 @@ final class ChunkWriter: Sendable {
                 for node in nodes {
                     if !homes.contains(node) { self.counters.handoffWrites.add() }
                     group.addTask { await self.send(chunk, slot, to: node, deadline: deadline) }
-                    let timeout = scores.timeout(with: node, at: self.environment.now)
+                    let timeout =
+                        self.cluster.isSuspect(node)
+                        ? .zero : scores.timeout(with: node, at: self.environment.now)
                     group.addTask {
                         do { try await loop.sleep(for: timeout) } catch {}
                         return .late(node)
@@ -116,6 +109,24 @@ final class ChunkWriter: Sendable {
         case .unavailable, .undecided:
             throw .unavailable(
                 "too few stores accepted a chunk: " + reasons.joined(separator: "; "))
+        }
+    }
+
+    /// Chooses a chunk's stores. Fails early if they are too few, or nothing could be committed.
+    private func place(
+        _ chunk: SealedChunk, in slot: Slot
+    ) throws(AccessError) -> (Layout, Partition, WriteSet) {
+        guard let layout = self.cluster.layout else {
+            throw .unavailable("this node has not loaded the layout yet")
+        }
+        if let group = self.cluster.group(owning: slot), self.cluster.isCutOff(from: group) {
+            throw .unavailable("cannot reach a leader of group \(group)")
+        }
+        let partition = chunk.name.partition(partitionBits: layout.partitionBits)
+        switch layout.chooseWriteSet(for: partition, isLive: self.cluster.isLive) {
+        case .write(let set): return (layout, partition, set)
+        case .refused(let live, let needed):
+            throw .unavailable("only \(live) stores are reachable; \(needed) are required")
         }
     }
 

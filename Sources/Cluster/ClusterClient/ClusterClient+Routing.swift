@@ -1,0 +1,215 @@
+import Catalog
+import IORuntime
+import PeerTransport
+import Primitives
+import Synchronization
+import Telemetry
+import Wire
+
+/// Finds leaders, directly or through another voter, and notices when there is no route to one.
+/// `GroupRoutes` and `CircuitBreaker` make the decisions.
+extension ClusterClient {
+    enum LeaderReply<Value> {
+        case answer(Value)
+        case refused(GroupRefusal)
+        case malformed(String)
+    }
+
+    /// Calls the presumed leader, then other replicas, until one answers, the deadline passes or
+    /// the group's circuit breaker opens.
+    func callLeader<Answer: WireMessage, Value>(
+        of group: GroupID, _ request: PeerRequest, deadline: Instant, ignoringBreaker: Bool = false,
+        _ read: (Answer) -> LeaderReply<Value>, onError: (CallError) -> Void = { _ in }
+    ) async throws(ClusterError) -> Value {
+        try await self.callLeader(
+            of: group, each: { _ in request }, deadline: deadline, ignoringBreaker: ignoringBreaker,
+            read, onError: onError)
+    }
+
+    /// Like the other `callLeader`, with a new request for each attempt.
+    ///
+    /// - Parameter makeRequest: Receives the number of attempts that were refused with `.timedOut`.
+    func callLeader<Answer: WireMessage, Value>(
+        of group: GroupID, each makeRequest: (Int) async throws(ClusterError) -> PeerRequest,
+        deadline: Instant, ignoringBreaker: Bool = false, _ read: (Answer) -> LeaderReply<Value>,
+        onError: (CallError) -> Void = { _ in }
+    ) async throws(ClusterError) -> Value {
+        var (attempts, timeouts) = (0, 0)
+        while true {
+            let request = try await makeRequest(timeouts)
+            let now = self.environment.now
+            guard now < deadline else { throw .unavailable("no answer before the deadline") }
+            let (route, opensAt) = self.state.withLock {
+                ($0.routes.route(to: group), ignoringBreaker ? nil : $0.breaker.opensAt(for: group))
+            }
+            if let opensAt, opensAt <= now {
+                try await self.backOff(from: group, before: deadline)
+                continue
+            }
+            attempts += 1
+            if attempts > 1 { self.counters.retries.add() }
+            let end = min(deadline, now + self.settings.attemptTimeout, opensAt ?? deadline)
+            let response: PeerResponse
+            do throws(CallError) {
+                response = try await self.call(route, request, deadline: end)
+            } catch {
+                onError(error)
+                self.state.withLock { $0.routes.failed(route, for: group) }
+                if case .cancelled = error { throw .unavailable("the request was cancelled") }
+                if case .tooLarge = error { throw .malformed("\(error)") }
+                try await self.pause(before: deadline)
+                continue
+            }
+            let answer: Answer
+            do throws(FormatError) { answer = try Answer(decoding: response.fittedMessage) } catch {
+                // The call was executed, but its answer is lost.
+                onError(.malformed(error))
+                throw .malformed("cannot decode the response of node \(route.node): \(error)")
+            }
+            switch read(answer) {
+            case .answer(let value):
+                self.answered(request.kind, by: route, for: group)
+                return value
+            case .malformed(let reason):
+                onError(.malformed(.invalid(field: "answer", offset: 0)))
+                throw .malformed(reason)
+            case .refused(let refusal):
+                if refusal == .timedOut { timeouts += 1 }
+                let isRedirect = try self.refused(refusal, by: route, for: group)
+                // Follow a hint at once. Without one, an election may be in progress.
+                if !isRedirect || attempts % 4 == 0 { try await self.pause(before: deadline) }
+            }
+        }
+    }
+
+    private func answered(_ kind: UInt16, by route: GroupRoutes.Route, for group: GroupID) {
+        // Some other calls are answered by any replica, or by a leader that has lost its quorum.
+        let hasQuorum = kind == MetaCallKind.propose || kind == MetaCallKind.readIndex
+        let now = self.environment.now
+        self.state.withLock { state in
+            state.routes.answered(route, for: group)
+            if hasQuorum { state.breaker.reached(group, at: now) }
+        }
+    }
+
+    /// Updates the routes after a refusal, and returns whether it named a leader to try next.
+    private func refused(
+        _ refusal: GroupRefusal, by route: GroupRoutes.Route, for group: GroupID
+    ) throws(ClusterError) -> Bool {
+        switch refusal {
+        case .notLeader(let hint):
+            return self.state.withLock { $0.routes.refused(route, for: group, hint: hint) }
+        case .noSuchGroup: self.state.withLock { $0.routes.failed(route, for: group) }
+        case .diskFull: throw .diskFull("group \(group) is out of disk space")
+        case .overloaded, .timedOut: break
+        }
+        return false
+    }
+
+    /// Pauses, and then fails if the group's breaker is open. The pause keeps callers that retry
+    /// from spinning, and lets a probe finish after this process was suspended.
+    func backOff(from group: GroupID, before deadline: Instant) async throws(ClusterError) {
+        try await self.pause(before: deadline)
+        guard self.isCutOff(from: group) else { return }
+        self.counters.cutOff.add()
+        throw .unavailable("cannot reach a leader of group \(group)")
+    }
+
+    // MARK: Unreachable voters
+
+    /// Returns whether a voter failed to respond to a direct call, and hasn't responded since.
+    package func isSuspect(_ node: NodeID) -> Bool {
+        self.state.withLock { $0.routes.isSuspect(node) }
+    }
+
+    /// Makes one attempt, and suspects the first hop if it doesn't respond.
+    func call(
+        _ route: GroupRoutes.Route, _ request: PeerRequest, deadline: Instant
+    ) async throws(CallError) -> PeerResponse {
+        var request = request
+        if route.forwarder != nil {
+            self.counters.forwarded.add()
+            request = ForwardedCall(request, node: route.node).wrapped(as: MetaCallKind.forward)
+        }
+        let (node, began) = (route.firstHop, self.environment.now)
+        do throws(CallError) {
+            return try await self.peers.call(node, request, deadline: deadline)
+        } catch {
+            switch error {
+            case .unreachable, .connectionLost: self.suspect(node)
+            // A much shorter timeout says nothing about the node.
+            case .deadlineExceeded where deadline - began >= self.settings.attemptTimeout / 2:
+                self.suspect(node)
+            case .deadlineExceeded, .refused, .overloaded, .cancelled, .shuttingDown, .malformed,
+                .tooLarge:
+                break
+            }
+            throw error
+        }
+    }
+
+    /// The pause between pings to a suspect.
+    private static let pingInterval: Duration = .milliseconds(500)
+
+    /// Avoids a voter until it responds to a ping. One that is merely slow does so at once.
+    private func suspect(_ node: NodeID) {
+        guard self.state.withLock({ $0.routes.suspect(node) }) else { return }
+        self.loop.spawn {
+            while self.isSuspect(node) {
+                let deadline = self.environment.now + self.settings.attemptTimeout
+                if await self.responds(node, to: MetaCallKind.clock, by: deadline) {
+                    return self.state.withLock { $0.routes.responded(node) }
+                }
+                do { try await self.loop.sleep(for: Self.pingInterval) } catch { return }
+            }
+        }
+    }
+
+    // MARK: Unreachable groups
+
+    /// Returns whether calls to the group fail at once, because no leader was reached for longer
+    /// than an election takes. It is always `false` unless `probeLeaders` runs.
+    package func isCutOff(from group: GroupID) -> Bool {
+        let now = self.environment.now
+        return self.state.withLock { $0.breaker.isOpen(for: group, at: now) }
+    }
+
+    /// The groups for which `isCutOff` is true.
+    package var unreachableGroups: [GroupID] {
+        (self.groupTable?.groups ?? []).map(\.id).filter(self.isCutOff)
+    }
+
+    /// Probes the leaders of all groups until cancelled, which enables the circuit breaker.
+    package func probeLeaders() async {
+        while true {
+            let now = self.environment.now
+            let due = self.state.withLock { state in
+                let groups = (state.groupTable?.groups ?? []).map(\.id)
+                return state.breaker.beginProbes(of: groups, state.routes, at: now)
+            }
+            for group in due { self.loop.spawn { await self.probe(group) } }
+            do { try await self.loop.sleep(for: CircuitBreaker.probePeriod) } catch { return }
+        }
+    }
+
+    private func probe(_ group: GroupID) async {
+        defer { self.state.withLock { $0.breaker.probeEnded(of: group) } }
+        let request = PeerRequest(
+            kind: MetaCallKind.probe, head: ProbeRequest(group: group).encoded)
+        let groups: [GroupID]
+        do throws(ClusterError) {
+            groups = try await self.callLeader(
+                of: group, request, deadline: self.callDeadline, ignoringBreaker: true
+            ) { (answer: ProbeResponse) in
+                switch answer {
+                case .leading(let groups): .answer(groups)
+                case .refused(let refusal): .refused(refusal)
+                }
+            }
+        } catch { return }
+        let now = self.environment.now
+        self.state.withLock { state in
+            for group in groups { state.breaker.reached(group, at: now) }
+        }
+    }
+}

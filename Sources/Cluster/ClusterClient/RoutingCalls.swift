@@ -1,0 +1,79 @@
+import PeerTransport
+import Primitives
+import Wire
+
+/// Asks a node whether it leads a group. It is answered from memory, without a heartbeat round.
+package struct ProbeRequest: WireMessage, Equatable {
+    package let group: GroupID
+    package init(group: GroupID) { self.group = group }
+
+    package func encode(into writer: inout ByteWriter) { writer.write(self.group.rawValue) }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.group = GroupID(try reader.read())
+    }
+}
+
+/// The response to a `ProbeRequest`.
+package enum ProbeResponse: WireMessage, Equatable {
+    /// All groups that the node leads with a responsive quorum, including the requested one.
+    case leading([GroupID])
+    case refused(GroupRefusal)
+
+    package func encode(into writer: inout ByteWriter) {
+        switch self {
+        case .leading(let groups):
+            writer.write(UInt8(1))
+            writer.writeArray(groups) { $0.write($1.rawValue) }
+        case .refused(let refusal):
+            writer.write(UInt8(2))
+            refusal.encode(into: &writer)
+        }
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        switch try reader.read(UInt8.self) {
+        case 1:
+            self = .leading(
+                try reader.readArray(field: "groups") { reader throws(FormatError) in
+                    GroupID(try reader.read())
+                })
+        case 2: self = .refused(try GroupRefusal(from: &reader))
+        default: throw .invalid(field: "answer", offset: reader.offset - 1)
+        }
+    }
+}
+
+/// A call that travels through a voter. Its response comes back unchanged.
+package struct ForwardedCall: Equatable, Sendable {
+    /// The leader, on the way to the voter (`MetaCallKind.forward`). The original caller, on the
+    /// way from the voter (`MetaCallKind.forwarded`).
+    package let node: NodeID
+    package let request: PeerRequest
+
+    package init(_ request: PeerRequest, node: NodeID) {
+        self.node = node
+        self.request = request
+    }
+
+    /// Unwraps a call.
+    ///
+    /// - Throws: `FormatError` if the head is malformed.
+    package init(unwrapping wrapped: PeerRequest) throws(FormatError) {
+        var reader = ByteReader(wrapped.head[...])
+        self.node = NodeID(try reader.read())
+        let kind: UInt16 = try reader.read()
+        let head = Array(try reader.readBytes(field: "head"))
+        try reader.finish()
+        self.request = PeerRequest(kind: kind, head: head, body: wrapped.body)
+    }
+
+    /// Returns the request for one of the two hops.
+    package func wrapped(as kind: UInt16) -> PeerRequest {
+        var writer = ByteWriter()
+        writer.write(self.node.rawValue)
+        writer.write(self.request.kind)
+        writer.writeBytes(self.request.head)
+        return PeerRequest(kind: kind, head: writer.bytes, body: self.request.body)
+    }
+}
