@@ -84,6 +84,18 @@ struct MetadataOutageTests {
         }
     }
 
+    @Test func `a hot value is refreshed in the background`() {
+        self.run(Self.cache(lifetime: .seconds(1))) { metadata, loop, ask in
+            _ = try await ask()
+            metadata.state.withLock { $0.value = 8 }
+            try await loop.sleep(for: .milliseconds(600))
+            let before = try await ask()
+            try await loop.sleep(for: .milliseconds(1))
+            let after = try await ask()
+            #expect([before, after] == [7, 8])
+        }
+    }
+
     @Test func `without a stale value a request waits until its deadline`() {
         self.run(Self.cache(lifetime: .seconds(1))) { metadata, loop, ask in
             metadata.state.withLock { $0.isSilent = true }
