@@ -16,8 +16,11 @@ package struct FileClientOptions: Sendable {
     /// The directory for records of interrupted uploads, or `nil` if they can't be resumed.
     package var stateDirectory: String?
     package var attempts = EdgeAttempts.Limits()
-    /// Called before the pause that follows a round in which every edge failed.
+    /// Called before the pause that follows a round in which every edge failed, and when an edge
+    /// is abandoned after a timeout.
     package var onRetry: @Sendable (FailedAttempt) -> Void = { _ in }
+    /// Called repeatedly while an edge has been silent for several seconds.
+    package var onWait: @Sendable (EdgeAddress) -> Void = { _ in }
     /// Prompts the user for their password or two-factor code, which sensitive actions need.
     /// Returns `nil` if the client is not interactive.
     package var askForSecret: @Sendable (_ prompt: String) async -> String? = { _ in nil }
@@ -52,6 +55,8 @@ enum TransferLimits {
     static let readBytes = 256 << 10
     /// Files up to this size are read twice even over TLS, so that the signature covers their hash.
     static let readTwiceBytes: UInt64 = 8 << 20
+    /// The timeout for connecting, if there are other edges to try.
+    static let failoverConnectTimeout: Duration = .seconds(3)
     /// The timeout for a response, excluding the time to send the request body.
     static let responseTimeout: Duration = .seconds(60)
     /// The rate below which a transfer is aborted. Deadlines grow with the body size at this rate.

@@ -64,7 +64,7 @@ enum ClientCommand {
         }
         var wanted = settings.options
         if let edge { wanted.edges = [edge] }
-        if !options.isGiven("quiet") { wanted.onRetry = RetryNotice(environment).report }
+        if !options.isGiven("quiet") { RetryNotice(environment).attach(to: &wanted) }
         wanted.askForSecret = { await LoginCommand.secret($0, environment) }
         return FileClient(
             environment, loop: environment.loops[0], options: wanted,
@@ -238,8 +238,8 @@ enum ClientCommand {
     }
 }
 
-/// Periodically reports that requests are being retried, so that the program doesn't appear to
-/// hang.
+/// Periodically reports that requests are waiting or being retried, so that the program doesn't
+/// appear to hang.
 final class RetryNotice: Sendable {
     private static let firstPause: Duration = .seconds(1)
     private static let interval: Duration = .seconds(15)
@@ -249,17 +249,25 @@ final class RetryNotice: Sendable {
 
     init(_ environment: RealEnvironment) { self.environment = environment }
 
-    func report(_ attempt: FailedAttempt) {
+    func attach(to options: inout FileClientOptions) {
+        options.onRetry = {
+            self.report("retrying: \($0)", after: $0.failure == .timedOut ? .zero : Self.firstPause)
+        }
+        options.onWait = { self.report("waiting for \($0)", after: .zero) }
+    }
+
+    /// Shows a message, unless one was shown recently or the first was due less than `delay` ago.
+    private func report(_ message: String, after delay: Duration) {
         let now = self.environment.now
         let isDue = self.next.withLock { next in
-            let due = next ?? now + Self.firstPause
+            let due = next ?? now + delay
             next = now >= due ? now + Self.interval : due
             return now >= due
         }
         guard isDue else { return }
         // Clear the progress bar; it is redrawn on its next update.
         let clearing = Terminal.isTerminal(.errors) ? "\r\u{1B}[K" : ""
-        let text = TransferText.printable("retrying: \(attempt)")
+        let text = TransferText.printable(message)
         Terminal.write("\(clearing)\(text)\n", to: .errors)
     }
 }

@@ -45,7 +45,8 @@ final class ClientExchange {
     var isReusable: Bool { self.isBodySent }
 
     func canRetry(after error: HTTPClientError) -> Bool {
-        guard !self.hasResponse, case .connection = error else { return false }
+        guard !self.hasResponse, case .connection(let cause) = error else { return false }
+        if case .unresponsive = cause { return false }
         guard self.isBodyStarted else { return self.hasBody || self.request.method.isIdempotent }
         if case .stream = self.body { return false }
         return self.request.method.isIdempotent

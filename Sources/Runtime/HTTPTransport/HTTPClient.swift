@@ -10,15 +10,23 @@ package final class HTTPClient: Sendable {
     private let security: (any ChannelSecurity)?
     private let settings: HTTPClientSettings
     private let pool: ConnectionPool
+    private let wrap: @Sendable (any ByteStream, HTTPEndpoint) -> any ByteStream
 
+    /// Creates a client.
+    ///
+    /// - Parameter wrap: Returns the stream to use for a new TCP connection, below TLS.
     package init(
         _ environment: any Environment, loop: any EventLoop,
-        security: (any ChannelSecurity)? = nil, settings: HTTPClientSettings = HTTPClientSettings()
+        security: (any ChannelSecurity)? = nil, settings: HTTPClientSettings = HTTPClientSettings(),
+        wrap: @escaping @Sendable (any ByteStream, HTTPEndpoint) -> any ByteStream = { stream, _ in
+            stream
+        }
     ) {
         self.environment = environment
         self.loop = loop
         self.security = security
         self.settings = settings
+        self.wrap = wrap
         self.pool = ConnectionPool(loop, settings)
     }
 
@@ -92,17 +100,16 @@ package final class HTTPClient: Sendable {
         _ endpoint: HTTPEndpoint, by deadline: Instant
     ) async throws(HTTPClientError) -> any ByteStream {
         let limit = min(deadline, self.loop.now + self.settings.connectTimeout)
+        if endpoint.secureHost != nil, self.security == nil { throw .noSecurity }
         do throws(StreamError) {
-            guard let host = endpoint.secureHost else {
-                return try await self.environment.connect(
-                    to: endpoint.address, on: self.loop, deadline: limit)
-            }
-            guard let security = self.security else { throw StreamError.closed }
-            let stream = try await self.environment.connect(
+            let connected = try await self.environment.connect(
                 to: endpoint.address, on: self.loop, deadline: limit)
+            let stream = self.wrap(connected, endpoint)
+            guard let host = endpoint.secureHost, let security = self.security else {
+                return stream
+            }
             return try await security.secure(stream, as: .clientOfHost(host), deadline: limit)
         } catch {
-            if endpoint.secureHost != nil, self.security == nil { throw .noSecurity }
             throw HTTPClientError(error)
         }
     }

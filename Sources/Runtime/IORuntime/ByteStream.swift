@@ -91,6 +91,8 @@ package enum StreamError: Error, Equatable, Sendable {
     case reset
     case unreachable(SocketAddress, errno: Int32)
     case deadlineExceeded
+    /// The connection is silent, and its peer has failed a health check.
+    case unresponsive(SocketAddress)
     /// The stream was closed locally.
     case closed
     /// The peer closed the stream in the middle of the protocol.
@@ -110,6 +112,7 @@ extension StreamError: CustomStringConvertible {
         case .unreachable(let address, let errno):
             "cannot reach \(address): \(errnoDescription(errno))"
         case .deadlineExceeded: "timed out"
+        case .unresponsive(let address): "\(address) is not responding"
         case .closed: "connection closed"
         case .endedEarly: "connection closed unexpectedly by peer"
         case .addressInUse(let address): "address \(address) is already in use"

@@ -112,6 +112,8 @@ package struct EdgeAttempts: Sendable {
 package struct EdgeRotation: Sendable {
     /// How long a failed edge is skipped, if others are available.
     package static let cooldown: Duration = .seconds(5)
+    /// The same after a timeout, since trying that edge again costs several seconds.
+    package static let timeoutCooldown: Duration = .seconds(30)
 
     private var turn: Int
     private var cooldownEnds: [Instant?]
@@ -130,8 +132,8 @@ package struct EdgeRotation: Sendable {
         return edge
     }
 
-    package mutating func failed(_ edge: Int, at now: Instant) {
-        self.cooldownEnds[edge] = now + Self.cooldown
+    package mutating func failed(_ edge: Int, at now: Instant, hasTimedOut: Bool = false) {
+        self.cooldownEnds[edge] = now + (hasTimedOut ? Self.timeoutCooldown : Self.cooldown)
     }
 
     package mutating func answered(_ edge: Int) { self.cooldownEnds[edge] = nil }

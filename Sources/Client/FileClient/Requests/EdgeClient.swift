@@ -32,6 +32,7 @@ final class EdgeClient: Sendable {
     private let environment: any Environment
     private let loop: any EventLoop
     private let http: HTTPClient
+    private let monitor: EdgeMonitor
     private let turns: Mutex<EdgeRotation>
     /// The source of retry jitter. It is not cryptographically secure.
     private let jitter: Mutex<SeededGenerator>
@@ -57,7 +58,14 @@ final class EdgeClient: Sendable {
         self.loop = loop
         var settings = HTTPClientSettings()
         settings.minBytesPerSecond = TransferLimits.minBytesPerSecond
-        self.http = HTTPClient(environment, loop: loop, security: security, settings: settings)
+        if options.edges.count > 1 {
+            settings.connectTimeout = TransferLimits.failoverConnectTimeout
+        }
+        let monitor = EdgeMonitor(environment, loop: loop, options: options, security: security)
+        self.monitor = monitor
+        self.http = HTTPClient(environment, loop: loop, security: security, settings: settings) {
+            monitor.watch($0, to: $1)
+        }
         let seed = environment.randomBytes(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
         var generator = SeededGenerator(seed: seed)
         // Start at a random edge, so that many short-lived clients don't all use the first.
@@ -67,7 +75,10 @@ final class EdgeClient: Sendable {
     }
 
     /// Closes idle connections.
-    func close() { self.http.closeUnused() }
+    func close() {
+        self.http.closeUnused()
+        self.monitor.close()
+    }
 
     /// Whether all edges use TLS.
     var isSecure: Bool { self.edges.allSatisfy(\.isSecure) }
@@ -161,15 +172,17 @@ final class EdgeClient: Sendable {
         let (edge, count) = (attempts.edge, attempts.attemptCount)
         let now = self.loop.now
         // An edge that returned one corrupt object may still serve others correctly.
-        if failure != .corrupted { self.turns.withLock { $0.failed(edge, at: now) } }
+        if failure != .corrupted {
+            self.turns.withLock { $0.failed(edge, at: now, hasTimedOut: failure == .timedOut) }
+        }
         let attempt = FailedAttempt(edge: self.edges[edge], failure: failure, reason: reason)
         if reason != nil { attempts.lastExplained = attempt }
         let shown = failure == .unreachable ? attempts.lastExplained ?? attempt : attempt
         let jitter = self.jitter.withLock { $0.next() }
         switch attempts.failed(failure, at: self.loop.now, jitter: jitter) {
         case .again(_, let pause):
+            if pause > .zero || failure == .timedOut { self.onRetry(shown) }
             guard pause > .zero else { return }
-            self.onRetry(shown)
             do { try await self.loop.sleep(for: pause) } catch { throw .cancelled }
         case .giveUp:
             throw .retriesExhausted(

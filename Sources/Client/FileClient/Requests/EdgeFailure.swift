@@ -54,7 +54,8 @@ extension EdgeFailure {
         switch error {
         case .connection(.refused), .connection(.unreachable): self = .unreachable
         case .connection(.insecure(let reason)): self = .untrusted(reason: reason)
-        case .connection(.deadlineExceeded), .deadlineExceeded: self = .timedOut
+        case .connection(.deadlineExceeded), .connection(.unresponsive), .deadlineExceeded:
+            self = .timedOut
         case .connection(.reset), .connection(.closed), .connection(.endedEarly),
             .connection(.addressInUse), .connection(.system), .responseTruncated,
             .tooManyWaiting:

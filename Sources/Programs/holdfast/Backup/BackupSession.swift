@@ -116,7 +116,7 @@ final class BackupSession: Sendable {
             wanted.jobs = jobs
         }
         wanted.stateDirectory = ClientSettings.stateDirectory(ProgramEnvironment.variables)
-        if !self.isQuiet { wanted.onRetry = RetryNotice(environment).report }
+        if !self.isQuiet { RetryNotice(environment).attach(to: &wanted) }
         self.clientOptions = wanted
         let chosen = try await Self.text(of: options.value("ca"), environment)
         self.security = try addresses.first(where: \.isSecure).flatMap {

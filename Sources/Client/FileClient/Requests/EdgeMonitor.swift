@@ -1,0 +1,98 @@
+import Cryptography
+import HTTPSyntax
+import HTTPTransport
+import IORuntime
+import Primitives
+import Synchronization
+
+/// Decides whether a silent edge has failed or is only slow, by probing `/readyz`.
+///
+/// An edge is abandoned only if it fails the probe while another edge passes it. A congested line
+/// delays all probes alike, and a long operation doesn't delay them, so neither breaks a transfer.
+final class EdgeMonitor: Sendable {
+    /// How long a connection is silent before its edge is probed, and how long a result is used.
+    static let probeInterval: Duration = .seconds(1)
+    private static let probeTimeout: Duration = .seconds(2)
+    /// How long a connection is silent before the user is told.
+    private static let noticeDelay: Duration = .seconds(5)
+
+    private enum Probe {
+        case running
+        case finished(hasFailed: Bool, at: Instant)
+    }
+
+    private let edges: [EdgeAddress]
+    private let onWait: @Sendable (EdgeAddress) -> Void
+    private let loop: any EventLoop
+    private let http: HTTPClient
+    /// The latest probe of each edge, by its index.
+    private let probes = Mutex<[Int: Probe]>([:])
+
+    init(
+        _ environment: any Environment, loop: any EventLoop, options: FileClientOptions,
+        security: (any ChannelSecurity)?
+    ) {
+        self.edges = options.edges
+        self.onWait = options.onWait
+        self.loop = loop
+        self.http = HTTPClient(environment, loop: loop, security: security)
+    }
+
+    /// Closes idle connections.
+    func close() { self.http.closeUnused() }
+
+    /// Returns a stream whose waits throw `.unresponsive` once its edge has failed.
+    func watch(_ stream: any ByteStream, to endpoint: HTTPEndpoint) -> any ByteStream {
+        guard let edge = self.edges.firstIndex(where: { $0.endpoint == endpoint }) else {
+            return stream
+        }
+        return WatchedStream(stream) { self.hasFailed(edge, afterSilenceOf: $0) }
+    }
+
+    /// Returns the result of a recent probe, and starts one if there is none.
+    private func hasFailed(_ edge: Int, afterSilenceOf silence: Duration) -> Bool {
+        if silence >= Self.noticeDelay { self.onWait(self.edges[edge]) }
+        guard silence >= Self.probeInterval, self.edges.count > 1 else { return false }
+        switch self.probes.withLock({ $0[edge] }) {
+        case .running: return false
+        case .finished(let hasFailed, let time) where self.loop.now - time < Self.probeInterval:
+            return hasFailed
+        case .finished, nil:
+            self.probes.withLock { $0[edge] = .running }
+            self.loop.spawn { await self.probe(edge) }
+            return false
+        }
+    }
+
+    /// Probes the other edges at the same time, so that they meet the same congestion.
+    private func probe(_ edge: Int) async {
+        let hasAlternative = Atomic(false)
+        for other in self.edges.indices where other != edge {
+            self.loop.spawn {
+                if await self.isReady(other) { hasAlternative.store(true, ordering: .relaxed) }
+            }
+        }
+        let began = self.loop.now
+        let isReady = await self.isReady(edge)
+        if !isReady {
+            // A refusal may come before the others' responses.
+            let rest = began + Self.probeInterval - self.loop.now
+            do { try await self.loop.sleep(for: max(rest, .zero)) } catch { return }
+        }
+        let hasFailed = !isReady && hasAlternative.load(ordering: .relaxed)
+        let now = self.loop.now
+        self.probes.withLock { $0[edge] = .finished(hasFailed: hasFailed, at: now) }
+    }
+
+    private func isReady(_ edge: Int) async -> Bool {
+        let address = self.edges[edge]
+        do {
+            let response = try await self.http.send(
+                OutgoingRequest(.head, target: "/readyz", host: address.host),
+                to: address.endpoint, deadline: self.loop.now + Self.probeTimeout)
+            return response.head.status.rawValue < 500
+        } catch {
+            return false
+        }
+    }
+}
