@@ -287,8 +287,8 @@ let all: [Target] = [
         "Tests/Edge/FilesAPITests",
         """
         Catalog CatalogNames ClusterClient Cryptography DriveAccess FileClient FilesAPI Formats
-        HTTPSyntax IORuntime Node ObjectAccess Primitives Signing SimulatedAPI SimulatedRuntime
-        Simulation Telemetry TestSupport
+        HTTPSyntax IORuntime MetaNode Node ObjectAccess Primitives Signing SimulatedAPI
+        SimulatedRuntime Simulation Telemetry TestSupport
         """),
     tests(
         "Tests/Edge/GatewayTests",

@@ -145,10 +145,7 @@ extension DriveAccess {
     private func finish(
         _ copy: Copy, of source: LocatedItem, isMove: Bool, on loop: any EventLoop
     ) async throws(DriveError) -> LocatedItem {
-        do throws(AccessError) { try await self.objects.metadata.lease?.validate() } catch {
-            throw .access(error)
-        }
-        return try await DriveJobs(self, for: copy.subject, on: loop).finish(
+        try await DriveJobs(self, for: copy.subject, on: loop).finish(
             source, in: copy.sourceDrive, to: copy.target, in: copy.targetDrive, isMove: isMove,
             createsParents: copy.createsParents)
     }

@@ -18,6 +18,8 @@ package struct DriveJobs: Sendable {
     private static let maxConcurrency = 8
 
     private let drives: DriveAccess
+    /// Like `drives`, but bound to the lease of the request that starts a job.
+    private let leased: DriveAccess
     private let subject: Subject
     private let live: LiveSubject
     private let loop: any EventLoop
@@ -25,6 +27,7 @@ package struct DriveJobs: Sendable {
     package init(_ drives: DriveAccess, for subject: Subject, on loop: any EventLoop) {
         // A job outlives its request. It stops when its user is disabled or loses the permission.
         self.drives = drives.withoutLease
+        self.leased = drives
         self.subject = subject
         self.live = LiveSubject(subject, drives.withoutLease)
         self.loop = loop
@@ -72,7 +75,7 @@ package struct DriveJobs: Sendable {
         let above = ItemPath(from: target.start, target.names.dropLast())
         let folder =
             createsParents && !above.names.isEmpty
-            ? try await self.drives.drive(targetDrive, for: self.subject, deadline: deadline)
+            ? try await self.leased.drive(targetDrive, for: self.subject, deadline: deadline)
                 .createFolder(above, createsParents: true)
             : try await self.drives.find(
                 above, in: targetDrive, for: self.subject, deadline: deadline
@@ -90,6 +93,9 @@ package struct DriveJobs: Sendable {
                 target, in: targetDrive, for: self.subject, deadline: deadline)
             throw .refused(.nameTaken)
         } catch { guard error == .refused(.noSuchItem) else { throw error } }
+        do throws(AccessError) {
+            try await self.leased.objects.metadata.authorizeJob(deadline: deadline)
+        } catch { throw .access(error) }
         if drive != targetDrive {
             self.drives.reads.noteCopy(of: source.item, in: drive, by: self.subject, on: self.loop)
         }

@@ -95,6 +95,7 @@ final class EdgeRouter: HTTPResponder {
         } catch {
             await api.refuse(error, exchange)
         }
+        if let refusal = exchange.replacement { await api.refuse(refusal, exchange) }
     }
 
     private static func unknownHost(_ name: String) -> Refusal {

@@ -35,6 +35,7 @@ struct FilesRequest {
         self.drives = DriveAccess(drives, lease: exchange.lease)
         var accounts = accounts
         accounts.user = signedIn?.user.name
+        accounts.lease = exchange.lease
         accounts.origin = RequestOrigin(
             address: exchange.clientAddress, label: signedIn?.session.label ?? "")
         self.accounts = accounts

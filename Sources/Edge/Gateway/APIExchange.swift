@@ -32,6 +32,8 @@ package final class APIExchange {
     package private(set) var offeredBytes: UInt64 = 0
     /// Why the request was refused or its response aborted, for the log.
     package private(set) var cause: String?
+    /// The error to send instead of a response that was withheld because access had ended.
+    package private(set) var replacement: Refusal?
 
     /// Called with the number of body bytes transferred, and returns how long to pause. It is `nil`
     /// if there is no bandwidth limit.
@@ -44,6 +46,8 @@ package final class APIExchange {
     private static let defaultHeaderBytes = 640
     /// The maximum number of bytes sent between two lease validations, however slow the client is.
     private static let maxWriteBytes = 256 << 10
+    /// How long a response waits for its lease to be confirmed.
+    private static let confirmationTimeout: Duration = .seconds(5)
 
     private let exchange: HTTPExchange
     /// The headers added to every response.
@@ -64,7 +68,7 @@ package final class APIExchange {
         self.deadline = deadline
         self.commonHeaders = commonHeaders
         self.loop = exchange.loop
-        self.lease = AccessLease(on: exchange.loop)
+        self.lease = AccessLease(on: exchange.loop, hasClientClosed: exchange.hasClientClosed)
     }
 
     /// Returns the headers that are the same in all responses of a process.
@@ -154,6 +158,7 @@ package final class APIExchange {
     private func received(_ count: Int) async throws(BodyError) {
         self.receivedBytes += UInt64(count)
         await self.moved(count)
+        self.lease.noteReceived()
         do throws(AccessError) { try await self.lease.validate() } catch {
             throw error == .forbidden ? .revoked : .unavailable("\(error)")
         }
@@ -171,8 +176,24 @@ package final class APIExchange {
         return held
     }
 
+    /// Confirms the lease before a response begins. Even an error may reveal what exists. If it
+    /// returns `false`, the response must be withheld, and the router sends `replacement`.
+    private func mayRespond(_ status: Status) async -> Bool {
+        let revealsNothing =
+            status == .unauthorized || status == .forbidden || status.rawValue >= 500
+        if revealsNothing || self.lease.hasWritten { return true }
+        do throws(AccessError) {
+            try await self.lease.confirm(by: self.loop.now + Self.confirmationTimeout)
+            return true
+        } catch {
+            self.replacement = Refusal(of: error)
+            return false
+        }
+    }
+
     /// Sends a complete response. If the client has disconnected, only `cause` is set.
     package func respond(_ status: Status, _ headers: HeaderBlock, body: [UInt8] = []) async {
+        guard await self.mayRespond(status) else { return }
         self.status = status
         let response = OutgoingResponse(status, headers: headers)
         do throws(HTTPExchangeError) {
@@ -229,6 +250,7 @@ package final class APIExchange {
             }
             do throws(HTTPExchangeError) {
                 if position == 0 {
+                    guard await self.mayRespond(status) else { return }
                     self.status = status
                     try self.exchange.start(
                         OutgoingResponse(status, headers: headers), length: body.lengthBytes)
@@ -266,6 +288,7 @@ package final class APIExchange {
         _ next: () async throws(Refusal) -> ArraySlice<UInt8>?
     ) async throws(Refusal) {
         var slice = try await next()
+        guard await self.mayRespond(status) else { return }
         do throws(HTTPExchangeError) {
             self.status = status
             try self.exchange.start(OutgoingResponse(status, headers: headers), length: lengthBytes)
@@ -336,7 +359,8 @@ package final class APIExchange {
     }
 
     /// Responds to HEAD. `length` is that of the body that GET would return.
-    package func respondToHead(_ status: Status, _ headers: HeaderBlock, length: UInt64) {
+    package func respondToHead(_ status: Status, _ headers: HeaderBlock, length: UInt64) async {
+        guard await self.mayRespond(status) else { return }
         self.status = status
         do throws(HTTPExchangeError) {
             try self.exchange.start(OutgoingResponse(status, headers: headers), length: length)

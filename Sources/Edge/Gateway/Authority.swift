@@ -39,10 +39,13 @@ package struct Authority: Sendable {
                 name, deadline: exchange.deadline)
             if Self.allows(principal, to: action, resource, ownedBy: bucket.owner) { return }
             guard bucket.isDrive, let role = Self.roleInDrives(for: action),
-                let subject = principal.subject(at: ""),
-                try await self.has(subject, role, in: name, deadline: exchange.deadline)
+                let subject = principal.subject(at: "")
             else { throw AccessError.forbidden }
+            // Created before the query, so that the subject ages while the query waits.
             let live = LiveSubject(subject, self.access)
+            guard try await self.has(subject, role, in: name, deadline: exchange.deadline) else {
+                throw AccessError.forbidden
+            }
             exchange.lease.require(role == .viewer ? .readPermission : .writePermission) {
                 deadline in
                 let subject = try await live.latest(deadline: deadline)

@@ -45,7 +45,7 @@ package enum FolderResponse {
         }
         let length = range.upperBound - range.lowerBound
         if exchange.head.method == .head {
-            return exchange.respondToHead(status, headers, length: length)
+            return await exchange.respondToHead(status, headers, length: length)
         }
         let download = PlannedDownload(.one(range), etag: tag, sizeBytes: size)
         if let refusal = await exchange.admitDownload?(download) { throw refusal }

@@ -46,7 +46,8 @@ package struct ObjectResponse {
                     object, version: self.version, age: self.age, deadline: exchange.deadline)
             } catch { throw Refusal(of: error) }
             if let pending = try await self.begin(head, exchange) {
-                exchange.respondToHead(pending.status, pending.headers, length: pending.lengthBytes)
+                await exchange.respondToHead(
+                    pending.status, pending.headers, length: pending.lengthBytes)
             }
             return
         }
@@ -59,7 +60,8 @@ package struct ObjectResponse {
         let part = try await self.requestedPart(of: reader, exchange)
         guard let pending = try await self.begin(reader.head, exchange, part) else { return }
         if exchange.head.method == .head {
-            exchange.respondToHead(pending.status, pending.headers, length: pending.lengthBytes)
+            await exchange.respondToHead(
+                pending.status, pending.headers, length: pending.lengthBytes)
         } else {
             try await exchange.stream(pending.status, pending.headers, pending.body, of: reader)
         }
@@ -75,7 +77,7 @@ package struct ObjectResponse {
     ) async throws(Refusal) {
         guard let pending = try await self.begin(version.head, exchange) else { return }
         if exchange.head.method == .head {
-            return exchange.respondToHead(
+            return await exchange.respondToHead(
                 pending.status, pending.headers, length: pending.lengthBytes)
         }
         let reader: ObjectReader

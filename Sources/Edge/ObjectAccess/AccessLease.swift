@@ -1,12 +1,13 @@
+import ClusterClient
 import IORuntime
 import Primitives
 import Synchronization
 
 /// The authorization of one request in progress, which is revalidated while the request runs.
 ///
-/// Code that authenticates or authorizes a request registers its check with `require`. Every read
-/// of the request body, every write of a streamed response and every command first calls
-/// `validate`. A request that finishes within `period` runs no check a second time.
+/// Code that authenticates or authorizes a request registers its check with `require`. Bodies in
+/// both directions call `validate` as they flow. The response, and every attempt to send a command,
+/// first call `confirm`. A request that finishes within `period` runs no check a second time.
 package final class AccessLease: Sendable {
     /// Returns whether access is still granted. Throws if that is unknown at the deadline.
     ///
@@ -19,16 +20,24 @@ package final class AccessLease: Sendable {
         case credential
         case readPermission
         case writePermission
+        /// What else may have changed while the request waited. Only `confirm` checks it, first.
+        case afterWait
     }
 
     private struct State: Sendable {
         var credential: Check?
         var readPermission: Check?
         var writePermission: Check?
+        var afterWait: Check?
         var gracePeriod = AccessLease.defaultGracePeriod
         var confirmed: Instant
         var nextCheck: Instant
+        var nextConfirmation: Instant
+        var lastReceived: Instant
         var isRevoked = false
+        var hasWritten = false
+
+        var checks: [Check?] { [self.credential, self.readPermission, self.writePermission] }
     }
 
     /// The time between checks. Cached credentials are refreshed when they are half a second old,
@@ -38,20 +47,30 @@ package final class AccessLease: Sendable {
     private static let defaultGracePeriod: Duration = .seconds(5)
     /// How long a request then stalls, waiting for an answer, before it fails.
     private static let stallTimeout: Duration = .seconds(30)
+    /// How long after its last byte a client may have closed the connection and still get its
+    /// command. Some clients shut down their sending side and wait for the response.
+    private static let halfCloseGracePeriod: Duration = .milliseconds(250)
 
     private let loop: any EventLoop
+    private let hasClientClosed: @Sendable () -> Bool
     private let state: Mutex<State>
 
-    package init(on loop: any EventLoop) {
+    package init(
+        on loop: any EventLoop, hasClientClosed: @escaping @Sendable () -> Bool = { false }
+    ) {
         let now = loop.now
         self.loop = loop
-        self.state = Mutex(State(confirmed: now, nextCheck: now + Self.period))
+        self.hasClientClosed = hasClientClosed
+        let next = now + Self.period
+        self.state = Mutex(
+            State(confirmed: now, nextCheck: next, nextConfirmation: next, lastReceived: now))
     }
 
     /// Registers a check that has just passed. It replaces an earlier one of the same kind.
     ///
     /// - Parameter hasGracePeriod: Whether the check itself falls back on stale values while
-    ///   metadata is unavailable. The lease then adds no grace period of its own.
+    ///   metadata is unavailable. The lease then adds no grace period of its own, and doesn't
+    ///   count the time until now as a wait. Such a check needs an `.afterWait` check beside it.
     package func require(
         _ requirement: Requirement, hasGracePeriod: Bool = false, _ check: @escaping Check
     ) {
@@ -60,8 +79,11 @@ package final class AccessLease: Sendable {
             case .credential: state.credential = check
             case .readPermission: state.readPermission = check
             case .writePermission: state.writePermission = check
+            case .afterWait: state.afterWait = check
             }
-            if hasGracePeriod { state.gracePeriod = .zero }
+            guard hasGracePeriod else { return }
+            state.gracePeriod = .zero
+            state.nextConfirmation = self.loop.now + Self.period
         }
     }
 
@@ -76,16 +98,7 @@ package final class AccessLease: Sendable {
         guard !due.isRevoked else { throw .forbidden }
         let mayContinue = now + MetadataOutage.timeout < due.confirmed + due.gracePeriod
         let deadline = now + (mayContinue ? MetadataOutage.timeout : Self.stallTimeout)
-        var isGranted = true
-        var failure: (any Error)?
-        for case let check? in [due.credential, due.readPermission, due.writePermission]
-        where isGranted {
-            do { isGranted = try await check(deadline) } catch { failure = error }
-        }
-        guard isGranted else {
-            self.state.withLock { $0.isRevoked = true }
-            throw .forbidden
-        }
+        let failure = try await self.run(due.checks, by: deadline)
         if let failure, !mayContinue {
             throw .unavailable("could not revalidate access: \(failure)")
         }
@@ -94,5 +107,71 @@ package final class AccessLease: Sendable {
             if isConfirmed { state.confirmed = max(state.confirmed, now) }
             state.nextCheck = end + Self.period
         }
+    }
+
+    /// Runs the checks again if the request has taken longer than `period`, without a grace period.
+    ///
+    /// What a request learns after a wait may be newer than a revocation, unlike the rest of a
+    /// transfer that has already begun.
+    ///
+    /// - Throws: `.forbidden` if a check has failed, or `.unavailable` if one has no answer.
+    package func confirm(by deadline: Instant) async throws(AccessError) {
+        let now = self.loop.now
+        let due = self.state.withLock { $0.isRevoked || now >= $0.nextConfirmation ? $0 : nil }
+        guard let due else { return }
+        guard !due.isRevoked else { throw .forbidden }
+        if let failure = try await self.run([due.afterWait] + due.checks, by: deadline) {
+            throw .unavailable("could not revalidate access: \(failure)")
+        }
+        let next = self.loop.now + Self.period
+        self.state.withLock { state in
+            state.confirmed = max(state.confirmed, now)
+            (state.nextCheck, state.nextConfirmation) = (next, next)
+        }
+    }
+
+    /// Runs checks until one fails, and returns the error of one that had no answer.
+    private func run(
+        _ checks: [Check?], by deadline: Instant
+    ) async throws(AccessError) -> (any Error)? {
+        var isGranted = true
+        var failure: (any Error)?
+        for case let check? in checks where isGranted {
+            do { isGranted = try await check(deadline) } catch { failure = error }
+        }
+        guard isGranted else {
+            self.state.withLock { $0.isRevoked = true }
+            throw .forbidden
+        }
+        return failure
+    }
+
+    var isRevoked: Bool { self.state.withLock { $0.isRevoked } }
+
+    // MARK: Clients that disconnect
+
+    /// Whether the request has changed something. Its remaining commands are then sent even if the
+    /// client has left, and its response reports the change even if access has ended.
+    package var hasWritten: Bool { self.state.withLock { $0.hasWritten } }
+
+    package func noteWrite() { self.state.withLock { $0.hasWritten = true } }
+
+    /// Records that bytes of the request body have arrived.
+    package func noteReceived() {
+        let now = self.loop.now
+        self.state.withLock { $0.lastReceived = now }
+    }
+
+    /// Checks that somebody still waits for the request's first change. A client that has given up
+    /// may have written again at another edge, and a late command would undo that.
+    ///
+    /// - Throws: `ClusterError.unavailable` if the client has disconnected.
+    package func requireClient() throws(ClusterError) {
+        guard self.hasClientClosed() else { return }
+        let now = self.loop.now
+        let mayContinue = self.state.withLock {
+            $0.hasWritten || now - $0.lastReceived < Self.halfCloseGracePeriod
+        }
+        guard mayContinue else { throw .unavailable("the client has disconnected") }
     }
 }

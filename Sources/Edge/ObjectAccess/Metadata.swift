@@ -5,20 +5,49 @@ import Primitives
 /// Sends commands and queries to the metadata groups, and reports failures as `AccessError`.
 package struct Metadata: Sendable {
     package let cluster: ClusterClient
-    /// The lease to validate before every command, or `nil` for work outside a request.
+    /// The lease to confirm before every command, or `nil` for work outside a request.
     package internal(set) var lease: AccessLease?
 
-    /// Validates the lease, submits a command and returns its outcome.
+    /// Submits a command and returns its outcome. The command is dropped if the lease is revoked or
+    /// the client disconnects while it waits.
     ///
     /// - Throws: `.forbidden` if the lease was revoked; `.unavailable` or `.diskFull` if the
     ///   command was not applied; `.outcomeUnknown` if it may have been.
     package func submit<C: Command>(
         _ command: C, deadline: Instant
     ) async throws(AccessError) -> C.Outcome {
-        try await self.lease?.validate()
-        return try await self.mappingErrors { () throws(ClusterError) in
-            try await self.cluster.submit(command, deadline: deadline)
+        guard let lease = self.lease else {
+            return try await self.mappingErrors { () throws(ClusterError) in
+                try await self.cluster.submit(command, deadline: deadline)
+            }
         }
+        do throws(ClusterError) {
+            let outcome = try await self.cluster.submit(command, deadline: deadline) {
+                () async throws(ClusterError) in
+                do throws(AccessError) { try await lease.confirm(by: deadline) } catch {
+                    throw .unavailable("\(error)")
+                }
+                try lease.requireClient()
+            }
+            // Uploads and their parts are invisible until another command completes them.
+            if C.self != OpenUpload.self, C.self != PutPart.self { lease.noteWrite() }
+            return outcome
+        } catch {
+            if case .unavailable = error, lease.isRevoked { throw .forbidden }
+            throw AccessError(error)
+        }
+    }
+
+    /// Does for work that outlives its request what `submit` does for a command. Call it before the
+    /// work makes its first change.
+    ///
+    /// - Throws: `.forbidden` if the lease was revoked, or `.unavailable` if that is unknown or the
+    ///   client has disconnected.
+    package func authorizeJob(deadline: Instant) async throws(AccessError) {
+        guard let lease = self.lease else { return }
+        try await lease.confirm(by: deadline)
+        do throws(ClusterError) { try lease.requireClient() } catch { throw AccessError(error) }
+        lease.noteWrite()
     }
 
     /// Runs a query on the group that owns its slot.

@@ -34,6 +34,8 @@ final class FakeCluster: Peers {
 
     struct State: Sendable {
         var calls: [Call] = []
+        /// The deadline of each proposal.
+        var deadlines: [Timestamp?] = []
         var leaders: [GroupID: NodeID] = [:]
         /// The hints that followers give. By default they name the leader.
         var hints: [GroupID: NodeID] = [:]
@@ -168,6 +170,10 @@ final class FakeCluster: Peers {
         let (group, command) = Self.read(request)
         let fate = self.state.withLock { state -> Fate in
             state.calls.append(Call(node: node, group: group, command: command))
+            if let proposal = command.flatMap({ _ in try? ProposeRequest(decoding: request.head) })
+            {
+                state.deadlines.append(proposal.deadline)
+            }
             guard let group, state.fates[group]?.isEmpty == false else { return .normal }
             return state.fates[group]?.removeFirst() ?? .normal
         }

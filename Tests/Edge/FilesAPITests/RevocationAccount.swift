@@ -230,13 +230,13 @@ struct RevocationAccount: Sendable {
 
     /// Sends a request that is signed with the access key.
     @discardableResult
-    func sendSigned(_ method: String, _ target: String) async throws -> APIResponse {
+    func sendSigned(_ method: String, _ target: String, edge: Int = 1) async throws -> APIResponse {
         try await self.ben.send(
-            method, self.presign(method, target), [("Authorization", "")], edge: 1)
+            method, self.presign(method, target, edge: edge), [("Authorization", "")], edge: edge)
     }
 
-    private func presign(_ method: String, _ target: String) -> String {
-        let edge = self.ben.testbed[1]
+    private func presign(_ method: String, _ target: String, edge: Int = 1) -> String {
+        let edge = self.ben.testbed[edge]
         var request = SignableRequest(
             method: method, target: target, headers: [.init("host", edge.host)])
         SigV4Signer(

@@ -98,7 +98,7 @@ import Testing
         }
     }
 
-    private static func carryOut(
+    static func carryOut(
         _ revocation: Revocation, _ account: RevocationAccount, by ada: APIClient
     ) async throws {
         let (ben, password) = (account.ben, JSONValue.text(APIClient.password))

@@ -83,6 +83,11 @@ package struct OpenRequest: Sendable {
         }
     }
 
+    /// Shuts down the sending side, as `nc -N` does.
+    package func finishWriting() async throws {
+        try await Self.onLaptop(self.testbed) { _, _ in self.stream.finishWriting() }
+    }
+
     package func close() async throws {
         try await Self.onLaptop(self.testbed) { _, _ in self.stream.close() }
     }

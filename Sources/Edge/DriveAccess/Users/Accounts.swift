@@ -2,6 +2,7 @@ import Catalog
 import ClusterClient
 import Cryptography
 import IORuntime
+import ObjectAccess
 import Primitives
 
 /// Manages users, teams and their credentials, for both the command line and the files API.
@@ -24,6 +25,9 @@ package struct Accounts: Sendable {
     package var origin: RequestOrigin?
     /// The signed-in user who sent the request, for the audit log.
     package var user: UserName?
+    /// The request's lease, which drops a command whose client has disconnected. The leader itself
+    /// checks the permission.
+    package var lease: AccessLease?
 
     package static let passwordBytes = 8...1_024
     /// The lifetime of an invitation.
@@ -46,8 +50,12 @@ package struct Accounts: Sendable {
                 return try await self.cluster.submitWithoutSession(command, deadline: deadline)
             case .signedInUser(let secret):
                 let outcome = try await self.cluster.submit(
-                    command, with: secret, deadline: deadline)
-                if let outcome { return outcome }
+                    command, with: secret, deadline: deadline
+                ) { [lease] () throws(ClusterError) in try lease?.requireClient() }
+                if let outcome {
+                    self.lease?.noteWrite()
+                    return outcome
+                }
             }
         } catch { throw .cluster(error) }
         throw .forbidden

@@ -139,7 +139,7 @@ enum SessionOperations {
         guard let session else {
             throw Refusal(.notFound, code: "no-such-session", "You have no such session")
         }
-        _ = try await request.users.revoke(session.token, of: user, deadline: request.deadline)
+        _ = try await request.users.revoke(session.token, of: user, for: request.exchange)
         await request.respond(.noContent)
     }
 }

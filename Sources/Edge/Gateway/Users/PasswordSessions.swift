@@ -99,7 +99,9 @@ extension UserAuthenticator {
         let found = try await self.user(
             named: name, password: password, label: label, address: address,
             bypassCache: exchange.hasWaited, deadline: deadline)
-        guard let session = found?.session else { return nil }
+        guard let found else { return nil }
+        let session = found.session
+        self.requireTeams(of: found, for: exchange)
         exchange.requireCredential { deadline in
             // A transfer may outlast the session that its password created.
             guard session.expires - self.environment.wallClock > PasswordSessions.expiryMargin

@@ -70,7 +70,22 @@ package final class UserAuthenticator: Sendable {
             token, in: slot, bypassCache: exchange.hasWaited, deadline: deadline)
         guard let found else { return nil }
         exchange.requireCredential { try await self.session(token, in: slot, deadline: $0) != nil }
+        self.requireTeams(of: found, for: exchange)
         return found
+    }
+
+    /// Fails a request that waited while its user left a team, because its queries and commands
+    /// still claim the membership. The client's retry has the current teams.
+    func requireTeams(of signedIn: SignedInUser, for exchange: APIExchange) {
+        guard !signedIn.user.teams.isEmpty else { return }
+        exchange.lease.require(.afterWait) { deadline in
+            let session = signedIn.session
+            let current = try await self.session(
+                session.token, in: session.user.slot, deadline: deadline)
+            guard let teams = current?.user.teams, !signedIn.user.teams.allSatisfy(teams.contains)
+            else { return true }
+            throw Refusal(.unavailable, cause: "the user's teams have changed")
+        }
     }
 
     func session(
@@ -289,11 +304,13 @@ package final class UserAuthenticator: Sendable {
     /// Revokes a session, and returns whether it existed. This edge rejects its token immediately,
     /// and the others within a second.
     package func revoke(
-        _ session: TokenHash, of user: UserName, deadline: Instant
+        _ session: TokenHash, of user: UserName, for exchange: APIExchange
     ) async throws(Refusal) -> Bool {
         do throws(ClusterError) {
+            // Sent even if the client has left, since it can't undo a later change.
             let outcome = try await self.cluster.submit(
-                RevokeUserSession(session, of: user), deadline: deadline)
+                RevokeUserSession(session, of: user), deadline: exchange.deadline)
+            exchange.lease.noteWrite()
             self.known.forget(session.sha256)
             return outcome == .sessionRevoked
         } catch { throw Refusal(of: error) }

@@ -86,7 +86,7 @@ enum OCSOperations {
         case ("DELETE", "core/apppassword"):
             _ = try await mappingErrors { () throws(Refusal) in
                 try await api.dav.users.revoke(
-                    request.signedIn.session.token, of: request.user, deadline: request.deadline)
+                    request.signedIn.session.token, of: request.user, for: request.exchange)
             }
             return []
         case ("GET", "config"): return ["version": "1.7", "website": "Holdfast", "ssl": "false"]

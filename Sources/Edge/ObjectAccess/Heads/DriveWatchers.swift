@@ -65,6 +65,13 @@ package final class DriveWatchers: Sendable {
         }
     }
 
+    /// Wakes every watch, so that its request notices that the edge is shutting down.
+    package func wakeAll() {
+        for watch in self.state.withLock({ $0.watches.values.flatMap(\.values) }) {
+            watch.changed(nil)
+        }
+    }
+
     private func heard(_ update: InvalidationUpdate) {
         let due = self.state.withLock { state -> [(DriveWatch, BucketName?)] in
             guard !state.watches.isEmpty else { return [] }

@@ -68,7 +68,8 @@ extension BodyWriter {
         self.counters.longBodiesAbandoned.add()
         _ = loop.spawn {
             do throws(AccessError) {
-                _ = try await self.metadata.submit(
+                // Without the lease, which may be why the body failed.
+                _ = try await Metadata(cluster: self.cluster).submit(
                     AbortUpload(upload: upload.name), deadline: self.callDeadline)
             } catch {}
         }

@@ -1,0 +1,203 @@
+import Catalog
+import Formats
+import HTTPSyntax
+import IORuntime
+import MetaNode
+import Node
+import Primitives
+import SimulatedAPI
+import SimulatedRuntime
+import Simulation
+import Testing
+
+/// Requests that wait at an edge that is cut off, and continue when the partition heals. Every cut
+/// here is so short that the edge doesn't refuse them by itself.
+@Suite struct WaitingRequestTests {
+    private static func cutOff(_ edge: Int, _ testbed: Testbed) {
+        testbed.simulator.network.partition(
+            [testbed[edge]], from: testbed.others(than: testbed[edge]))
+    }
+
+    /// Runs a test on three nodes, of which the second leads no group, so that cutting it off
+    /// doesn't delay the others.
+    private static func run(
+        _ test: @escaping @Sendable (_ ada: APIClient, _ ben: APIClient) async throws -> Void
+    ) throws {
+        try APIClient.run(hasAllSlots: true) { ada, ben in
+            let meta = try #require(try ada.testbed.node(1).meta)
+            _ = await ada.testbed.cluster.run(on: ada.testbed[1]) { await meta.drain() }
+            try await ada.wait(.seconds(1))
+            try await test(ada, ben)
+        }
+    }
+
+    // MARK: Revocation
+
+    @Test(arguments: [RevocationTests.Revocation.revokeCredentials, .revokeShare, .leaveTeam])
+    func `a request that waited while its access was revoked neither reads nor writes`(
+        revocation: RevocationTests.Revocation
+    ) throws {
+        try Self.run { ada, ben in
+            let drive = revocation == .leaveTeam ? "crew" : "ada"
+            try await ada.call("POST", "/v1/teams", ["name": "crew"])
+            try await ada.call("PUT", "/v1/teams/crew/members/ben", ["role": "manager"])
+            try await ada.call(
+                "POST", "/v1/files/ada:\(ItemNumber.root)/grants",
+                ["username": "ben", "role": "manager"])
+            let account = try await RevocationAccount(ben, drive: drive)
+            let edge = ben.anonymous.at(1)
+            let probes = account.probes.filter(revocation.stops).flatMap(Self.variants)
+            // Fill the caches of credentials. The next writes empty those of content.
+            for probe in probes where probe.line.hasPrefix("HEAD") {
+                _ = try await OpenRequest(edge, probe.line, headers: probe.headers)
+            }
+            try await ada.wait(.milliseconds(50))
+            for path in ["/v1/content/\(drive)/docs/big", "/\(account.bucket)/big"] {
+                try await account.ben.send("PUT", path, body: Array("secret".utf8))
+            }
+            try await ada.wait(.milliseconds(20))
+
+            Self.cutOff(1, ada.testbed)
+            var requests: [OpenRequest] = []
+            for probe in probes { requests.append(try await probe.send(edge)) }
+            try await RevocationTests.carryOut(revocation, account, by: ada)
+            try await ada.wait(.milliseconds(1_300))
+            ada.testbed.simulator.network.heal()
+
+            for (probe, request) in zip(probes, requests) {
+                let response = try await request.read()
+                #expect(response.status >= 400, "\(probe.line.prefix(60)): \(response.text)")
+            }
+            let listing = try await ada.send("PROPFIND", "/dav/\(drive)/docs", [("Depth", "1")])
+            #expect(listing.status.rawValue == 207 && !listing.text.contains("by-"))
+        }
+    }
+
+    /// Returns an upload, or a download as GET and as HEAD.
+    private static func variants(of probe: RevocationProbe) -> [RevocationProbe] {
+        switch probe.shape {
+        case .upload: return [probe]
+        case .wait: return []
+        case .download:
+            let head = RevocationProbe(
+                credential: probe.credential, needsPermission: probe.needsPermission,
+                line: "HEAD" + probe.line.dropFirst("GET".count), headers: probe.headers,
+                shape: probe.shape)
+            return [probe, head]
+        }
+    }
+
+    @Test func `a link that was revoked during a cut doesn't serve the next version`() throws {
+        try Self.run { ada, ben in
+            try await ada.call(
+                "POST", "/v1/files/ada:\(ItemNumber.root)/grants",
+                ["username": "ben", "role": "manager"])
+            let account = try await RevocationAccount(ben, drive: "ada")
+            let bucket = account.bucket
+            var links: [String] = []
+            for name in ["big", "next"] {
+                let link = try await account.sendSigned(
+                    "POST", "/f/\(bucket)/\(name)?expires-in=600&methods=GET")
+                links.append(try #require(link.document?["path"]?.text))
+            }
+            let edge = ben.anonymous.at(1)
+            #expect(try await edge.send("GET", links[0]).status == .ok)
+
+            Self.cutOff(1, ada.testbed)
+            let revoked = try await account.sendSigned("POST", "/f/\(bucket)?revoke=all", edge: 0)
+            #expect(revoked.status == .ok)
+            let waiting = try await OpenRequest(edge, "GET \(links[1])")
+            try await account.ben.send("PUT", "/\(bucket)/next", body: Array("secret".utf8))
+            // Other requests keep the stale permission in use.
+            for _ in 1...8 {
+                _ = try await OpenRequest(edge, "HEAD \(links[0])")
+                try await ada.wait(.milliseconds(200))
+            }
+            ada.testbed.simulator.network.heal()
+
+            #expect(try await waiting.read().status == 403)
+        }
+    }
+
+    @Test func `a request that waited is served if its access remains`() throws {
+        try Self.run { ada, _ in
+            try await ada.at(1).put("ada/a", "first")
+            Self.cutOff(1, ada.testbed)
+            let read = try await OpenRequest(ada.at(1), "GET /v1/content/ada/a")
+            let write = try await Self.put("/v1/content/ada/b", "second", ada.at(1))
+            try await ada.wait(.milliseconds(1_300))
+            ada.testbed.simulator.network.heal()
+
+            #expect(try await read.read().body == Array("first".utf8))
+            #expect(try await write.read().status == 201)
+        }
+    }
+
+    // MARK: Clients that disconnect
+
+    private static func put(
+        _ path: String, _ text: String, _ client: APIClient, method: String = "PUT"
+    ) async throws -> OpenRequest {
+        try await OpenRequest(
+            client, "\(method) \(path)",
+            headers: ["Connection: close", "Content-Length: \(text.utf8.count)"],
+            body: Array(text.utf8))
+    }
+
+    @Test(arguments: [Duration.milliseconds(400), .milliseconds(1_300)])
+    func `a write whose client has left doesn't replace a later one`(cut: Duration) throws {
+        try Self.run { ada, _ in
+            for path in ["/v1/content/ada/a", "/ada/b", "/dav/ada/c"] {
+                try await ada.at(1).send("PUT", path, body: Array("old".utf8))
+                Self.cutOff(1, ada.testbed)
+                let abandoned = try await Self.put(path, "a", ada.at(1))
+                try await ada.wait(.milliseconds(100))
+                try await abandoned.close()
+                try await ada.send("PUT", path, body: Array("b".utf8))
+                try await ada.wait(cut)
+                ada.testbed.simulator.network.heal()
+                try await ada.wait(.seconds(5))
+
+                #expect(try await ada.send("GET", path).text == "b", "\(path)")
+            }
+        }
+    }
+
+    @Test func `an account change whose client has left doesn't undo a later one`() throws {
+        try Self.run { ada, ben in
+            try await ada.at(1).call("PATCH", "/v1/users/ben", ["disabled": false])
+            Self.cutOff(1, ada.testbed)
+            let abandoned = try await Self.put(
+                "/v1/users/ben", #"{"disabled": false}"#, ada.at(1), method: "PATCH")
+            try await ada.wait(.milliseconds(100))
+            try await abandoned.close()
+            try await ada.call("PATCH", "/v1/users/ben", ["disabled": true])
+            try await ada.wait(.seconds(1))
+            ada.testbed.simulator.network.heal()
+            try await ada.wait(.seconds(5))
+
+            #expect(try await ben.send("GET", "/v1/me").status == .unauthorized)
+        }
+    }
+
+    @Test func `a client that shuts down its sending side gets its write`() throws {
+        try APIClient.run { ada, _ in
+            let request = try await Self.put("/v1/content/ada/a", "a", ada)
+            try await request.finishWriting()
+            #expect(try await request.read().status == 201)
+        }
+    }
+}
+
+extension RevocationProbe {
+    /// Sends the whole request.
+    fileprivate func send(_ client: APIClient) async throws -> OpenRequest {
+        var body: [UInt8] = []
+        var headers = self.headers + ["Connection: close"]
+        if case .upload(let content) = self.shape {
+            body = content
+            headers.append("Content-Length: \(content.count)")
+        }
+        return try await OpenRequest(client, self.line, headers: headers, body: body)
+    }
+}
