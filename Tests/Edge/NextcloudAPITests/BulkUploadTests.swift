@@ -30,6 +30,17 @@ import Testing
         }
     }
 
+    @Test func `a file for a locked folder fails alone`() throws {
+        try DAVClient.run(.nextcloud) { dora, _ in
+            try await dora.create("locked/")
+            try await dora.lock("locked")
+            let parts = ["/locked/a", "/a"].map { Self.part($0, [1]) }
+            try await Self.post(parts, by: dora).has([
+                "/locked/a": ["error": true], "/a": ["error": false],
+            ])
+        }
+    }
+
     @Test func `a hundred files are stored, and their results match their properties`() throws {
         try DAVClient.run(.nextcloud) { dora, _ in
             try await dora.create("bulk/")

@@ -29,6 +29,17 @@ import Testing
         }
     }
 
+    @Test func `chunks replace a locked file only once it is unlocked`() throws {
+        try DAVClient.run(.nextcloud) { dora, _ in
+            try await dora.create(upload + "/", upload + "/0")
+            let token = try await dora.lock("a", status: 201)
+            try await dora.expect(423, Self.assemble, to: "a")
+            try await dora.unlock("a", token)
+            try await dora.expect(204, Self.assemble, to: "a")
+            try await dora.expectFile("a", "old")
+        }
+    }
+
     @Test func `rclone names its chunks by byte range`() throws {
         try DAVClient.run(.nextcloud) { dora, _ in
             let file = content(5_200_000)

@@ -114,6 +114,29 @@ import Testing
         }
     }
 
+    @Test func `a link can't upload into a locked folder`() throws {
+        try DAVClient.run(.plain) { dora, _ in
+            try await dora.create("inbox/")
+            let link = try await dora.api.expect(
+                201, "POST files/\(dora.id(of: "inbox"))/links", ["role": "uploader"]
+            ).string("url")
+            let token = try await dora.lock("inbox")
+            try await dora.api.anonymous.expect(423, "PUT \(link)/a", text: "1")
+            try await dora.unlock("inbox", token)
+            try await dora.api.anonymous.expect(201, "PUT \(link)/a", text: "1")
+        }
+    }
+
+    @Test func `a large upload to a locked file is refused before its body is sent`() throws {
+        try DAVClient.run(.plain) { dora, _ in
+            try await dora.lock("a", status: 201)
+            let upload = try await OpenRequest(
+                dora.api, "PUT /dav/dora/a",
+                headers: ["Content-Length: 1000000000", "Expect: 100-continue"], body: [])
+            expectEqual(try await upload.read().status, 423)
+        }
+    }
+
     @Test func `a manager sees who holds a lock and can break it, which is audited`() throws {
         try DAVClient.run(.plain) { dora, carl in
             try await dora.create("top/", "top/a")

@@ -29,6 +29,12 @@ def propfind(user, path, name, depth="0"):
             for response in xml.fromstring(user.send("PROPFIND", path, body, status=207, Depth=depth))}
 
 
+def lock(user, path):
+    """Takes an exclusive lock on an item, given by the name of its drive and its path."""
+    body = '<lockinfo xmlns="DAV:"><lockscope><exclusive/></lockscope><locktype><write/></locktype></lockinfo>'
+    user.send("LOCK", f"/dav/{path}", body)
+
+
 def top_level(user):
     """The names that sync clients see in a user's root folder, including shares."""
     return [path.removeprefix(home(user)).rstrip("/") for path in propfind(user, home(user), "d:getetag", "1")]

@@ -6,6 +6,7 @@ import zipfile
 import pytest
 from playwright.sync_api import expect
 
+from support.webdav import lock
 from web.visitor import TRIP, write_files
 
 
@@ -23,6 +24,18 @@ def test_a_dropped_folder_is_uploaded_and_its_names_are_shown_as_text(user, sign
     ada.expect_accessible()
     ada.page.clock.run_for(7_000)
     expect(ada.uploads).to_be_hidden()
+
+
+def test_a_locked_file_shows_its_holder_and_can_be_unlocked(user, ada):
+    lock(user, f"{user.name}/trip/plan.txt")
+    ada.open("trip")
+    expect(ada.text(f"Locked by {user.name}")).to_be_visible()
+    ada.menu_item("plan.txt", "Locks").click()
+    expect(ada.button("Unlock plan.txt")).to_be_visible()
+    ada.expect_accessible()
+    ada.press_in_dialog("Unlock plan.txt")
+    expect(ada.text(f"Locked by {user.name}")).to_have_count(0)
+    user.send("PUT", f"content/{user.name}/trip/plan.txt", b"new")
 
 
 def test_markdown_is_rendered_and_its_html_stays_text(ada):

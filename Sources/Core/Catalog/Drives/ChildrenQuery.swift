@@ -81,12 +81,14 @@ package struct FolderPage: Equatable, Sendable {
     fileprivate var locks: [Lock] = []
 
     /// Returns a function that gives the unexpired locks that cover the folder or one of
-    /// `children`, from the top down.
+    /// `children`, from the top down. Of those on the folder and above, it gives only the nearest
+    /// `CatalogLimits.locksPerItem`, since a listing repeats them for each child.
     package func locks(at now: Timestamp) -> (Item) -> [Lock] {
         let locks = self.locks.filter { $0.expires > now }
         guard !locks.isEmpty else { return { _ in [] } }
         let children = Set(self.children.map(\.number))
-        let covering = locks.filter { !children.contains($0.item) }
+        let covering = Array(
+            locks.filter { !children.contains($0.item) }.suffix(CatalogLimits.locksPerItem))
         let inherited = covering.filter(\.terms.isDeep)
         let own = Dictionary(grouping: locks, by: \.item)
         return { children.contains($0.number) ? inherited + (own[$0.number] ?? []) : covering }

@@ -9,7 +9,9 @@ struct DriveLocks {
     let tree: DriveTree
 
     var view: LockView {
-        LockView(self.tree.entry.view, self.tree.name, self.tree.drive, at: self.tree.entry.now)
+        LockView(
+            self.tree.entry.view, self.tree.name, self.tree.drive, at: self.tree.entry.now,
+            meter: self.tree.entry.meter)
     }
 
     /// Rewrites an item's row, dropping expired locks. Only this method writes lock rows.

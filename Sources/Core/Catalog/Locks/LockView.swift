@@ -10,8 +10,14 @@ struct LockView {
     private let name: BucketName
     private let now: Timestamp
     private let isEmpty: Bool
+    /// Charges each lock to a command's budget, since it takes as long to decode as a row.
+    private let meter: MeteredReader?
 
-    init(_ view: CatalogView, _ name: BucketName, _ drive: Drive?, at now: Timestamp) {
+    init(
+        _ view: CatalogView, _ name: BucketName, _ drive: Drive?, at now: Timestamp,
+        meter: MeteredReader? = nil
+    ) {
+        self.meter = meter
         self.view = view
         self.name = name
         self.now = now
@@ -25,7 +31,7 @@ struct LockView {
         for index in items.indices {
             let key = CatalogKeys.locks(on: items[...index], in: self.name)
             let row = try self.view.row(CatalogFamilies.rows, key, as: ItemLocks.self)
-            locks += self.unexpired(row).filter { $0.terms.isDeep || index == items.count - 1 }
+            locks += try self.unexpired(row).filter { $0.terms.isDeep || index == items.count - 1 }
         }
         return locks
     }
@@ -39,7 +45,7 @@ struct LockView {
         var rows: [(key: [UInt8], locks: [Lock])] = []
         while let pair = try cursor.next() {
             let row: ItemLocks = try CatalogView.decode(pair.value, of: family, pair.key)
-            rows.append((pair.key, self.unexpired(row)))
+            rows.append((pair.key, try self.unexpired(row)))
         }
         return rows
     }
@@ -61,8 +67,10 @@ struct LockView {
         return subject.satisfies(try self.rows(below: items).flatMap(\.locks))
     }
 
-    private func unexpired(_ row: ItemLocks?) -> [Lock] {
-        row?.locks.filter { $0.expires > self.now } ?? []
+    private func unexpired(_ row: ItemLocks?) throws(StoreError) -> [Lock] {
+        guard let locks = row?.locks else { return [] }
+        for _ in locks { try self.meter?.countRow() }
+        return locks.filter { $0.expires > self.now }
     }
 }
 

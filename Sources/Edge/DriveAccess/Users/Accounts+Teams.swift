@@ -118,7 +118,9 @@ extension Accounts {
         case .noSuchUser: if role != nil { throw .noSuchUser(user) }
         case .limitReached: throw .tooManyMembers
         }
-        await self.revokeLocks(of: user, through: [team], deadline: deadline)
+        if role ?? .viewer < .editor {
+            await self.revokeLocks(of: user, through: [team], deadline: deadline)
+        }
         if role == nil {
             try await self.list(user, as: nil, in: team, by: credential, deadline: deadline)
         }
