@@ -88,15 +88,26 @@ package struct DAVRequest {
     ) async throws(DAVProblem) -> DAVPath {
         let path = try DAVPath(segments: segments, for: self.user)
         guard path.isInTree, !path.names.isEmpty else { return path }
-        let mounts = try await mappingErrors { () throws(DriveError) in
-            try await self.mounts.list(of: self.subject, deadline: self.deadline).items
+        var inside = path.entering(try await self.listMounts(bypassCache: false))
+        // Another edge may just have listed a mount that isn't in this one's cache yet.
+        if inside.mount == nil, !trustsMounts, let name = path.treeName, MountedItem.mayHave(name),
+            try await self.find(ItemPath([name]), in: self.user.drive) == nil
+        {
+            inside = path.entering(try await self.listMounts(bypassCache: true))
         }
-        let inside = path.entering(mounts)
         guard let item = inside.mount?.item else { return path }
         if trustsMounts, inside.treeName == inside.mount?.name { return inside }
         // Once a shared item is gone, its name is free for one of the user's own.
         let isThere = try await self.find(ItemPath(from: item.number), in: item.drive) != nil
         return isThere ? inside : path
+    }
+
+    private func listMounts(bypassCache: Bool) async throws(DAVProblem) -> [MountedItem] {
+        try await mappingErrors { () throws(DriveError) in
+            try await self.mounts.list(
+                of: self.subject, bypassCache: bypassCache, deadline: self.deadline
+            ).items
+        }
     }
 
     /// Returns the ID by which this user's sync clients know an item.

@@ -19,6 +19,15 @@ import Testing
         }
     }
 
+    @Test func `a mount that one edge has renamed can be used at once at the others`() throws {
+        try Self.run { dora, _ in
+            for edge in 1...2 { _ = try await dora.at(edge).list("Plans (carl)") }
+            try await dora.expect(201, "MOVE Plans (carl)", to: "Ours (carl)")
+            _ = try await dora.at(1).list("Ours (carl)/a")
+            try await dora.at(2).expect(201, "PUT Ours (carl)/a/new", "new")
+        }
+    }
+
     @Test func `each edge lists shares with the permissions of their roles`() throws {
         try Self.run { dora, carl in
             try await carl.create("x/Look/", "x/Look/c.txt", "x/report.pdf")

@@ -29,6 +29,9 @@ package struct MountedItem: Equatable, Sendable {
 
     fileprivate static let team = "team"
 
+    /// Returns whether any mount could have this name.
+    package static func mayHave(_ name: ItemName) -> Bool { name.utf8.contains(UInt8(ascii: "(")) }
+
     /// Returns whether the mount may have this name, which must still show the owner (see
     /// `MountPlan`).
     package func mayBeNamed(_ name: ItemName) -> Bool {
