@@ -48,6 +48,14 @@ final class LinkKeyRing: Sendable {
         } catch { throw Refusal(of: error) }
     }
 
+    /// Replaces stale keys, or throws.
+    func revalidate(deadline: Instant) async throws(ClusterError) {
+        try await self.cache.revalidate(.all, in: self.environment, deadline: deadline) {
+            () async throws(ClusterError) in
+            Self.usable(try await self.source.linkKeys(deadline: deadline))
+        }
+    }
+
     private static func usable(_ all: [LinkKey]) -> Keys {
         var keys: Keys = [:]
         for key in all {

@@ -93,6 +93,13 @@ package final class LinkScopes: Sendable {
         return scope
     }
 
+    /// Replaces a stale scope, or throws.
+    func revalidate(_ name: BucketName, deadline: Instant) async throws(AccessError) {
+        try await self.scopes.revalidate(name, in: self.environment, deadline: deadline) {
+            () async throws(AccessError) in try await self.fetch(name, deadline: deadline)
+        }
+    }
+
     private static func isUnavailable(_ error: AccessError) -> Bool {
         if case .unavailable = error { true } else { false }
     }

@@ -79,6 +79,11 @@ extension SignedURLAPI {
             try await self.checkAccess(of: claim, signer, to: object, request, deadline)
             return true
         }
+        exchange.lease.require(.afterWait) { deadline in
+            try await self.signers.revalidate(deadline: deadline)
+            try await self.scopes.revalidate(bucket, deadline: deadline)
+            return true
+        }
         self.metrics.allowed()
         var response = ObjectResponse()
         response.overrides =

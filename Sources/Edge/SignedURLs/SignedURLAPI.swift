@@ -98,7 +98,12 @@ package final class SignedURLAPI: EdgeAPI {
             of: exchange.head.method.description,
             from: IPAddress(exchange.clientAddress), at: now)
         if let refusal { throw self.refused(refusal) }
-        // Check revocation last, because it may need a metadata query.
+        // Check revocation last, because it may need a metadata query. Only reads may be stale.
+        if exchange.head.method == .put || exchange.head.method == .delete {
+            do throws(AccessError) {
+                try await self.scopes.revalidate(bucket, deadline: exchange.deadline)
+            } catch { throw Refusal(of: error) }
+        }
         if let refusal = try await self.revocation(
             of: link, into: bucket, deadline: exchange.deadline)
         {
@@ -111,6 +116,11 @@ package final class SignedURLAPI: EdgeAPI {
             let bucket = known.object.name.bucket
             return try await self.revocation(of: known.link, into: bucket, deadline: deadline)
                 == nil
+        }
+        exchange.lease.require(.afterWait) { deadline in
+            try await self.keys.revalidate(deadline: deadline)
+            try await self.scopes.revalidate(bucket, deadline: deadline)
+            return true
         }
         self.metrics.allowed()
         switch exchange.head.method {

@@ -49,12 +49,23 @@ final class SignerKeys: Sendable {
             .all, in: self.environment, deadline: deadline
         ) {
             (deadline) async throws(ClusterError) -> Signers? in
-            var signers: Signers = [:]
-            for key in try await self.source.linkKeys(deadline: deadline) {
-                signers[key.id] = Signer(key)
-            }
-            return signers
+            try await self.fetch(deadline: deadline)
         }
         return signers ?? [:]
+    }
+
+    /// Replaces stale keys, or throws.
+    func revalidate(deadline: Instant) async throws(ClusterError) {
+        try await self.cache.revalidate(.all, in: self.environment, deadline: deadline) {
+            () async throws(ClusterError) in try await self.fetch(deadline: deadline)
+        }
+    }
+
+    private func fetch(deadline: Instant) async throws(ClusterError) -> Signers {
+        var signers: Signers = [:]
+        for key in try await self.source.linkKeys(deadline: deadline) {
+            signers[key.id] = Signer(key)
+        }
+        return signers
     }
 }

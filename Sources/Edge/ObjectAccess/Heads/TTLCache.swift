@@ -193,6 +193,19 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable, Failure:
         }
     }
 
+    /// Loads the value unless it is younger than `refreshAge`, so that the next lookup isn't stale.
+    ///
+    /// - Throws: The error of `fetch`.
+    package func revalidate(
+        _ key: Key, in environment: any Environment, deadline: Instant,
+        fetch: () async throws(Failure) -> Value?
+    ) async throws(Failure) {
+        let now = environment.now
+        if let cached = self.valid(key, at: now), now - cached.loadedAt < self.refreshAge { return }
+        _ = try await self.value(
+            key, in: environment, deadline: deadline, bypassCache: true, fetch: fetch)
+    }
+
     @inlinable func postponeRefresh(of key: Key, at now: Instant) {
         self.state.withLock { $0.cached[key]?.attemptedAt = now }
     }
