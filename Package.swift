@@ -280,8 +280,9 @@ let all: [Target] = [
     tests(
         "Tests/Edge/EdgeNodeTests",
         """
-        Catalog EdgeNode FilesAPI Formats Gateway HTTPSyntax HTTPTransport NextcloudAPI Primitives
-        SignedURLs Signing SimulatedAPI SimulatedRuntime Simulation WebDAV WebUI Wire
+        Catalog ClusterClient EdgeNode FilesAPI Formats Gateway HTTPSyntax HTTPTransport IORuntime
+        NextcloudAPI Node Primitives SignedURLs Signing SimulatedAPI SimulatedRuntime Simulation
+        WebDAV WebUI Wire
         """),
     tests(
         "Tests/Edge/FilesAPITests",

@@ -150,13 +150,21 @@ package final class EdgeNode: Sendable {
     }
 
     /// Makes `/readyz` fail, so that load balancers stop sending requests. The edge still serves
-    /// those that arrive.
-    package func beginDrain() { self.health.beginDrain() }
+    /// those that arrive, with `Connection: close`.
+    ///
+    /// - Returns: When load balancers will have noticed, which is now if there are none.
+    package func beginDrain() -> Instant {
+        self.plain.disableKeepAlive()
+        self.secure?.disableKeepAlive()
+        return self.health.beginDrain()
+    }
 
-    /// Stops accepting requests and waits for those in flight. Any that remain at `deadline` are
-    /// aborted. Then it flushes the audit entries of their reads.
+    /// Stops accepting requests, ends long polls and WebSockets, and waits for the other requests.
+    /// Any that remain at `deadline` are aborted. Then it flushes the audit entries of their reads.
     package func drain(by deadline: Instant) async {
-        self.beginDrain()
+        await self.plain.beginDrain(by: deadline)
+        await self.secure?.beginDrain(by: deadline)
+        self.drives.objects.driveWatchers.wakeAll()
         await self.plain.drain(by: deadline)
         await self.secure?.drain(by: deadline)
         await self.drives.reads.drain(

@@ -1,6 +1,7 @@
 import ClusterClient
 import HTTPSyntax
 import HTTPTransport
+import IORuntime
 import Primitives
 import Synchronization
 
@@ -9,14 +10,29 @@ import Synchronization
 package final class HealthEndpoints: Sendable {
     private static let livenessPath = Array("/healthz".utf8)
     private static let readinessPath = Array("/readyz".utf8)
+    /// How long a load balancer takes to notice that `/readyz` fails. The configurations in
+    /// `ops/proxy` check every second, and act on the second failure.
+    private static let noticePeriod: Duration = .seconds(3)
+    /// How long after its last check a load balancer is assumed to exist.
+    private static let balancerLifetime: Duration = .seconds(15)
 
     private let cluster: ClusterClient
+    private let lastCheck = Mutex<Instant?>(nil)
     private let isDraining = Atomic(false)
 
     package init(_ cluster: ClusterClient) { self.cluster = cluster }
 
-    /// Makes `/readyz` fail permanently.
-    func beginDrain() { self.isDraining.store(true, ordering: .relaxed) }
+    /// Makes `/readyz` fail permanently, and returns when load balancers will have noticed.
+    func beginDrain() -> Instant {
+        self.isDraining.store(true, ordering: .relaxed)
+        let now = self.cluster.loop.now
+        let last = self.lastCheck.withLock { $0 }
+        guard let last, now - last < Self.balancerLifetime else { return now }
+        return now + Self.noticePeriod
+    }
+
+    /// Records a check on an edge's listener, where load balancers send theirs.
+    func noteBalancer(at now: Instant) { self.lastCheck.withLock { $0 = now } }
 
     /// Returns whether a request is a health check. The paths are also valid bucket names, but a
     /// request for a bucket has a signature in its query or its headers.

@@ -105,10 +105,16 @@ package final class Node: Sendable {
         }
     }
 
-    /// Shuts down gracefully: finishes requests, transfers leaderships, and closes the stores.
+    /// Shuts down gracefully: fails `/readyz`, hands over leaderships, serves until load balancers
+    /// have noticed, finishes requests, and closes the stores.
     package func stop(by deadline: Instant) async {
-        await self.edge?.drain(by: deadline)
+        let noticed = self.edge?.beginDrain()
         await self.meta?.drain()
+        if let noticed, noticed > self.loop.now {
+            do { try await self.loop.sleep(for: min(noticed, deadline) - self.loop.now) } catch {}
+        }
+        await self.edge?.drain(by: deadline)
+        // Lets the replicas apply what those requests committed.
         do { try await self.loop.sleep(for: .milliseconds(100)) } catch {}
         await self.meta?.stop()
         await self.meta?.flushStates()

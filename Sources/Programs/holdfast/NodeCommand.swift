@@ -16,8 +16,8 @@ struct NodeCommand {
                    holdfast node list|add|drain|undrain|remove …
 
             Run a node with the roles in its identity, logging to standard error. On SIGTERM
-            or SIGINT, it finishes its work within 10 seconds and exits with status 0. A
-            second signal stops it immediately.
+            or SIGINT, it hands over its leaderships, finishes its requests within 10
+            seconds, and exits with status 0. A second signal stops it immediately.
 
               --identity DIR  the node's identity directory, created by holdfast init
               --data DIR      the node's data directory, created at the first start

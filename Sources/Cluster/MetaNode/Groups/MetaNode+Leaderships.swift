@@ -13,7 +13,7 @@ extension MetaNode {
     /// The maximum lag at which leadership is returned to the preferred voter.
     private static let handBackLagEntries: UInt64 = 64
     /// How long `drain` waits for successors to take over.
-    private static let drainTimeout = Duration.seconds(2)
+    private static let drainTimeout = Duration.seconds(1)
     private static let drainCheckPeriod = Duration.milliseconds(20)
 
     func checkGroupsIfDue(at now: Instant) {
@@ -53,7 +53,8 @@ extension MetaNode {
         while self.environment.now < deadline {
             var isDone = true
             for group in self.groupOrder where self.leads(group) {
-                guard let successor = self.groups[group]?.successor() else { continue }
+                let successor = self.groups[group]?.successor { $0.state == .replicate }
+                guard let successor else { continue }
                 self.post(.transfer(group, to: successor))
                 isDone = false
             }
