@@ -48,6 +48,7 @@ package final class APIExchange {
     private static let maxWriteBytes = 256 << 10
     /// How long a response waits for its lease to be confirmed.
     private static let confirmationTimeout: Duration = .seconds(5)
+    private static let reads: [Method] = [.get, .head, Method("PROPFIND")]
 
     private let exchange: HTTPExchange
     /// The headers added to every response.
@@ -181,7 +182,10 @@ package final class APIExchange {
     private func mayRespond(_ status: Status) async -> Bool {
         let revealsNothing =
             status == .unauthorized || status == .forbidden || status.rawValue >= 500
-        if revealsNothing || self.lease.hasWritten { return true }
+        // A read may also have written, for example to count a download.
+        if revealsNothing || (self.lease.hasWritten && !Self.reads.contains(self.head.method)) {
+            return true
+        }
         do throws(AccessError) {
             try await self.lease.confirm(by: self.loop.now + Self.confirmationTimeout)
             return true
