@@ -33,7 +33,6 @@ package final class EdgeNode: Sendable {
     private let bound = Mutex<Addresses>(Addresses())
     private let logger: Logger
     private let limits: ClientLimits
-    private let apis: [any EdgeAPI]
     private let drives: DriveAccess
     private let cluster: ClusterClient
 
@@ -80,7 +79,7 @@ package final class EdgeNode: Sendable {
             authenticator: authenticator, registry: registry)
         let dav = WebDAVAPI(drives: drives, users: users)
         // A request goes to the first API that handles it, and otherwise to S3.
-        self.apis = [
+        let apis: [any EdgeAPI] = [
             signedURLs,
             FilesAPI(drives: drives, accounts: accounts, users: users) {
                 EdgeOrigins(cluster, settings).mayUseSession(pageOf: $0, isSecure: $1, host: $2)
@@ -96,7 +95,7 @@ package final class EdgeNode: Sendable {
             environment: environment, cluster: cluster, health: self.health,
             hosts: EdgeHosts(
                 domains: settings.domains, publicURL: settings.publicURL, isOwnName: isOwnName),
-            apis: self.apis,
+            apis: apis,
             s3: S3API(
                 access: access, authenticator: authenticator, users: users,
                 region: settings.region),
@@ -129,23 +128,19 @@ package final class EdgeNode: Sendable {
             self.logger.info("edge listening", ["address": https, "security": "TLS"])
         }
         self.cluster.loop.spawn { await self.cluster.probeLeaders() }
-        for api in self.apis { api.begin(on: self.cluster.loop) }
         let ports = EdgePorts(http: edge.port, https: self.addresses.https?.port)
         self.cluster.loop.spawn { await self.cluster.publish(ports) }
     }
 
     /// Handles a message from another node, ignoring unknown kinds.
-    package func receive(_ message: [UInt8], kind: UInt16, from edge: NodeID) {
+    package func receive(_ message: [UInt8], kind: UInt16) {
         switch EdgeMessageKind(rawValue: kind) {
         case .clientUsage: self.limits.receive(message)
         case .passwordGuess: self.drives.linkPasswords.receive(message)
         case .resumeJobs:
             let (drives, loop) = (self.drives, self.cluster.loop)
             loop.spawn { await DriveJobs.resume(message, drives, on: loop) }
-        case nil:
-            for api in self.apis {
-                api.receive(message, kind: kind) { self.cluster.peers.send(edge, kind: kind, $0) }
-            }
+        case nil: break
         }
     }
 

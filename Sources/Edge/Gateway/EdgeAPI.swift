@@ -6,7 +6,6 @@
 // `UserAuthenticator` verifies sessions and passwords, and `ObjectResponse` serves stored content.
 
 import HTTPSyntax
-import IORuntime
 
 /// One of the HTTP APIs that share an edge's listeners.
 ///
@@ -28,20 +27,10 @@ package protocol EdgeAPI: Sendable {
 
     /// Sends an error response in this API's format.
     func refuse(_ refusal: Refusal, _ exchange: APIExchange) async
-
-    /// Starts background work once other edges can be reached. The default does nothing.
-    func begin(on loop: any EventLoop)
-
-    /// Handles a message from another edge, ignoring unknown kinds. The default does nothing.
-    ///
-    /// - Parameter reply: Sends a message of the same kind back to that edge.
-    func receive(_ message: [UInt8], kind: UInt16, reply: ([UInt8]) -> Void)
 }
 
 extension EdgeAPI {
     package static var bucketNameOffset: Int? { nil }
-    package func begin(on loop: any EventLoop) {}
-    package func receive(_ message: [UInt8], kind: UInt16, reply: ([UInt8]) -> Void) {}
 
     /// Returns whether a request belongs to this API, taking its host into account.
     ///

@@ -45,7 +45,7 @@ final class PeerRouter: PeerResponder {
     func receive(_ message: [UInt8], kind: UInt16, from peer: NodeID) {
         let roles = self.roles.withLock { $0 }
         if kind >> 8 == 3 {
-            roles.edge?.receive(message, kind: kind, from: peer)
+            roles.edge?.receive(message, kind: kind)
         } else {
             roles.meta?.receive(message, kind: kind, from: peer)
         }

@@ -1,10 +1,12 @@
 """`holdfast share`, `link` and `team`, and commands on paths that others have shared."""
 
+import subprocess
+
 import pytest
 
 from cli.shell import DENIED, FAILED, NOT_FOUND, USAGE
 from s3.client import fetch
-from support.cluster import unique, wait_for
+from support.cluster import PROGRAM, unique, wait_for
 from support.sync_client import contents
 
 
@@ -194,3 +196,23 @@ def test_deleting_a_team_transfers_its_drives(admin, ada, crew):
     admin.run("team", "delete", crew, "--heir", admin)
     wait_for("ls shows the drive", lambda: crew in [line.get("bucket") for line in admin.json("ls")])
     wait_for("the edge knows the new owner", lambda: admin.attempt("cat", f"{crew}/a").stdout == "ours")
+
+
+@pytest.mark.long
+def test_a_link_can_be_copied_after_the_master_key_is_replaced(own_cluster):
+    user = own_cluster.add_user()
+    links = f"files/{user.send('POST', 'folders', {'path': f'{user.name}/a'}, status=201)['id']}/links"
+    link = user.send("POST", links, {"label": "kept"}, status=201)
+
+    def key(*arguments):
+        identities = sorted(own_cluster.directory.glob("node-*/identity"))
+        return subprocess.run([PROGRAM, "key", *arguments, *identities], env=own_cluster.env, capture_output=True,
+                              text=True, timeout=60)
+
+    old = key("list-master").stdout.split()[0]
+    assert key("rotate-master").returncode == 0
+    wait_for("the old key is dropped", lambda: key("drop-master", "--key", old).returncode == 0, seconds=90)
+    for node in own_cluster.nodes:
+        own_cluster.kill(node)
+    own_cluster.start(*own_cluster.nodes)
+    assert user.at(1).send("POST", f"{links}/{link['id']}/reveal")["path"] == link["path"]
