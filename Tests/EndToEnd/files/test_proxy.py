@@ -112,10 +112,12 @@ def test_the_proxy_protocol_and_tls_1_2_work_with_nodes_and_the_command_line(dep
 
 def test_requests_go_to_all_nodes_in_turn_and_skip_a_dead_one(deployment):
     proxy, cluster, user = deployment
+    # Caddy 2.6 closes a request's body when a connection fails, and so can't retry it.
+    body = None if proxy.program == "caddy" else b"body"
 
     def nodes():
         """The nodes that answer six requests, which need no leader."""
-        return {send(proxy, user, "POST", "/index.php/login/v2", b"body")[0]["x-amz-id-2"] for _ in range(6)}
+        return {send(proxy, user, "POST", "/index.php/login/v2", body)[0]["x-amz-id-2"] for _ in range(6)}
 
     wait_for("all nodes get requests", lambda: len(nodes()) == 3)
     cluster.kill(3)
