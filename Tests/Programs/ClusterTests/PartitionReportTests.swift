@@ -47,10 +47,10 @@ import Testing
     }
 
     @Test func `a write of unknown outcome takes effect at most once, and not before its call`() {
-        let late = [Self.put(1, .noResponse), Self.put(2), Self.get(1)]
+        let late = [Self.put(1, .unknown), Self.put(2), Self.get(1)]
         #expect(Self.isLinearizable(late))
         #expect(!Self.isLinearizable(late + [Self.put(3), Self.get(1)]))
-        #expect(!Self.isLinearizable([Self.get(1), Self.put(1, .noResponse)]))
+        #expect(!Self.isLinearizable([Self.get(1), Self.put(1, .unknown)]))
         #expect(!Self.isLinearizable([Self.put(1, .notSent), Self.get(1)]))
         #expect(Self.isLinearizable([(.delete, .refused), Self.put(1), Self.get(nil)]))
     }

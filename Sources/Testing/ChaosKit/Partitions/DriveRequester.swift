@@ -68,11 +68,12 @@ struct DriveRequester: Sendable {
                 method, prefix + request.path, body, at: request.edge, isSigned: request.api == .s3)
         } catch HTTPClientError.connection(.refused) {
             return .notSent
-        } catch { return .noResponse }
+        } catch { return .unknown }
         if response.status.isSuccess {
             return .served(method == .get ? .read(Self.value(of: response.body)) : .done)
         }
         if response.status == .notFound, method != .put { return .served(.read(nil)) }
+        if response.status == .internalError, method != .get { return .unknown }
         return response.status == .unavailable
             ? .refused : .unexpected(status: response.status.rawValue)
     }

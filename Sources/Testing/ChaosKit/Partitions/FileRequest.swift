@@ -17,8 +17,9 @@ package struct FileRequest: Sendable {
         case refused
         /// The edge returned any other status. A write may have taken effect.
         case unexpected(status: UInt16)
-        /// The connection broke or timed out. A write may still take effect.
-        case noResponse
+        /// The connection broke or timed out, or the edge returned 500 for a write that it had
+        /// passed on. A write may still take effect.
+        case unknown
         /// The connection was refused, so the request had no effect.
         case notSent
 
@@ -28,7 +29,7 @@ package struct FileRequest: Sendable {
             case .served(let outcome): "\(outcome)"
             case .refused: "status 503"
             case .unexpected(let status): "status \(status)"
-            case .noResponse: "no response"
+            case .unknown: "unknown outcome"
             case .notSent: "not sent"
             }
         }

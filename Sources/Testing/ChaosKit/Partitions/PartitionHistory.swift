@@ -73,7 +73,7 @@ package struct PartitionHistory: Sendable {
             case .served(let outcome):
                 // A delete that finds no file is a read.
                 return operation(outcome == .done ? action : .get, outcome, end: end)
-            case .refused, .unexpected, .noResponse:
+            case .refused, .unexpected, .unknown:
                 guard case .put(let value, _) = action else {
                     return operation(action, .unknown, end: end)
                 }
