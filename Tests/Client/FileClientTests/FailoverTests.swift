@@ -43,13 +43,16 @@ import Testing
         }
     }
 
-    @Test func `a slow upload isn't interrupted`() {
+    /// The larger buffer delays the probes on the upload's path by 4 seconds.
+    @Test(arguments: [(24 << 10, 1), (64 << 10, 5)])
+    func `a slow upload finishes`(bufferBytes: Int, maxAttempts: Int) {
         let world = EdgeWorld(troubles: [[], []])
         world.store.set("box", "k", [])
         world.simulator.network.conditions.bytesPerSecond = 16 << 10
+        world.simulator.network.streamBufferBytes = bufferBytes
         let content = noise(400 << 10)
         world.run { client, _ in _ = try await client.objects.put(bytes: content, as: Self.path) }
-        #expect(world.store.requests.count { $0.contains(" PUT ") } == 1)
+        #expect(world.store.requests.count { $0.contains(" PUT ") } <= maxAttempts)
         #expect(world.store.content("box", "k") == content)
     }
 
@@ -59,11 +62,12 @@ import Testing
         let node = world.edgeNodes[0]
         // The notice itself ends the pause, so the request can finish only after one.
         world.run(configure: { $0.onWait = { _ in node.resume() } }) { client, environment in
+            _ = try await client.objects.put(bytes: [0], as: Self.path)
             node.pause()
             let began = environment.now
             _ = try await client.objects.put(bytes: [1], as: Self.path)
             #expect(environment.now - began < .seconds(6))
         }
-        #expect(world.store.requests.count == 1)
+        #expect(world.store.requests.count == 2)
     }
 }

@@ -12,21 +12,29 @@ import Synchronization
 final class EdgeMonitor: Sendable {
     /// How long a connection is silent before its edge is probed, and how long a result is used.
     static let probeInterval: Duration = .seconds(1)
-    private static let probeTimeout: Duration = .seconds(2)
+    /// The bounds of a probe's timeout. It doubles whenever an abandoned edge passes a probe, since
+    /// the client's own transfer may have congested the path to it.
+    private static let probeTimeouts = Duration.seconds(2)...Duration.seconds(32)
     /// How long a connection is silent before the user is told.
     private static let noticeDelay: Duration = .seconds(5)
 
     private enum Probe {
         case running
-        case finished(hasFailed: Bool, at: Instant)
+        case finished(hasFailed: Bool, began: Instant, ended: Instant)
+    }
+
+    /// Edges are identified by their index.
+    private struct State {
+        var probes: [Int: Probe] = [:]
+        var abandoned: Set<Int> = []
+        var timeout = EdgeMonitor.probeTimeouts.lowerBound
     }
 
     private let edges: [EdgeAddress]
     private let onWait: @Sendable (EdgeAddress) -> Void
     private let loop: any EventLoop
     private let http: HTTPClient
-    /// The latest probe of each edge, by its index.
-    private let probes = Mutex<[Int: Probe]>([:])
+    private let state = Mutex(State())
 
     init(
         _ environment: any Environment, loop: any EventLoop, options: FileClientOptions,
@@ -53,12 +61,14 @@ final class EdgeMonitor: Sendable {
     private func hasFailed(_ edge: Int, afterSilenceOf silence: Duration) -> Bool {
         if silence >= Self.noticeDelay { self.onWait(self.edges[edge]) }
         guard silence >= Self.probeInterval, self.edges.count > 1 else { return false }
-        switch self.probes.withLock({ $0[edge] }) {
+        let now = self.loop.now
+        switch self.state.withLock({ $0.probes[edge] }) {
         case .running: return false
-        case .finished(let hasFailed, let time) where self.loop.now - time < Self.probeInterval:
-            return hasFailed
+        case .finished(let hasFailed, let began, let ended) where now - ended < Self.probeInterval:
+            // A connection that moved bytes during the probe is alive.
+            return hasFailed && silence >= now - began
         case .finished, nil:
-            self.probes.withLock { $0[edge] = .running }
+            self.state.withLock { $0.probes[edge] = .running }
             self.loop.spawn { await self.probe(edge) }
             return false
         }
@@ -81,7 +91,10 @@ final class EdgeMonitor: Sendable {
         }
         let hasFailed = !isReady && hasAlternative.load(ordering: .relaxed)
         let now = self.loop.now
-        self.probes.withLock { $0[edge] = .finished(hasFailed: hasFailed, at: now) }
+        self.state.withLock { state in
+            state.probes[edge] = .finished(hasFailed: hasFailed, began: began, ended: now)
+            if hasFailed { state.abandoned.insert(edge) }
+        }
     }
 
     private func isReady(_ edge: Int) async -> Bool {
@@ -89,10 +102,15 @@ final class EdgeMonitor: Sendable {
         do {
             let response = try await self.http.send(
                 OutgoingRequest(.head, target: "/readyz", host: address.host),
-                to: address.endpoint, deadline: self.loop.now + Self.probeTimeout)
-            return response.head.status.rawValue < 500
+                to: address.endpoint, deadline: self.loop.now + self.state.withLock { $0.timeout })
+            guard response.head.status.rawValue < 500 else { return false }
         } catch {
             return false
         }
+        self.state.withLock { state in
+            guard state.abandoned.remove(edge) != nil else { return }
+            state.timeout = min(state.timeout * 2, Self.probeTimeouts.upperBound)
+        }
+        return true
     }
 }
