@@ -227,7 +227,7 @@ package final class DriveAccess: Sendable {
             brokenInvariant("the upload key constant must be a valid key")
         }
         let hashed = HashedBody.isOneBlock(stated) ? nil : HashedBody(source)
-        let body = try await self.objects.write(
+        let body = try await self.objects.bodies.write(
             hashed ?? source, stated, for: BodyDestination(key: key, bucket: bucket), on: loop,
             deadline: deadline)
         var details = details

@@ -74,8 +74,10 @@ package final class ObjectAccess: Sendable {
         self.environment = access.environment
         self.metadata = Metadata(cluster: access.metadata.cluster, lease: lease)
         self.counters = access.counters
-        self.buckets = access.buckets
-        self.bodies = access.bodies
+        // The copies share the caches and budgets, but send their commands under the lease.
+        var bodies = access.bodies
+        bodies.buckets.metadata = self.metadata
+        (self.bodies, self.buckets) = (bodies, bodies.buckets)
         self.currentObjects = access.currentObjects
         self.driveWatchers = access.driveWatchers
         self.chunkReader = access.chunkReader

@@ -36,7 +36,7 @@ extension SignedURLAPI {
     ) async throws(Refusal) {
         let outcome: Buckets.LinkRevocation
         do throws(AccessError) {
-            outcome = try await self.access.buckets.revoke(
+            outcome = try await ObjectAccess(self.access, lease: exchange.lease).buckets.revoke(
                 revoked, in: bucket, deadline: exchange.deadline)
         } catch { throw Refusal(of: error) }
         self.scopes.forget(bucket)
@@ -60,7 +60,8 @@ extension SignedURLAPI {
         }
         let bucket = try await self.ownBucket(of: .prefix(path), requester, exchange)
         do throws(AccessError) {
-            try await self.access.buckets.revokeAllLinks(into: bucket, deadline: exchange.deadline)
+            try await ObjectAccess(self.access, lease: exchange.lease).buckets.revokeAllLinks(
+                into: bucket, deadline: exchange.deadline)
         } catch { throw Refusal(of: error) }
         self.scopes.forget(bucket)
         await Self.respond(["revoked": "all", "bucket": .text(bucket.text)], to: exchange)

@@ -28,7 +28,7 @@ final class SignerKeys: Sendable {
     typealias Signers = [String: Signer]
 
     /// The keys are refreshed after half of this time.
-    private static let lifetime: Duration = .seconds(2)
+    private static let lifetime: Duration = .seconds(1)
     private static let maxStaleAge: Duration = .seconds(5)
 
     private enum Name { case all }

@@ -20,6 +20,7 @@ struct RevocationProbe: Sendable {
         case served
         /// The request was rejected, or its connection was closed, before it was complete.
         case stopped
+        case unavailable
         case unexpected(String)
     }
 
@@ -67,6 +68,7 @@ struct RevocationProbe: Sendable {
             guard early.bytes.isEmpty else { return Self.outcome(of: early) }
             try await request.write(Array(held.suffix(Self.heldBytes / 2)))
             let response = try await request.read()
+            if response.status == 503 { return .unavailable }
             return (200..<300).contains(response.status)
                 ? .served : .unexpected("only at the end of the body: \(response.text)")
         case .wait:

@@ -40,7 +40,9 @@ import Testing
         try Self.run { ada, ben in
             let drive = revocation == .leaveTeam ? "crew" : "ada"
             try await ada.call("POST", "/v1/teams", ["name": "crew"])
-            try await ada.call("PUT", "/v1/teams/crew/members/ben", ["role": "manager"])
+            for name in ["ada", "ben"] {
+                try await ada.call("PUT", "/v1/teams/crew/members/\(name)", ["role": "manager"])
+            }
             try await ada.call(
                 "POST", "/v1/files/ada:\(ItemNumber.root)/grants",
                 ["username": "ben", "role": "manager"])
@@ -48,7 +50,7 @@ import Testing
             let edge = ben.anonymous.at(1)
             let probes = account.probes.filter(revocation.stops).flatMap(Self.variants)
             // Fill the caches of credentials. The next writes empty those of content.
-            for probe in probes where probe.line.hasPrefix("HEAD") {
+            for probe in probes where probe.isDownload {
                 _ = try await OpenRequest(edge, probe.line, headers: probe.headers)
             }
             try await ada.wait(.milliseconds(50))
@@ -62,14 +64,23 @@ import Testing
             for probe in probes { requests.append(try await probe.send(edge)) }
             try await RevocationTests.carryOut(revocation, account, by: ada)
             try await ada.wait(.milliseconds(1_300))
+            var waiting: [(RevocationProbe, OpenRequest)] = []
+            for (probe, request) in zip(probes, requests) {
+                let early = try await request.read(for: .milliseconds(1))
+                if early.bytes.isEmpty { waiting.append((probe, request)) }
+                // Only links that are cached may be served during a cut.
+                let mayBeCached = [.bucketLink, .cloudFrontURL].contains(probe.credential)
+                #expect(early.bytes.isEmpty || mayBeCached, "\(probe.line): \(early.text)")
+            }
             ada.testbed.simulator.network.heal()
 
-            for (probe, request) in zip(probes, requests) {
+            for (probe, request) in waiting {
                 let response = try await request.read()
                 #expect(response.status >= 400, "\(probe.line.prefix(60)): \(response.text)")
             }
-            let listing = try await ada.send("PROPFIND", "/dav/\(drive)/docs", [("Depth", "1")])
-            #expect(listing.status.rawValue == 207 && !listing.text.contains("by-"))
+            let listing = try await ada.send("GET", "/\(drive)?list-type=2")
+            #expect(listing.text.contains("docs/big"), "\(listing.text)")
+            #expect(!listing.text.contains("docs/by-"), "\(listing.text)")
         }
     }
 
@@ -78,6 +89,8 @@ import Testing
         switch probe.shape {
         case .upload: return [probe]
         case .wait: return []
+        // The signature covers the method.
+        case .download where probe.credential == .accessKey: return [probe]
         case .download:
             let head = RevocationProbe(
                 credential: probe.credential, needsPermission: probe.needsPermission,
@@ -158,7 +171,8 @@ import Testing
                 ada.testbed.simulator.network.heal()
                 try await ada.wait(.seconds(5))
 
-                #expect(try await ada.send("GET", path).text == "b", "\(path)")
+                let text = try await ada.send("GET", path).text
+                #expect(text == "b", "\(path)")
             }
         }
     }
@@ -190,6 +204,8 @@ import Testing
 }
 
 extension RevocationProbe {
+    fileprivate var isDownload: Bool { if case .download = self.shape { true } else { false } }
+
     /// Sends the whole request.
     fileprivate func send(_ client: APIClient) async throws -> OpenRequest {
         var body: [UInt8] = []

@@ -28,9 +28,9 @@ package final class OpenBucket: Sendable {
 /// Bucket operations, with this edge's cache of buckets and their keys.
 ///
 /// Methods throw an `AccessError` if the bucket's group is unavailable or refuses the operation.
-package final class Buckets: Sendable {
+package struct Buckets: Sendable {
     let environment: any Environment
-    let metadata: Metadata
+    var metadata: Metadata
     /// Recently used buckets. Their keys may be used only for authorized requests.
     let known: TTLCache<BucketName, OpenBucket, AccessError>
     /// CORS rules by bucket. They grant no access, so stale rules are harmless and are served

@@ -45,10 +45,10 @@ extension BodyWriter {
             outcome = try await self.metadata.submit(command, deadline: deadline)
         } catch {
             switch error {
-            case .diskFull, .unavailable, .overloaded: self.abandon(upload, on: loop)
+            case .diskFull, .unavailable, .overloaded, .forbidden: self.abandon(upload, on: loop)
             case .outcomeUnknown, .broken, .noSuchBucket, .noSuchKey, .noSuchVersion,
                 .isDeleteMarker, .noSuchUpload,
-                .bucketNotEmpty, .bucketTaken, .preconditionFailed, .forbidden, .unusablePath,
+                .bucketNotEmpty, .bucketTaken, .preconditionFailed, .unusablePath,
                 .encodedContent, .locked,
                 .bodyMismatch,
                 .bodyIncomplete, .bodyTooLarge, .source, .unreadable, .quotaExceeded:

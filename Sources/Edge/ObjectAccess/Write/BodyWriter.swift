@@ -10,14 +10,14 @@ import Telemetry
 ///
 /// Every kind of object is stored the same way: `write` returns once the body is durable on enough
 /// stores. The caller then passes its own command to `submit`, which makes the body visible.
-package final class BodyWriter: Sendable {
+package struct BodyWriter: Sendable {
     let environment: any Environment
     let cluster: ClusterClient
     let settings: ObjectAccessSettings
     let counters: WriteCounters
     /// The memory budget for bodies in flight.
     let budget: ByteBudget
-    let buckets: Buckets
+    var buckets: Buckets
     private let chunkWriter: ChunkWriter
     private let chunkReader: ChunkReader
 
@@ -61,7 +61,7 @@ package final class BodyWriter: Sendable {
     /// then submit a command that references it, or the stores delete its chunks as orphans.
     ///
     /// - Parameter deadline: When to stop waiting for the first memory.
-    func write(
+    package func write(
         _ source: any BodySource, _ stated: DeclaredBody, for destination: BodyDestination,
         on loop: any EventLoop, deadline: Instant
     ) async throws(AccessError) -> WrittenBody {

@@ -27,21 +27,6 @@ package struct StoredObject: Equatable, Sendable {
 }
 
 extension ObjectAccess {
-    /// Stores a body like `BodyWriter.write`, and then revalidates the request's lease. The caller
-    /// must commit it with `BodyWriter.submit`.
-    ///
-    /// - Throws: The errors that `put` lists for the body, or `.forbidden` if the lease was
-    ///   revoked.
-    package func write(
-        _ source: any BodySource, _ stated: DeclaredBody, for destination: BodyDestination,
-        on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessError) -> WrittenBody {
-        let body = try await self.bodies.write(
-            source, stated, for: destination, on: loop, deadline: deadline)
-        try await self.metadata.lease?.validate()
-        return body
-    }
-
     /// Stores a body as the current version of an object. Returns once every chunk is durable on
     /// enough stores and the metadata is committed. Nothing is visible before that.
     ///
@@ -67,7 +52,7 @@ extension ObjectAccess {
         _ = try paths?.place(for: key)
         let destination = BodyDestination(
             key: key, bucket: open, attributes: options.attributes, chunks: options.statedChunks)
-        let body = try await self.write(
+        let body = try await self.bodies.write(
             source, options.stated, for: destination, on: loop, deadline: deadline)
         let stored = try await self.commit(body, options, to: key, in: open, on: loop)
         self.counters.writes.objectsPut.add()

@@ -112,7 +112,7 @@ extension ObjectAccess {
         let open = try await self.buckets.open(bucket, deadline: deadline)
         let destination = BodyDestination(
             key: key, bucket: open, allowsInline: false, chunks: chunks)
-        let body = try await self.write(
+        let body = try await self.bodies.write(
             source, stated, for: destination, on: loop, deadline: deadline)
         func part(_ source: PartSource) -> PutPart {
             PutPart(
