@@ -895,7 +895,7 @@ paths:
     post:
       summary: Get the URL of an existing link. Managers only
       description: >-
-        Each call is recorded in the drive's audit log as linkCopied. A link that isn't copyable gets 409 with the code
+        Each call is recorded in the drive's audit log as linkCopied. A link that isn't copyable gets 409 with the type
         link-not-copyable.
       responses:
         "200":

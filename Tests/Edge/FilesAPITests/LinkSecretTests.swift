@@ -56,7 +56,7 @@ import Testing
             try await ben.expect(
                 409, "POST files/\(file)/links/\(links.string("links.0.id"))/reveal"
             )
-            .has(["code": "link-not-copyable"])
+            .has(["type": "https://holdfast.invalid/problems/link-not-copyable"])
         }
     }
 }
