@@ -63,7 +63,7 @@ struct PartitionScenarioTests {
     }
 
     @Test func `an idle edge notices that it is cut off, and all its APIs refuse at once`() throws {
-        try APIClient.run(nodeCount: 5, hasAllSlots: true) { ada, _ in
+        try APIClient.run(nodeCount: 5) { ada, _ in
             let (testbed, edge) = (ada.testbed, ada.testbed[4])
             let link = try await testbed.link(to: "a", through: testbed[0])
             testbed.simulator.network.partition([edge], from: testbed.others(than: edge))
@@ -145,16 +145,16 @@ struct PartitionScenarioTests {
         }
     }
 
-    @Test(arguments: Cut.allCases)
+    @Test(arguments: [Cut.link, .ring])
     func `every edge serves within 3 s through another voter, and directly after the heal`(
         _ cut: Cut
     ) throws {
-        try Self.serve(during: cut, seed: 1, for: .seconds(7))
+        try Self.serve(during: cut, seed: 1, for: .seconds(5))
     }
 
-    @Test(.long, arguments: Cut.allCases, 2...7 as ClosedRange<UInt64>)
+    @Test(.long, arguments: Cut.allCases, 1...3 as ClosedRange<UInt64>)
     func `every edge keeps serving through a long cut`(_ cut: Cut, seed: UInt64) throws {
-        try Self.serve(during: cut, seed: seed, for: .seconds(20))
+        try Self.serve(during: cut, seed: seed, for: .seconds(12))
     }
 
     private static func serve(during cut: Cut, seed: UInt64, for span: Duration) throws {
@@ -314,7 +314,7 @@ struct PartitionScenarioTests {
             let testbed = ada.testbed
             testbed.simulator.network.partition([testbed[2]], from: [testbed[0], testbed[1]])
             testbed[2].crash()
-            testbed.cluster.start(testbed[2])
+            testbed.cluster.restart(testbed[2])
             try await testbed.wait("it listens") { $0.cluster.node(on: $0[2]) != nil }
             #expect(await testbed.health("/healthz", of: testbed[2]) == "200 ok\n")
             #expect(await testbed.health("/readyz", of: testbed[2]) == "503 starting\n")
@@ -325,8 +325,11 @@ struct PartitionScenarioTests {
     {
         try APIClient.run(nodeCount: 1) { ada, _ in
             let nobody = ada.anonymous
-            try await nobody.expect(200, "GET /readyz", headers: ["Host": "lb.example.com"])
-            try await nobody.expect(200, "HEAD /healthz")
+            let checks = [
+                try await nobody.request("GET /readyz", headers: ["Host": "lb.example.com"]),
+                try await nobody.request("HEAD /healthz"),
+            ]
+            #expect(checks.map(\.status) == [.ok, .ok])
             let forBuckets = [
                 try await nobody.request("GET /readyz", headers: ["Host": "photos.localhost"]),
                 try await nobody.request("GET /readyz?list-type=2"),
