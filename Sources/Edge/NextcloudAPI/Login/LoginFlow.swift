@@ -29,7 +29,7 @@ struct LoginFlow {
 
     /// Derives the sign-in of an app at this address. Returns `nil` if the token is malformed.
     init?(pollToken: String, from address: String) {
-        let words = pollToken.split(separator: ".")
+        let words = pollToken.splitBytes(separator: ".")
         guard words.count == 3 else { return nil }
         let challenge = Self.hash(pollToken)
         let network = Self.network(of: address, challenge: challenge)
@@ -38,7 +38,7 @@ struct LoginFlow {
 
     /// Parses the last segment of the page's URL. Returns `nil` if it is malformed.
     init?(pageToken: String) {
-        let words = pageToken.split(separator: ".").map(String.init)
+        let words = pageToken.splitBytes(separator: ".").map(String.init)
         guard words.count == 4, let app = LoginApp(code: words[0]), let started = Int64(words[1])
         else { return nil }
         self.app = app
