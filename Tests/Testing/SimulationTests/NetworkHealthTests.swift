@@ -1,3 +1,5 @@
+import Catalog
+import ClusterClient
 import FileClient
 import IORuntime
 import MetaNode
@@ -7,57 +9,68 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Telemetry
+import TestSupport
 import Testing
 
 /// Tests what a cluster does about lossy links, and what `holdfast status` says about broken ones.
 struct NetworkHealthTests {
-    @Test(arguments: [UInt64(1), 2, 3, 4])
-    func `a leader that loses a fifth of its packets hands over until the loss ends`(
+    private static let seeds: ClosedRange<UInt64> = Tier.pick(1...1, long: 1...4)
+
+    @Test(arguments: Self.seeds)
+    func `a leader that loses a fifth of its packets hands over, and requests are fast again`(
         seed: UInt64
     ) throws {
         try Testbed(seed: seed).run { testbed in
-            try await testbed.simulator.loop.sleep(for: .seconds(15))
             let lossy = try await testbed.leader()
             let edges = testbed.others(than: lossy)
+            _ = try await testbed.latencies(through: edges, for: .seconds(1))
             testbed.simulator.network.setLoss(0.2, at: lossy)
-            let before = try await testbed.latencies(through: edges, for: .seconds(5))
-            var waited = 5
-            while try await testbed.leader() === lossy, waited < 30 {
-                try await testbed.simulator.loop.sleep(for: .seconds(1))
-                waited += 1
-            }
-            _ = try await testbed.latencies(through: edges, for: .seconds(3))
-            let elections = testbed.electionsWon(by: [lossy])
-            let after = try await testbed.latencies(through: edges, for: .seconds(25))
-            print("FIG", seed, waited, Self.fig(before), Self.fig(after))
-            #expect(testbed.electionsWon(by: [lossy]) == elections)
-            #expect(try await testbed.status().health.problems.contains("4 links lossy"))
+            let begun = testbed.simulator.now
+            async let early = testbed.latencies(through: edges, for: .seconds(4))
+            try await testbed.awaitHandover(by: lossy)
+            let handover = testbed.simulator.now - begun
+            let before = try await early
+            let elections = try testbed.electionsWon(by: lossy)
+            // This is longer than the delay after which leadership returns to a preferred leader.
+            let after = try await testbed.latencies(through: edges, for: .seconds(13))
+            let slow = [before, after].map { $0.count { $0 > .seconds(1) } }
+            print(
+                "lossy leader, seed \(seed): handover after \(handover); requests over 1 s: "
+                    + "\(slow[0]) of \(before.count) before, \(slow[1]) of \(after.count) after")
 
+            #expect(handover < .seconds(20))
+            #expect(slow[0] > before.count / 5)
+            #expect(slow[1] <= after.count / 100)
+            // The node's store doesn't make reads and writes wait for retransmissions either.
+            #expect(after.count { $0 > .milliseconds(200) } <= after.count / 20)
+            #expect(try testbed.electionsWon(by: lossy) == elections)
+            #expect(try await testbed.status().health.isDegraded)
+        }
+    }
+
+    @Test(.long) func `leadership returns once the loss has ended`() throws {
+        try Testbed().run { testbed in
+            try await testbed.simulator.loop.sleep(for: .seconds(15))
+            let lossy = try await testbed.leader()
+            testbed.simulator.network.setLoss(0.2, at: lossy)
+            try await testbed.awaitHandover(by: lossy)
             testbed.simulator.network.setLoss(0, at: lossy)
             try await testbed.simulator.loop.sleep(for: .seconds(40))
             #expect(try await testbed.leader() === lossy)
         }
     }
 
-    static func fig(_ all: [Duration]) -> String {
-        (0..<4).map { kind in
-            let l = all.enumerated().filter { $0.offset % 4 == kind }.map(\.element).sorted()
-            return
-                "[n=\(l.count) >1s=\(l.count { $0 > .seconds(1) }) >.15=\(l.count { $0 > .milliseconds(150) }) p50=\(l[l.count / 2].wholeNanoseconds / 1_000_000)]"
-        }.joined()
-    }
-
     enum Trouble: CaseIterable {
         case lossyFollower, slowNetwork, slowDisks
     }
 
-    @Test(arguments: Trouble.allCases)
+    @Test(.long, arguments: Trouble.allCases)
     func `a leader stays if no other node would do better`(trouble: Trouble) throws {
         try Testbed().run { testbed in
             try await testbed.simulator.loop.sleep(for: .seconds(15))
             let leader = try await testbed.leader()
             let others = testbed.others(than: leader)
-            let term = testbed.electionsWon(by: [leader])
+            let elections = try testbed.electionsWon(by: leader)
             switch trouble {
             case .lossyFollower: testbed.simulator.network.setLoss(0.2, at: others[0])
             case .slowNetwork:
@@ -66,10 +79,12 @@ struct NetworkHealthTests {
             case .slowDisks:
                 for machine in testbed.cluster.machines { machine.disk.conditions.slowdown = 100 }
             }
-            let figures = try await testbed.latencies(through: [others[1]], for: .seconds(25))
-            print("FIG", trouble, Self.fig(figures))
+            _ = try await testbed.latencies(through: [others[1]], for: .seconds(25))
             #expect(try await testbed.leader() === leader)
-            if trouble != .lossyFollower { #expect(testbed.electionsWon(by: [leader]) == term) }
+            // A lossy follower hands over the groups that it leads, perhaps to this leader.
+            if trouble != .lossyFollower {
+                #expect(try testbed.electionsWon(by: leader) == elections)
+            }
         }
     }
 
@@ -112,36 +127,41 @@ extension Testbed {
         return StatusTable(try #require(results))
     }
 
-    fileprivate func electionsWon(by machines: [SimulatedNode]) -> UInt64 {
-        machines.reduce(0) {
-            $0 + (self.cluster.node(on: $1)?.meta?.counters.electionsWon.value ?? 0)
-        }
+    fileprivate func electionsWon(by machine: SimulatedNode) throws -> UInt64 {
+        try #require(self.cluster.node(on: machine)?.meta).counters.electionsWon.value
     }
 
-    /// Runs one client per edge for a while, and returns the latencies of their requests. Each
-    /// writes a small and a chunked object in turn, and reads them through the next edge.
+    /// Waits until another machine leads the bucket's group.
+    fileprivate func awaitHandover(by machine: SimulatedNode) async throws {
+        let group = try #require(try self.node(0).cluster.group(owning: self.client.bucket.slot))
+        for _ in 0..<300 {
+            if let leader = await self.cluster.leader(of: group), leader !== machine { return }
+            try await self.simulator.loop.sleep(for: .milliseconds(200))
+        }
+        throw Timeout(reason: "\(machine.name) still leads")
+    }
+
+    /// Starts four clients a second, at the edges in turn, and returns the latencies of their
+    /// requests. Each writes an object that needs a chunk, and reads it through the next edge.
     fileprivate func latencies(
         through edges: [SimulatedNode], for span: Duration
     ) async throws -> [Duration] {
-        let end = self.simulator.now + span
-        return try await withThrowingTaskGroup(of: [Duration].self) { group in
-            for (index, edge) in edges.enumerated() {
+        try await withThrowingTaskGroup(of: [Duration].self) { group in
+            let pause = Duration.milliseconds(250)
+            for index in 0..<Int(span / pause) {
+                let (writer, reader) = (
+                    edges[index % edges.count], edges[(index + 1) % edges.count]
+                )
                 group.addTask {
-                    let (name, reader) = (try key("k\(index)"), edges[(index + 1) % edges.count])
-                    var latencies: [Duration] = []
-                    while self.simulator.now < end {
-                        for sizeBytes in [100, 5_000] {
-                            let body = bytes(sizeBytes, self.simulator.now.nanoseconds)
-                            let begun = self.simulator.now
-                            try await self.retry { await $0.put(name, body, through: edge) }
-                            let written = self.simulator.now
-                            try await self.retry { await $0.get(name, through: reader) }
-                            latencies += [written - begun, self.simulator.now - written]
-                        }
-                        try await self.simulator.loop.sleep(for: .milliseconds(500))
-                    }
-                    return latencies
+                    let begun = self.simulator.now
+                    let name = try key("k\(begun.nanoseconds)")
+                    let body = bytes(5_000, begun.nanoseconds)
+                    try await self.retry { await $0.put(name, body, through: writer) }
+                    let written = self.simulator.now
+                    try await self.retry { await $0.get(name, through: reader) }
+                    return [written - begun, self.simulator.now - written]
                 }
+                try await self.simulator.loop.sleep(for: pause)
             }
             var all: [Duration] = []
             for try await latencies in group { all += latencies }
