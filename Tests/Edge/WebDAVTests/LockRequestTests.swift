@@ -121,9 +121,15 @@ import Testing
                 201, "POST files/\(dora.id(of: "inbox"))/links", ["role": "uploader"]
             ).string("url")
             let token = try await dora.lock("inbox")
-            try await dora.api.anonymous.expect(423, "PUT \(link)/a", text: "1")
+            func upload(_ status: Int) async throws {
+                let part = "Content-Disposition: form-data; name=\"file\"; filename=\"a\""
+                try await dora.api.anonymous.expect(
+                    status, "POST \(link)", text: "--b\r\n\(part)\r\n\r\n1\r\n--b--\r\n",
+                    headers: ["Content-Type": "multipart/form-data; boundary=b"])
+            }
+            try await upload(423)
             try await dora.unlock("inbox", token)
-            try await dora.api.anonymous.expect(201, "PUT \(link)/a", text: "1")
+            try await upload(200)
         }
     }
 
