@@ -90,7 +90,8 @@ struct RevocationAccount: Sendable {
                 headers: headers, shape: shape))
     }
 
-    private static let content = [UInt8](repeating: 0x61, count: 3_000)
+    /// Too large to be stored inline, which is refused only once all of it has arrived.
+    private static let content = [UInt8](repeating: 0x61, count: CatalogLimits.inlineBytes + 1)
     private static let upload = RevocationProbe.Shape.upload(Self.content)
 
     private static func form(_ fields: [(String, String)] = []) -> RevocationProbe.Shape {
@@ -133,7 +134,10 @@ struct RevocationAccount: Sendable {
         self.add(.signedURL, "GET \(download.string("download_url"))")
         let upload = try await self.ben.call(
             "POST", "/v1/uploads",
-            ["path": .text("\(self.drive)/docs/chunked"), "size": .integer(3_000)])
+            [
+                "path": .text("\(self.drive)/docs/chunked"),
+                "size": .integer(Int64(Self.content.count)),
+            ])
         self.add(.signedURL, "PUT \(upload.string("chunks.0.url"))", [], Self.upload)
         let begun = try await self.ben.call("POST", "/api/initiate-upload", ["fileName": "parts"])
         let part = try await self.ben.call(

@@ -21,9 +21,10 @@ import Testing
     /// Runs a test on three nodes, of which the second leads no group, so that cutting it off
     /// doesn't delay the others.
     private static func run(
+        hasAllSlots: Bool = false,
         _ test: @escaping @Sendable (_ ada: APIClient, _ ben: APIClient) async throws -> Void
     ) throws {
-        try APIClient.run(hasAllSlots: true) { ada, ben in
+        try APIClient.run(hasAllSlots: hasAllSlots) { ada, ben in
             let meta = try #require(try ada.testbed.node(1).meta)
             _ = await ada.testbed.cluster.run(on: ada.testbed[1]) { await meta.drain() }
             try await ada.wait(.seconds(1))
@@ -37,7 +38,7 @@ import Testing
     func `a request that waited while its access was revoked neither reads nor writes`(
         revocation: RevocationTests.Revocation
     ) throws {
-        try Self.run { ada, ben in
+        try Self.run(hasAllSlots: true) { ada, ben in
             let drive = revocation == .leaveTeam ? "crew" : "ada"
             try await ada.call("POST", "/v1/teams", ["name": "crew"])
             for name in ["ada", "ben"] {
@@ -101,7 +102,7 @@ import Testing
     }
 
     @Test func `a link that was revoked during a cut doesn't serve the next version`() throws {
-        try Self.run { ada, ben in
+        try Self.run(hasAllSlots: true) { ada, ben in
             try await ada.call(
                 "POST", "/v1/files/ada:\(ItemNumber.root)/grants",
                 ["username": "ben", "role": "manager"])
