@@ -6,18 +6,19 @@ import pytest
 from playwright.sync_api import sync_playwright
 
 from support.cluster import Cluster
+from support.proxied_cluster import ProxiedCluster
 
 
 @pytest.fixture(scope="session")
 def cluster(tmp_path_factory):
-    """Five nodes that all tests share. A test creates its own users and buckets, and stops no node."""
-    with Cluster(tmp_path_factory.mktemp("cluster")) as running:
+    """The cluster that all tests share, behind a proxy. A test creates its own users and buckets."""
+    with ProxiedCluster(tmp_path_factory.mktemp("cluster")) as running:
         yield running
 
 
 @pytest.fixture
 def own_cluster(tmp_path_factory):
-    """Five nodes for one test, which may kill them."""
+    """Five nodes without a proxy, for one test, which may kill them."""
     with Cluster(tmp_path_factory.mktemp("cluster")) as running:
         yield running
 

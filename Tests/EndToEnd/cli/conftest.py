@@ -8,12 +8,12 @@ from support.cluster import unique
 
 @pytest.fixture
 def new_shell(cluster, tmp_path_factory):
-    """Creates a user, and signs them in at an edge. `options` go to `holdfast user add`."""
-    def create(prefix, edge, *options):
+    """Creates a user, and signs them in. `options` go to `holdfast user add`."""
+    def create(prefix, *options):
         name = unique(prefix)
         shell = Shell(cluster, tmp_path_factory.mktemp(prefix), name, cluster.admin("user", "add", name, *options))
         password = shell.write("password", shell.password + "\n")
-        shell.run("login", cluster.url(edge), "--username", name, "--password-file", password)
+        shell.run("login", cluster.url(), "--username", name, "--password-file", password)
         return shell
 
     return create
@@ -21,12 +21,12 @@ def new_shell(cluster, tmp_path_factory):
 
 @pytest.fixture
 def ada(new_shell):
-    return new_shell("ada", 0)
+    return new_shell("ada")
 
 
 @pytest.fixture
 def bob(new_shell):
-    return new_shell("bob", 1)
+    return new_shell("bob")
 
 
 @pytest.fixture

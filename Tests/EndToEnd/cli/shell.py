@@ -62,8 +62,8 @@ class Shell:
     def allow_buckets(self):
         """Lets the user create buckets, and waits until every edge knows it."""
         self.cluster.admin("user", "allow-buckets", self.name)
-        for api in map(self.api.at, range(len(self.cluster.edges))):
-            wait_for("the edge knows the permission", lambda: api.send("GET", "me")["may_create_buckets"])
+        self.api.wait_at_every_edge(
+            "the edge knows the permission", lambda api: api.send("GET", "me")["may_create_buckets"])
 
     @property
     def session(self):

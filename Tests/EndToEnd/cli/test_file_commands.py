@@ -18,7 +18,7 @@ def holdfast(user, tmp_path):
         return result.stdout
 
     (tmp_path / "password").write_text(user.password + "\n")
-    run("login", user.at(1).url, "--username", user.name, "--password-file", tmp_path / "password")
+    run("login", user.url, "--username", user.name, "--password-file", tmp_path / "password")
     return run
 
 

@@ -7,7 +7,7 @@ from support.cluster import totp
 
 
 def test_login_saves_all_edges_and_commands_skip_a_dead_one(cluster, ada, plan):
-    edges = f"http://127.0.0.1:9,{cluster.url(3)}"
+    edges = f"http://127.0.0.1:9,{cluster.url()}"
     ada.login(edges)
     assert ada.session["edges"] == edges
     assert ada.run("cat", plan) == "first"
@@ -21,14 +21,14 @@ def test_login_takes_the_edges_from_the_environment(cluster, ada):
 def test_login_needs_a_code_with_two_factor_authentication(cluster, ada):
     secret = ada.api.send("POST", "me/two-factor", {}, status=None)["secret"]
     enabled = ada.api.send("PUT", "me/two-factor", {"secret": secret, "code": totp(secret)}, status=None)
-    assert "code" in ada.login(cluster.url(2), status=FAILED)
-    ada.login(cluster.url(2), "--code", enabled["recovery_codes"][0])
+    assert "code" in ada.login(cluster.url(), status=FAILED)
+    ada.login(cluster.url(), "--code", enabled["recovery_codes"][0])
     ada.run("ls")
 
 
 def test_an_access_key_takes_precedence_and_commands_say_when_they_need_a_session(cluster, ada, notes, plan):
     key = json.loads(cluster.admin("key", "create", ada.name, "--json"))
-    variables = {"HOLDFAST_KEY": key["key"], "HOLDFAST_SECRET": key["secret"], "HOLDFAST_EDGES": cluster.url(2)}
+    variables = {"HOLDFAST_KEY": key["key"], "HOLDFAST_SECRET": key["secret"], "HOLDFAST_EDGES": cluster.url()}
     assert ada.run("cat", plan, **variables) == "first"
     for command in (["trash"], ["share", notes]):
         assert key["key"] in ada.stderr(USAGE, *command, **variables)

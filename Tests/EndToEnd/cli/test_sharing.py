@@ -66,7 +66,7 @@ def test_a_shared_folder_is_read_and_written_by_the_path_that_ls_shows(cluster, 
     bob.run("get", work, "work")
     assert contents(bob.home / "work/inner") == {"one": b"1", "two": b"from bob"}
     assert "requires a session" in bob.stderr(
-        USAGE, "ls", work, HOLDFAST_KEY="x", HOLDFAST_SECRET="y", HOLDFAST_EDGES=cluster.url(2))
+        USAGE, "ls", work, HOLDFAST_KEY="x", HOLDFAST_SECRET="y", HOLDFAST_EDGES=cluster.url())
 
 
 @pytest.mark.long
@@ -151,7 +151,7 @@ def test_links_to_buckets_require_an_access_key(ada, notes):
 
 @pytest.fixture
 def admin(new_shell):
-    return new_shell("admin", 2, "--administrator")
+    return new_shell("admin", "--administrator")
 
 
 @pytest.fixture

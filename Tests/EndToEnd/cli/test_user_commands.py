@@ -44,7 +44,7 @@ def test_list_shows_profiles(cluster, user):
 def test_disable_suspends_sign_in_and_access_keys_until_enable(cluster, user):
     key = json.loads(cluster.admin("key", "create", user.name, "--json"))
     env = cluster.env | {
-        "HOLDFAST_KEY": key["key"], "HOLDFAST_SECRET": key["secret"], "HOLDFAST_EDGES": user.at(2).url}
+        "HOLDFAST_KEY": key["key"], "HOLDFAST_SECRET": key["secret"], "HOLDFAST_EDGES": user.url}
 
     def list_buckets():
         return subprocess.run([PROGRAM, "ls"], env=env, capture_output=True, timeout=60).returncode
@@ -66,15 +66,15 @@ def test_reset_sets_a_password_turns_two_factor_authentication_off_and_keeps_fil
     user.send("PUT", "me/two-factor", {"secret": secret, "code": f"{(number & 0x7fffffff) % 10**6:06}"})
 
     again = cluster.sign_in(user.name, cluster.admin("user", "reset", user.name))
-    assert again.at(4).send("GET", f"content/{user.name}/a") == b"text"
+    assert again.send("GET", f"content/{user.name}/a") == b"text"
 
 
 def test_promote_and_demote_change_what_a_session_may_do(cluster, user):
     cluster.admin("user", "promote", user.name)
-    wait_for("the user is an administrator", lambda: is_administrator(user))
+    user.wait_at_every_edge("the user is an administrator", is_administrator)
     user.send("GET", "users")
     cluster.admin("user", "demote", user.name)
-    wait_for("the user is no administrator", lambda: not is_administrator(user))
+    user.wait_at_every_edge("the user is no administrator", lambda api: not is_administrator(api))
     user.send("GET", "users", status=403)
 
 

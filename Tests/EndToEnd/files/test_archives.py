@@ -46,7 +46,7 @@ def test_a_tar_upload_stores_what_it_can_and_reports_the_rest(user, tar_format):
     device, undecodable = sorted(failure["path"] for failure in report["failures"])
     assert device == "./device" and "not UTF-8" in undecodable
     for path in [*SAMPLES, "many/0", "many/599"]:
-        assert user.at(2).send("GET", f"content/{user.name}/tree/{path}") == FILES[path], path
+        assert user.send("GET", f"content/{user.name}/tree/{path}") == FILES[path], path
 
 
 def test_a_tar_entry_of_impossible_size_is_rejected(user):
@@ -59,7 +59,7 @@ def test_a_tar_entry_of_impossible_size_is_rejected(user):
 @pytest.mark.parametrize("name, extract", [("tar", "tar -xf"), ("zip", "unzip -q")], ids=["tar", "zip"])
 def test_a_downloaded_archive_extracts_to_what_was_uploaded(user, tmp_path, name, extract):
     user.send("PUT", f"archive/{user.name}/tree", pack(tarfile.PAX_FORMAT))
-    url = f"{user.at(3).url}/v1/archive/{user.name}/tree?format={name}"
+    url = f"{user.url}/v1/archive/{user.name}/tree?format={name}"
     download = ["curl", "--fail", "--silent", "--noproxy", "*", "--oauth2-bearer", user.token, "-o", "a", url]
     for command in (download, [*extract.split(), "a"]):
         subprocess.run(command, cwd=tmp_path, env=os.environ | {"LC_ALL": "C.UTF-8"}, check=True, timeout=60)

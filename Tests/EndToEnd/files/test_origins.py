@@ -14,11 +14,18 @@ import struct
 
 import pytest
 
-from support.cluster import Client, wait_for
+from support.cluster import Client, Cluster, wait_for
 
 PREFLIGHT = {
     "Access_Control_Request_Method": "DELETE", "Access_Control_Request_Headers": "if-match,x-requested-with"}
 TEXT, CLOSE, PING, PONG = 1, 8, 9, 10
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    """Edges without a proxy, each of which is an origin."""
+    with Cluster(tmp_path_factory.mktemp("cluster"), nodes=3) as running:
+        yield running
 
 
 def cors(user, origin, method="GET", path="me", **headers):
@@ -89,7 +96,7 @@ def test_only_the_web_app_may_open_a_websocket_with_the_cookie(user, other_edge)
 
 
 def test_a_websocket_reports_changes_answers_pings_and_closes(user):
-    with websocket(user.at(3), Origin=user.at(3).url) as stream:
+    with websocket(user.at(2), Origin=user.at(2).url) as stream:
         # An idle edge reads frames only every few seconds. A change wakes it.
         send(stream, PING, b"hello")
         user.send("PUT", f"content/{user.name}/a", b"x", status=201)

@@ -9,7 +9,7 @@ def test_an_image_has_a_webp_thumbnail(user):
     file = user.send("PUT", f"content/{user.name}/pixel", PIXEL, status=201)
     thumbnail = user.send("GET", f"files/{file['id']}/thumbnail")
     assert (user.headers["Content-Type"], thumbnail[8:12]) == ("image/webp", b"WEBP")
-    user.at(1).send("HEAD", f"files/{file['id']}/thumbnail")
+    user.send("HEAD", f"files/{file['id']}/thumbnail")
 
 
 def test_a_damaged_image_has_no_thumbnail(user):

@@ -11,10 +11,10 @@ from botocore.config import Config
 Response = collections.namedtuple("Response", "status body headers")
 
 
-def connect(cluster, edge=0, scheme="http", create=boto3.client, **options):
-    """An S3 client of one edge, which has the cluster's first access key unless `options` say otherwise."""
+def connect(cluster, scheme="http", create=boto3.client, **options):
+    """An S3 client, which has the cluster's first access key unless `options` say otherwise."""
     defaults = {
-        "endpoint_url": cluster.url(edge, scheme),
+        "endpoint_url": cluster.url(scheme=scheme),
         "aws_access_key_id": cluster.env["AWS_ACCESS_KEY_ID"],
         "aws_secret_access_key": cluster.env["AWS_SECRET_ACCESS_KEY"],
         "region_name": cluster.env["AWS_DEFAULT_REGION"],

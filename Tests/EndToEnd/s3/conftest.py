@@ -8,14 +8,8 @@ from support.cluster import unique
 
 @pytest.fixture(scope="session")
 def s3(cluster):
-    """A boto3 client of the first edge."""
+    """A boto3 client."""
     return connect(cluster)
-
-
-@pytest.fixture(scope="session")
-def other(cluster):
-    """A boto3 client of the last edge."""
-    return connect(cluster, 4)
 
 
 @pytest.fixture

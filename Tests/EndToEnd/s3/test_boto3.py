@@ -24,18 +24,18 @@ def paginate(s3, operation, member, size, **arguments):
     return [entry for page in pages for entry in page.get(member, [])]
 
 
-def test_an_object_keeps_its_content_and_metadata(s3, other, bucket):
+def test_an_object_keeps_its_content_and_metadata(s3, bucket):
     key, content = "a/b c+ü.bin", os.urandom(3_000_000)
     put = s3.put_object(
         Bucket=bucket, Key=key, Body=content, ContentType="image/x-holdfast", Metadata={"colour": "green"})
-    got = other.get_object(Bucket=bucket, Key=key)
+    got = s3.get_object(Bucket=bucket, Key=key)
     assert got["Body"].read() == content
     assert got["ETag"] == put["ETag"] == etag(content)
     assert (got["ContentType"], got["Metadata"]) == ("image/x-holdfast", {"colour": "green"})
-    assert read(other, bucket, key, Range="bytes=1000000-1000009") == content[1_000_000:1_000_010]
-    assert other.head_object(Bucket=bucket, Key=key)["ContentLength"] == len(content)
+    assert read(s3, bucket, key, Range="bytes=1000000-1000009") == content[1_000_000:1_000_010]
+    assert s3.head_object(Bucket=bucket, Key=key)["ContentLength"] == len(content)
     s3.put_object(Bucket=bucket, Key="empty", Body=b"")
-    assert read(other, bucket, "empty") == b""
+    assert read(s3, bucket, "empty") == b""
 
 
 def test_an_object_may_have_hundreds_of_metadata_headers(s3, bucket, monkeypatch):
@@ -49,53 +49,53 @@ def test_the_bucket_may_be_in_the_host_name(cluster, s3, bucket, monkeypatch):
     # Not every resolver maps the subdomains of localhost to this machine (RFC 6761).
     resolve = socket.getaddrinfo
     monkeypatch.setattr(socket, "getaddrinfo", lambda _, *rest, **more: resolve("127.0.0.1", *rest, **more))
-    virtual = connect(cluster, endpoint_url=cluster.url(0).replace("127.0.0.1", "localhost"),
+    virtual = connect(cluster, endpoint_url=cluster.url().replace("127.0.0.1", "localhost"),
                       config=Config(s3={"addressing_style": "virtual"}))
     virtual.put_object(Bucket=bucket, Key="f/by host", Body=b"host")
     assert read(s3, bucket, "f/by host") == b"host"
 
 
 @pytest.mark.parametrize("size, etag_suffix", [(8_000_000, '"'), (30_000_000, '-4"')], ids=["single", "multipart"])
-def test_the_transfer_manager_uploads_and_downloads_files(s3, other, bucket, tmp_path, size, etag_suffix):
+def test_the_transfer_manager_uploads_and_downloads_files(s3, bucket, tmp_path, size, etag_suffix):
     content = os.urandom(size)
     (tmp_path / "source").write_bytes(content)
     s3.upload_file(tmp_path / "source", bucket, "a", ExtraArgs={"Metadata": {"from": "a file"}})
-    other.download_file(bucket, "a", tmp_path / "target")
+    s3.download_file(bucket, "a", tmp_path / "target")
     assert etag((tmp_path / "target").read_bytes()) == etag(content)
-    head = other.head_object(Bucket=bucket, Key="a")
+    head = s3.head_object(Bucket=bucket, Key="a")
     assert head["Metadata"] == {"from": "a file"} and head["ETag"][33:] == etag_suffix
     # This range starts inside a part, and crosses the end of a chunk.
     start = size * 2 // 3 // MIB * MIB - 5
-    assert read(other, bucket, "a", Range=f"bytes={start}-{start + 4_999_999}") == content[start:start + 5_000_000]
+    assert read(s3, bucket, "a", Range=f"bytes={start}-{start + 4_999_999}") == content[start:start + 5_000_000]
 
 
-def test_listings_have_pages_and_common_prefixes(s3, other, bucket):
+def test_listings_have_pages_and_common_prefixes(s3, bucket):
     keys = [f"many/{number:02}/x" for number in range(25)]
     for key in ["file", "a/b", "empty", *keys]:
         s3.put_object(Bucket=bucket, Key=key, Body=b"x")
-    objects = paginate(other, "list_objects_v2", "Contents", 7, Bucket=bucket, Prefix="many/")
+    objects = paginate(s3, "list_objects_v2", "Contents", 7, Bucket=bucket, Prefix="many/")
     assert [entry["Key"] for entry in objects] == keys
-    top = other.list_objects_v2(Bucket=bucket, Delimiter="/")
+    top = s3.list_objects_v2(Bucket=bucket, Delimiter="/")
     assert [entry["Prefix"] for entry in top["CommonPrefixes"]] == ["a/", "many/"]
     assert [entry["Key"] for entry in top["Contents"]] == ["empty", "file"]
 
-    first = other.list_object_versions(Bucket=bucket, Prefix="many/", MaxKeys=10)
+    first = s3.list_object_versions(Bucket=bucket, Prefix="many/", MaxKeys=10)
     assert [entry["Key"] for entry in first["Versions"]] == keys[:10] and first["IsTruncated"]
-    versions = paginate(other, "list_object_versions", "Versions", 7, Bucket=bucket, Prefix="many/")
+    versions = paginate(s3, "list_object_versions", "Versions", 7, Bucket=bucket, Prefix="many/")
     assert [(v["Key"], v["VersionId"], v["IsLatest"]) for v in versions] == [(key, "null", True) for key in keys]
 
 
-def test_a_bucket_is_emptied_in_one_request_and_deleted(s3, other, bucket):
-    assert bucket in [entry["Name"] for entry in other.list_buckets()["Buckets"]]
+def test_a_bucket_is_emptied_in_one_request_and_deleted(s3, bucket):
+    assert bucket in [entry["Name"] for entry in s3.list_buckets()["Buckets"]]
     objects = [{"Key": key} for key in ("a/b c+ü.bin", "b", "c")]
     for entry in objects:
         s3.put_object(Bucket=bucket, Body=b"x", **entry)
     deleted = s3.delete_objects(Bucket=bucket, Delete={"Objects": objects})
     assert len(deleted["Deleted"]) == len(objects) and "Errors" not in deleted
-    assert other.list_objects_v2(Bucket=bucket)["KeyCount"] == 0
+    assert s3.list_objects_v2(Bucket=bucket)["KeyCount"] == 0
     s3.delete_bucket(Bucket=bucket)
-    with pytest.raises(other.exceptions.NoSuchBucket):
-        other.list_objects_v2(Bucket=bucket)
+    with pytest.raises(s3.exceptions.NoSuchBucket):
+        s3.list_objects_v2(Bucket=bucket)
 
 
 def test_acls_and_fixed_settings_can_be_read_and_written_back(s3, bucket):
@@ -116,7 +116,7 @@ def test_acls_and_fixed_settings_can_be_read_and_written_back(s3, bucket):
     assert s3.get_object_tagging(Bucket=bucket, Key="a")["TagSet"] == []
 
 
-def test_cors_rules_tags_and_lifecycle_rules_round_trip(s3, other, bucket):
+def test_cors_rules_tags_and_lifecycle_rules_round_trip(s3, bucket):
     rules = [
         {"ID": "app", "AllowedOrigins": ["https://app.example"], "AllowedMethods": ["GET", "PUT"],
          "AllowedHeaders": ["content-type", "x-amz-*"], "ExposeHeaders": ["ETag"], "MaxAgeSeconds": 600},
@@ -126,12 +126,12 @@ def test_cors_rules_tags_and_lifecycle_rules_round_trip(s3, other, bucket):
 
     tags = [{"Key": "team", "Value": "R & D"}, {"Key": "empty", "Value": ""}]
     s3.put_bucket_tagging(Bucket=bucket, Tagging={"TagSet": tags})
-    assert other.get_bucket_tagging(Bucket=bucket)["TagSet"] == tags
+    assert s3.get_bucket_tagging(Bucket=bucket)["TagSet"] == tags
 
     s3.put_bucket_lifecycle_configuration(Bucket=bucket, LifecycleConfiguration={"Rules": [{
         "ID": "old", "Status": "Enabled", "Filter": {"Prefix": ""},
         "NoncurrentVersionExpiration": {"NoncurrentDays": 30}}]})
-    (rule,) = other.get_bucket_lifecycle_configuration(Bucket=bucket)["Rules"]
+    (rule,) = s3.get_bucket_lifecycle_configuration(Bucket=bucket)["Rules"]
     assert rule["NoncurrentVersionExpiration"] == {"NoncurrentDays": 30}
 
 
@@ -139,16 +139,16 @@ def test_cors_rules_tags_and_lifecycle_rules_round_trip(s3, other, bucket):
 def signer(request, cluster):
     """A client that presigns with each version. boto3 still uses the old one for Amazon's early regions."""
     is_old = request.param.endswith("2")
-    s3 = connect(cluster, 1, region_name="us-east-1" if is_old else "holdfast-1")
+    s3 = connect(cluster, region_name="us-east-1" if is_old else "holdfast-1")
     assert ("AWSAccessKeyId=" in s3.generate_presigned_url("head_bucket", {"Bucket": "any"})) == is_old
     return s3
 
 
-def test_a_presigned_url_allows_only_the_signed_request(signer, other, bucket):
+def test_a_presigned_url_allows_only_the_signed_request(signer, s3, bucket):
     for key in ("signed", "secret"):
         url = signer.generate_presigned_url("put_object", {"Bucket": bucket, "Key": key})
         assert fetch(url, "PUT", b"content", Content_Type="").status == 200
-        assert read(other, bucket, key) == b"content"
+        assert read(s3, bucket, key) == b"content"
     url = signer.generate_presigned_url(
         "get_object", {"Bucket": bucket, "Key": "signed", "ResponseContentType": "text/x-chosen"})
     response = fetch(url)
@@ -157,7 +157,7 @@ def test_a_presigned_url_allows_only_the_signed_request(signer, other, bucket):
     assert fetch(url.replace("x-chosen", "html")).status == 403
 
 
-def test_a_presigned_form_enforces_its_policy(signer, other, bucket):
+def test_a_presigned_form_enforces_its_policy(signer, s3, bucket):
     fields = {"success_action_status": "201", "Content-Type": "image/jpeg", "x-amz-meta-by": "form"}
     form = signer.generate_presigned_post(bucket, "forms/${filename}", Fields=fields, Conditions=[
         *({name: value} for name, value in fields.items()), ["content-length-range", 1, 100_000]])
@@ -173,36 +173,36 @@ def test_a_presigned_form_enforces_its_policy(signer, other, bucket):
     assert submit(content + b"1").status == 400
     assert submit(b"1", {"key": "elsewhere"}).status == 403
     assert submit(b"1", {"x-amz-meta-more": "1"}).status == 403
-    assert other.list_objects_v2(Bucket=bucket)["KeyCount"] == 0
+    assert s3.list_objects_v2(Bucket=bucket)["KeyCount"] == 0
 
     response = submit(content)
     assert response.status == 201 and b"<Key>forms/photo.jpg</Key>" in response.body
-    got = other.get_object(Bucket=bucket, Key="forms/photo.jpg")
+    got = s3.get_object(Bucket=bucket, Key="forms/photo.jpg")
     assert got["Body"].read() == content
     assert (got["Metadata"], got["ContentType"]) == ({"by": "form"}, "image/jpeg")
     assert got["ETag"] == response.headers["ETag"]
 
 
-def test_parts_are_uploaded_by_presigned_urls_of_different_edges(s3, other, bucket):
+def test_parts_are_uploaded_by_presigned_urls(s3, bucket):
     parts, name = [os.urandom(5 * MIB), os.urandom(5 * MIB), b"tail"], {"Bucket": bucket, "Key": "a"}
     upload = name | {"UploadId": s3.create_multipart_upload(**name, ContentType="text/x-parts")["UploadId"]}
     for number, part in enumerate(parts, 1):
-        url = (s3, other)[number % 2].generate_presigned_url("upload_part", upload | {"PartNumber": number})
+        url = s3.generate_presigned_url("upload_part", upload | {"PartNumber": number})
         assert fetch(url, "PUT", part).headers["ETag"] == etag(part)
-    (listed,) = other.list_multipart_uploads(Bucket=bucket)["Uploads"]
+    (listed,) = s3.list_multipart_uploads(Bucket=bucket)["Uploads"]
     assert (listed["Key"], listed["UploadId"]) == ("a", upload["UploadId"])
-    page = other.list_parts(**upload, MaxParts=2)
+    page = s3.list_parts(**upload, MaxParts=2)
     assert [part["Size"] for part in page["Parts"]] == [5 * MIB] * 2 and page["IsTruncated"]
 
     completed = s3.complete_multipart_upload(**upload, MultipartUpload={
         "Parts": [{"PartNumber": number, "ETag": etag(part)} for number, part in enumerate(parts, 1)]})
     digest = hashlib.md5(b"".join(hashlib.md5(part).digest() for part in parts)).hexdigest()
     assert completed["ETag"] == f'"{digest}-3"'
-    got = other.get_object(**name)
+    got = s3.get_object(**name)
     assert got["Body"].read() == b"".join(parts) and got["ContentType"] == "text/x-parts"
-    second = other.get_object(**name, PartNumber=2)
+    second = s3.get_object(**name, PartNumber=2)
     assert second["Body"].read() == parts[1] and second["PartsCount"] == 3
-    attributes = other.get_object_attributes(**name, ObjectAttributes=["ETag", "ObjectSize", "ObjectParts"])
+    attributes = s3.get_object_attributes(**name, ObjectAttributes=["ETag", "ObjectSize", "ObjectParts"])
     assert (attributes["ETag"], attributes["ObjectSize"]) == (f"{digest}-3", 10 * MIB + 4)
     assert attributes["ObjectParts"]["TotalPartsCount"] == 3
 
@@ -215,16 +215,16 @@ def test_an_upload_is_aborted_only_with_the_start_time_from_its_listing(s3, buck
     s3.abort_multipart_upload(**upload, IfMatchInitiatedTime=listed["Initiated"])
 
 
-def test_objects_and_ranges_are_copied_on_the_server(s3, other, bucket, tmp_path):
+def test_objects_and_ranges_are_copied_on_the_server(s3, bucket, tmp_path):
     content, source = os.urandom(10 * MIB), {"Bucket": bucket, "Key": "multipart"}
     (tmp_path / "source").write_bytes(content)
     s3.upload_file(tmp_path / "source", **source, ExtraArgs={"ContentType": "text/x-parts"})
     copy = {"Bucket": bucket, "Key": "copy"}
     s3.copy_object(**copy, CopySource=source)
-    got = other.get_object(**copy)
+    got = s3.get_object(**copy)
     assert got["Body"].read() == content and got["ContentType"] == "text/x-parts"
     s3.copy_object(**copy, CopySource=source, MetadataDirective="REPLACE", Metadata={"colour": "red"})
-    assert other.head_object(**copy)["Metadata"] == {"colour": "red"}
+    assert s3.head_object(**copy)["Metadata"] == {"colour": "red"}
     with pytest.raises(ClientError, match="PreconditionFailed"):
         s3.copy_object(**copy, CopySource=source, CopySourceIfMatch='"another"')
 
@@ -232,21 +232,21 @@ def test_objects_and_ranges_are_copied_on_the_server(s3, other, bucket, tmp_path
     part = s3.upload_part_copy(**upload, PartNumber=1, CopySource=source, CopySourceRange="bytes=100-6000099")
     s3.complete_multipart_upload(
         **upload, MultipartUpload={"Parts": [{"PartNumber": 1, "ETag": part["CopyPartResult"]["ETag"]}]})
-    assert read(other, bucket, "copy") == content[100:6_000_100]
+    assert read(s3, bucket, "copy") == content[100:6_000_100]
 
 
-def test_versions_are_listed_read_and_deleted_page_by_page(cluster, s3, other, bucket):
+def test_versions_are_listed_read_and_deleted_page_by_page(cluster, s3, bucket):
     name = {"Bucket": bucket, "Key": "plan"}
-    assert "Status" not in other.get_bucket_versioning(Bucket=bucket)
+    assert "Status" not in s3.get_bucket_versioning(Bucket=bucket)
     s3.put_object(**name, Body=b"before")
     s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
-    assert other.get_bucket_versioning(Bucket=bucket)["Status"] == "Enabled"
-    first = other.put_object(**name, Body=b"first")["VersionId"]
+    assert s3.get_bucket_versioning(Bucket=bucket)["Status"] == "Enabled"
+    first = s3.put_object(**name, Body=b"first")["VersionId"]
     second = s3.put_object(**name, Body=b"second")["VersionId"]
     marker = s3.delete_object(**name)["VersionId"]
 
     def listed(member):
-        entries = paginate(other, "list_object_versions", member, 2, Bucket=bucket)
+        entries = paginate(s3, "list_object_versions", member, 2, Bucket=bucket)
         return [(entry["VersionId"], entry["IsLatest"]) for entry in entries]
 
     assert listed("Versions") == [(second, False), (first, False), ("null", False)]
@@ -254,7 +254,7 @@ def test_versions_are_listed_read_and_deleted_page_by_page(cluster, s3, other, b
     assert fetch(s3.generate_presigned_url("get_object", name | {"VersionId": first})).body == b"first"
 
     # boto3 deletes each page before it requests the next, so the marker names a deleted version.
-    pages = connect(cluster, 3, create=boto3.resource).Bucket(bucket).object_versions.page_size(2).delete()
+    pages = connect(cluster, create=boto3.resource).Bucket(bucket).object_versions.page_size(2).delete()
     assert sum(len(page["Deleted"]) for page in pages) == 4
     assert listed("Versions") == listed("DeleteMarkers") == []
     s3.delete_bucket(Bucket=bucket)

@@ -11,7 +11,7 @@ import pytest
 from playwright.sync_api import Error
 
 from s3.client import connect, fetch, read
-from support.cluster import PROGRAM, wait_for
+from support.cluster import PROGRAM
 from support.webdav import run
 
 # Sends a request from the page. With `form`, the body becomes that form's file.
@@ -51,9 +51,8 @@ def cors_bucket(cluster, s3, bucket, page):
     s3.put_bucket_cors(Bucket=bucket, CORSConfiguration={"CORSRules": [{
         "AllowedOrigins": [origin], "AllowedMethods": ["GET", "PUT", "POST"], "AllowedHeaders": ["*"],
         "ExposeHeaders": ["ETag"]}]})
-    for edge in cluster.edges:
-        wait_for("the edge knows the CORS rules", lambda: fetch(
-            f"http://{edge}/{bucket}/a", "OPTIONS", Origin=origin, Access_Control_Request_Method="PUT").status == 200)
+    cluster.wait_at_every_edge("the edge knows the CORS rules", lambda url: fetch(
+        f"{url}/{bucket}/a", "OPTIONS", Origin=origin, Access_Control_Request_Method="PUT").status == 200)
     return bucket
 
 
@@ -73,11 +72,11 @@ def expect_content(page, url, content):
 
 
 def link(cluster, path):
-    return run(PROGRAM, "link", "--expires", "10m", "--edges", cluster.url(3), path, env=cluster.env).strip()
+    return run(PROGRAM, "link", "--expires", "10m", "--edges", cluster.url(), path, env=cluster.env).strip()
 
 
 def test_a_page_uploads_and_downloads_by_presigned_urls_over_http_and_https(cluster, s3, page, cors_bucket):
-    writer, reader = s3, connect(cluster, 2, "https")
+    writer, reader = s3, connect(cluster, "https")
     for key, size in {"a.txt": 11, "b/c d+é.bin": 300_000, "b/e/f": 2_000_000, "b/empty": 0}.items():
         content, name = os.urandom(size), {"Bucket": cors_bucket, "Key": key}
         url = writer.generate_presigned_url("put_object", name | {"ContentType": "text/x-page"})

@@ -9,7 +9,7 @@ import pytest
 from botocore.signers import CloudFrontSigner
 
 from s3.client import connect, fetch
-from support.cluster import PROGRAM, unique, wait_for
+from support.cluster import PROGRAM, unique
 
 KEYS = ["a b/ü.txt", "a b/c.txt", "other.txt"]
 RSA = ["genrsa"]
@@ -58,8 +58,7 @@ class Site:
         for name in KEYS:
             self.s3.put_object(Bucket=self.bucket, Key=name, Body=b"signed")
         self.path = urllib.parse.quote(f"/{self.bucket}/{KEYS[0]}")
-        self.root, self.url = f"{cluster.url(0)}/{self.bucket}", cluster.url(0) + self.path
-        self.every_edge = [f"http://{edge}{self.path}" for edge in cluster.edges]
+        self.root, self.url = f"{cluster.url()}/{self.bucket}", cluster.url() + self.path
 
     def add_signer(self, generator, *options, digest="sha1"):
         """Registers a new key pair, and waits until every edge knows it."""
@@ -69,8 +68,7 @@ class Site:
         openssl("pkey", "-in", private, "-pubout", "-out", public)
         self.cluster.admin("key", "add-signer", public, "--owner", self.owner, "--id", key_id, *options)
         signer = Signer(key_id, private, digest)
-        for link in map(signer.canned, self.every_edge):
-            wait_for("the edge knows the signer", lambda: opens(link))
+        self.cluster.wait_at_every_edge("the edge knows the signer", lambda url: opens(signer.canned(url + self.path)))
         return signer
 
 
@@ -90,13 +88,12 @@ def ecdsa(site):
     return site.add_signer(ECDSA, "--sha256", "--prefix", f"{site.bucket}/a b/", digest="sha256")
 
 
-def test_a_canned_policy_allows_reading_one_url_at_every_edge(site, rsa):
-    for url in site.every_edge:
-        link = rsa.canned(f"{url}?size=large")
-        assert opens(link) and fetch(link, "HEAD").status == 200
-        assert not opens(link.replace("size=large", "size=small")) and not opens(link.replace("%C3%BC", "c"))
-        assert fetch(link, "PUT").status == fetch(link, "DELETE").status == 403
-        assert fetch(link, Authorization="AWS4-HMAC-SHA256 Credential=a").status == 400
+def test_a_canned_policy_allows_reading_one_url(site, rsa):
+    link = rsa.canned(f"{site.url}?size=large")
+    assert opens(link) and fetch(link, "HEAD").status == 200
+    assert not opens(link.replace("size=large", "size=small")) and not opens(link.replace("%C3%BC", "c"))
+    assert fetch(link, "PUT").status == fetch(link, "DELETE").status == 403
+    assert fetch(link, Authorization="AWS4-HMAC-SHA256 Credential=a").status == 400
 
 
 def test_a_link_expires_and_is_not_cached_beyond_that(site, rsa):
@@ -113,14 +110,14 @@ def test_a_signature_must_come_from_the_key_that_it_names(site, rsa, ecdsa):
 
 def test_a_signer_cannot_open_the_buckets_of_another_owner(cluster, rsa, s3, bucket):
     s3.put_object(Bucket=bucket, Key="a", Body=b"signed")
-    url = f"{cluster.url(0)}/{bucket}/a"
+    url = f"{cluster.url()}/{bucket}/a"
     assert not opens(rsa.canned(url)) and not opens(rsa.custom("http*://*", url))
 
 
 def test_the_signed_url_is_the_one_that_the_client_sees(cluster, site, rsa):
-    assert opens(rsa.canned(cluster.url(0, "https") + site.path), ca_file=cluster.env["HOLDFAST_CA"])
+    assert opens(rsa.canned(cluster.url(scheme="https") + site.path), ca_file=cluster.env["HOLDFAST_CA"])
     # A proxy terminates TLS, and forwards the Host header.
-    forwarded = rsa.canned(f"https://files.example.com{site.path}").replace("https://files.example.com", cluster.url(1))
+    forwarded = rsa.canned(f"https://files.example.com{site.path}").replace("https://files.example.com", cluster.url())
     assert opens(forwarded, Host="files.example.com") and not opens(forwarded)
 
 
@@ -160,11 +157,11 @@ def test_revoking_a_link_or_a_key_affects_no_others(cluster, site, ecdsa):
     signer = site.add_signer(RSA)
     first, second = signer.canned(site.url, 500), signer.canned(site.url, 600)
     assert holdfast_link("show", first) == holdfast_link("revoke", first) == 0
-    wait_for("the link is revoked", lambda: not opens(first))
+    cluster.wait_at_every_edge("the link is revoked", lambda url: not opens(
+        first.replace(cluster.url(), url), Host=cluster.proxy.address))
     assert holdfast_link("show", first) == 5
     assert opens(second)
 
     cluster.admin("key", "revoke", signer.key_id)
-    for link in map(signer.canned, site.every_edge):
-        wait_for("the key is revoked", lambda: not opens(link))
+    cluster.wait_at_every_edge("the key is revoked", lambda url: not opens(signer.canned(url + site.path)))
     assert opens(ecdsa.canned(site.url))

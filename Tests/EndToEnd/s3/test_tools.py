@@ -1,4 +1,4 @@
-"""Unmodified aws-cli, rclone, restic and s3cmd, over HTTP to one edge and over HTTPS to another."""
+"""Unmodified aws-cli, rclone, restic and s3cmd, over HTTP and HTTPS."""
 
 import filecmp
 import json
@@ -17,12 +17,12 @@ SIZES = {"a": 1, "b/c d+é.bin": 70_001, "b/e/f.txt": 140_001, "b/empty": 0, "g'
 
 @pytest.fixture
 def http(cluster):
-    return cluster.url(1)
+    return cluster.url()
 
 
 @pytest.fixture
 def https(cluster):
-    return cluster.url(2, "https")
+    return cluster.url(scheme="https")
 
 
 @pytest.fixture

@@ -80,7 +80,7 @@ class Cluster:
         for process in self.processes.values():
             process.kill()
             process.wait()
-        for node in self.nodes:
+        for node in self.processes:
             shutil.rmtree(self.directory / f"node-{node}/data", ignore_errors=True)
 
     @functools.cached_property
@@ -94,9 +94,19 @@ class Cluster:
         words = shlex.split((self.directory / "env").read_text(), comments=True)
         return os.environ | dict(word.split("=", 1) for word in words if "=" in word)
 
-    def url(self, edge, scheme="http"):
+    def url(self, edge=0, scheme="http"):
         """The base URL of an edge, by its index in `edges`."""
         return f"{scheme}://{self.setting(edge + 1, 'edge' if scheme == 'http' else 'https')}"
+
+    def wait_at_every_edge(self, what, condition):
+        """Waits until `condition` is true for the base URL of each edge, whose caches may lag."""
+        def holds(edge):
+            # The edge may be restarting.
+            with contextlib.suppress(OSError, http.client.HTTPException):
+                return condition(f"http://{edge}")
+
+        for edge in self.edges:
+            wait_for(what, lambda: holds(edge))
 
     def setting(self, node, name):
         """A value from the node's `node.conf`, such as the address of `https` or `admin`."""
@@ -151,16 +161,21 @@ class Cluster:
 
 
 class Client:
-    """Calls the files API at one edge, as a user or anonymously."""
+    """Calls the files API at one edge or at a proxy, as a user or anonymously."""
 
-    def __init__(self, cluster, token=None, name=None, password=None, edge=0):
+    def __init__(self, cluster, token=None, name=None, password=None, url=None):
         self.cluster, self.token, self.name, self.password = cluster, token, name, password
-        self.edge = cluster.edges[edge]
-        self.url = f"http://{self.edge}"
+        self.url = url or cluster.url()
+        self.edge = self.url.removeprefix("http://")
 
     def at(self, edge):
         """The same session at another edge, by its index in `Cluster.edges`."""
-        return Client(self.cluster, self.token, self.name, self.password, edge)
+        return Client(self.cluster, self.token, self.name, self.password, self.cluster.url(edge))
+
+    def wait_at_every_edge(self, what, condition):
+        """Waits until `condition` is true for the same session at each edge."""
+        self.cluster.wait_at_every_edge(
+            what, lambda url: condition(Client(self.cluster, self.token, self.name, self.password, url)))
 
     def send(self, method, path, body=None, status=200, **headers):
         """Sends a request, checks its status unless that is None, and returns JSON or bytes.

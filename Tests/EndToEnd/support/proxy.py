@@ -40,15 +40,15 @@ class Proxy:
         self.node_options = ("--public-url", self.url, "--trusted-proxies", "127.0.0.1")
 
     @contextlib.contextmanager
-    def serving(self, cluster):
-        """Runs the proxy until the block ends."""
+    def serving(self, cluster, nodes=None):
+        """Runs the proxy until the block ends, in front of some nodes or all."""
         self.directory.mkdir(parents=True, exist_ok=True)
         self.ca = cluster.env["HOLDFAST_CA"]
         identity = cluster.directory / "node-1/identity"
         (self.directory / "public.pem").write_text(
             (identity / "server.pem").read_text() + (identity / "server.key").read_text())
         file = self.directory / FILES[self.program]
-        file.write_text(self.configuration(cluster))
+        file.write_text(self.configuration(cluster, nodes or cluster.nodes))
         arguments = {
             "haproxy": ["-db", "-f", file],
             "nginx": ["-e", "stderr", "-p", self.directory, "-c", file],
@@ -67,7 +67,7 @@ class Proxy:
             self.process.kill()
             self.process.wait()
 
-    def configuration(self, cluster):
+    def configuration(self, cluster, nodes):
         """The shipped file with this test's addresses and paths."""
         text = (ROOT / "ops/proxy" / FILES[self.program]).read_text()
 
@@ -77,8 +77,8 @@ class Proxy:
             assert count, f"{FILES[self.program]} has no {pattern}"
 
         def upstream(line):
-            node = int(line[2])
-            return line[1] + cluster.setting(node, "https") + line[3] if node in cluster.nodes else ""
+            index = int(line[2]) - 1
+            return line[1] + cluster.setting(nodes[index], "https") + line[3] if index < len(nodes) else ""
 
         replace(r"^(.*)10\.0\.0\.(\d):940\d(.*)$", upstream)
         replace("/etc/holdfast/ca.pem", self.ca)

@@ -76,7 +76,7 @@ def test_with_two_factor_authentication_signing_in_needs_a_code(user, sign_in, v
     recovery_code = ada.page.get_by_role("textbox", name="All codes").input_value().split()[0]
     ada.press("I’ve saved them")
 
-    again = visit(f"{user.at(1).url}/ui/", allow=["status of 401"])
+    again = visit(f"{user.url}/ui/", allow=["status of 401"])
     again.submit_password(user)
     again.field("Authentication code").fill("wrong")
     again.press("Sign in")
@@ -111,8 +111,9 @@ def test_an_administrator_creates_a_team_adds_a_member_and_deletes_it(user, admi
     expect(admin.page.get_by_role("gridcell", name=team)).to_have_count(0)
 
 
-def test_the_cluster_view_says_how_many_nodes_can_fail(admin):
-    admin.open("Cluster")
+def test_the_cluster_view_says_how_many_nodes_can_fail(own_cluster, sign_in):
+    admin = sign_in(own_cluster.add_user("--administrator"))
+    admin.open("Admin", "Cluster")
     expect(admin.heading("Any 2 nodes of 5 can fail without data loss")).to_be_visible()
     expect(admin.text("All data is fully replicated")).to_be_visible()
     expect(admin.text("Healthy", exact=True)).to_have_count(5)

@@ -48,7 +48,7 @@ def test_markdown_is_rendered_and_its_html_stays_text(ada):
 
 
 def test_rename_delete_and_undo_appear_in_a_browser_at_another_edge(ada, user, sign_in):
-    other = sign_in(user.at(1))
+    other = sign_in(user)
     for visitor in (ada, other):
         visitor.open("trip")
         expect(visitor.link("plan.txt")).to_be_visible()
@@ -129,7 +129,7 @@ def test_two_tabs_share_one_websocket_and_both_see_changes(ada, user, sign_in):
     first = ada.page
     ada.open_tab(first.url)
     expect(ada.link("trip")).to_be_visible()
-    other = sign_in(user.at(1))
+    other = sign_in(user)
     expect(other.link("trip")).to_be_visible()
     other.press("New folder")
     other.field("Name").fill("created elsewhere")

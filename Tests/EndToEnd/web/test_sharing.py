@@ -11,7 +11,7 @@ from web.visitor import PHONE, text_file, write_files
 
 @pytest.fixture
 def friend(cluster):
-    return cluster.add_user().at(1)
+    return cluster.add_user()
 
 
 @pytest.fixture

@@ -67,7 +67,7 @@ def test_an_upload_survives_a_lost_connection_and_resumes_in_another_browser(use
             ada.press("Resume")
         ada.context.close()
 
-    other = sign_in(user.at(1))
+    other = sign_in(user)
     expect(other.uploads.get_by_role("heading")).to_have_text("2 uploads interrupted")
     expect(other.uploads.get_by_text(re.compile(r"^\d+% of 42 MB"))).to_be_visible()
     other.expect_accessible()

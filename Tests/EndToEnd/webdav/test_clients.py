@@ -126,7 +126,7 @@ def test_a_drive_mounted_by_davfs2_works_like_a_disk(cluster):
                 "empty": b"", "letter": b"third"}
 
     def is_locked():
-        return propfind(user.at(2), letter, "d:lockdiscovery")[letter].find("{DAV:}activelock") is not None
+        return propfind(user, letter, "d:lockdiscovery")[letter].find("{DAV:}activelock") is not None
 
     with mounted(user) as drive:
         assert shutil.disk_usage(drive).free == quota
@@ -150,6 +150,6 @@ def test_a_drive_mounted_by_davfs2_works_like_a_disk(cluster):
         (drive / "letter~").write_bytes(b"third")
         (drive / "letter~").rename(drive / "letter")
 
-    with mounted(user.at(1)) as drive:
+    with mounted(user) as drive:
         # davfs2 adds `lost+found`.
         assert contents(drive) == expected | {"lost+found": None}

@@ -6,6 +6,7 @@ import shutil
 
 import pytest
 
+from support.cluster import wait_for
 from support.sync_client import CONFLICT, Device, OwnCloudDevice
 from support.webdav import home
 
@@ -36,6 +37,41 @@ def test_nextcloudcmd_merges_the_edits_of_two_devices(user, tmp_path, rounds, la
     shutil.rmtree(one.folder / "folder 1")
     sync(one, two)
     assert one.contents() == two.contents() and "folder 1" not in two.paths()
+
+
+@pytest.mark.parametrize("kind, root", [
+    (Device, "/"),
+    pytest.param(Device, "/top", marks=pytest.mark.long), pytest.param(OwnCloudDevice, "/", marks=pytest.mark.long)])
+def test_deleting_folders_takes_only_what_the_device_had_while_edges_die(cluster, user, tmp_path, kind, root):
+    count = 8
+
+    def put(path):
+        user.send("PUT", f"content/{user.name}/top/{path}?parents=true", b"text", status=201)
+
+    def files():
+        return [path for path, content in device.contents().items() if content]
+
+    device = kind(tmp_path, "device", user)
+    if root == "/":
+        device.folder /= "top"
+    else:
+        device.command = ["nextcloudcmd", "--path", root]
+    # The client asks the user if all files seem to be gone.
+    put("stays")
+    for number in range(count):
+        for path in "old", "a/old", "a/b/old", "c/old":
+            put(f"{number}/{path}")
+    device.sync()
+    unseen = sorted(f"{number}/a/b/new" for number in range(count))
+    for path in unseen:
+        put(path)
+    for number in range(count):
+        shutil.rmtree(device.folder / str(number))
+    with cluster.sudden_kills():
+        # A run may fail. After the deletions, another one downloads what the server has kept.
+        wait_for("the device is up to date", lambda: device.try_sync() and not device.transfers(), seconds=120)
+    assert files() == [*unseen, "stays"]
+    assert user.send("GET", f"files?path={user.name}/top")["files"] == count + 1
 
 
 def test_owncloudcmd_syncs_two_devices_and_sends_only_changes(user, tmp_path):

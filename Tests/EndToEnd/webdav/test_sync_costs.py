@@ -82,7 +82,7 @@ def test_a_bulk_upload_carries_a_hundred_files(user, tmp_path):
         sender.rename("many/ä 0", "many/renamed")
         sender.sync()
         assert [method for method, _ in sender.transfers()] == ["MOVE"]
-    receiver = Device(tmp_path, "receiver", user.at(1))
+    receiver = Device(tmp_path, "receiver", user)
     receiver.sync(TIMEOUT_SECONDS)
     assert sender.contents() == receiver.contents()
 

@@ -80,7 +80,7 @@ class Race:
 
 @pytest.fixture(params=["nextcloud", "shared", "owncloud"])
 def race(request, cluster, tmp_path):
-    with WeakLine(cluster.edges[0]) as line:
+    with WeakLine(cluster.proxy.address) as line:
         yield Race(cluster, tmp_path, line, request.param)
     assert not line.hooks, "the client never sent these requests"
 

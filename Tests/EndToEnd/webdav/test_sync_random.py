@@ -19,6 +19,7 @@ import urllib.parse
 import pytest
 
 from support.cluster import wait_for
+from support.proxy import Proxy
 from support.sync_client import CONFLICT, Device
 from support.webdav import home, share
 
@@ -40,17 +41,19 @@ ANCHOR = "anchor"
 # Each of these seeds has once lost a file.
 @pytest.mark.parametrize("seed", [1, 2, 5])
 def test_no_content_is_lost_between_devices_while_others_write(cluster, tmp_path, seed):
-    Workload(cluster, tmp_path, seed, kills_nodes=False).run()
+    Workload(cluster, cluster.url(), tmp_path, seed, kills_nodes=False).run()
 
 
 def test_no_content_is_lost_between_devices_while_nodes_are_killed(own_cluster, tmp_path):
-    Workload(own_cluster, tmp_path, os.environ.get("HOLDFAST_SYNC_SEED", 703), kills_nodes=True).run()
+    """The killed nodes also lead groups, so notes on the devices are lost."""
+    with Proxy(tmp_path, tls=False).serving(own_cluster) as proxy:
+        Workload(own_cluster, proxy.url, tmp_path, os.environ.get("HOLDFAST_SYNC_SEED", 703), kills_nodes=True).run()
 
 
 class Workload:
     """Two devices of a drive's owner, one of a share's recipient, and a writer for each API."""
 
-    def __init__(self, cluster, directory, seed, kills_nodes):
+    def __init__(self, cluster, url, directory, seed, kills_nodes):
         self.cluster, self.seed, self.kills_nodes = cluster, seed, kills_nodes
         self.owner, self.recipient = owner, recipient = cluster.add_user(), cluster.add_user()
         self.ledger = ledger = Ledger()
@@ -65,9 +68,9 @@ class Workload:
 
         # Two devices upload most files in chunks, as they would large ones.
         chunks = {f"OWNCLOUD_{name}CHUNK_SIZE": "100" for name in ("", "MIN_", "MAX_")}
-        self.devices = [Device(directory, "one", owner),
-                        Device(directory, "two", cluster.sign_in(owner.name, owner.password).at(1), **chunks),
-                        Device(directory, "three", recipient.at(2), **chunks)]
+        self.devices = [Device(directory, "one", owner, url),
+                        Device(directory, "two", cluster.sign_in(owner.name, owner.password), url, **chunks),
+                        Device(directory, "three", recipient, url, **chunks)]
         self.editors = [Editor(device, ledger, shared, base) for device, base in zip(self.devices, ["", "", shared])]
         self.writers = [Writer("S3", f"/{owner.name}/", owner.at(3), ledger),
                         Writer("v1", f"/v1/content/{owner.name}/", owner.at(4), ledger),

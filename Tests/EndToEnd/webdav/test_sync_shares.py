@@ -30,7 +30,7 @@ class SharedFolder:
 
     def revoke(self):
         self.owner.user.send("DELETE", f"files/{self.id}/grants/{self.recipient.user.name}", status=204)
-        wait_for("the share disappears", lambda: self.name not in top_level(self.recipient.user))
+        self.recipient.user.wait_at_every_edge("the share disappears", lambda user: self.name not in top_level(user))
 
 
 @pytest.fixture
