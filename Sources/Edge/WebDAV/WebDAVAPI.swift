@@ -61,8 +61,17 @@ package struct WebDAVAPI: EdgeAPI {
 
     /// Returns the label of the session that a password opens for this client.
     package static func sessionLabel(_ head: RequestHead) -> String {
-        "WebDAV: \(head.headers.text("user-agent") ?? "unknown client")".prefix(bytes: 120)
+        (self.labelPrefix + (head.headers.text("user-agent") ?? "unknown client"))
+            .prefix(bytes: 120)
     }
+
+    /// Returns whether a password has opened the session, perhaps for another client at the same
+    /// address.
+    package static func isOpenedByPassword(_ session: UserSession) -> Bool {
+        session.label.hasBytePrefix(self.labelPrefix)
+    }
+
+    private static let labelPrefix = "WebDAV: "
 
     // MARK: Methods
 

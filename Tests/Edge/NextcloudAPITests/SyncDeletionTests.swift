@@ -63,9 +63,9 @@ import Testing
 
         var slot: Slot { get throws { try #require(BucketName(self.owner.api.name)).slot } }
 
-        func group() async throws -> GroupID {
-            let table = try #require(await self.testbed.cluster.groupTable())
-            return try #require(table.group(owning: try self.slot))
+        func group() throws -> GroupID {
+            let (cluster, slot) = (self.testbed.cluster, try self.slot)
+            return try #require(cluster.node(on: cluster.running[0])?.cluster.group(owning: slot))
         }
 
         /// Waits until the leader of the owner's drive meets a condition, and returns it.
@@ -73,7 +73,7 @@ import Testing
         func leader(
             where condition: (SimulatedNode) -> Bool = { _ in true }
         ) async throws -> SimulatedNode {
-            let group = try await self.group()
+            let group = try self.group()
             for _ in 0..<1_200 {
                 if let leader = await self.testbed.cluster.leader(of: group), condition(leader) {
                     return leader
@@ -87,7 +87,7 @@ import Testing
             let slot = try self.slot
             _ = await self.testbed.cluster.moveSlots(SlotRange(first: slot, last: slot), to: group)
             expectTrue(await self.testbed.cluster.awaitSlotMoves(within: .seconds(60)))
-            expectEqual(try await self.group(), group)
+            expectEqual(try self.group(), group)
         }
     }
 
@@ -105,6 +105,8 @@ import Testing
                     try await dora.at(edge).waitFor(device.top, permissions: "SGDNVCK")
                 }
             }
+            // Each group's preferred node takes over first.
+            try await dora.api.wait(.seconds(15))
             try await device.beginRun()
             try await device.list("f", "f/a", "f/a/b")
             try await device.next.expectFile(device.top + "f/a/b/old", "old")
@@ -170,7 +172,7 @@ import Testing
 
     @Test func `a group that owns the drive again has dropped its notes`() throws {
         try Self.run { device in
-            let first = try await device.group()
+            let first = try device.group()
             try await device.beginRun()
             try await device.moveSlot(to: GroupID(first == GroupID(1) ? 2 : 1))
             try await device.list("f", "f/a", "f/a/b")
@@ -197,7 +199,7 @@ import Testing
                 try await device.next.list("").only { $0.path == device.top }["d:getetag"]
             }
             let before = try await etag()
-            try await device.next.expect(423, "PUT \(device.top)F", "other")
+            try await device.next.expect(423, "MKCOL \(device.top)F")
             var after: Set<String?> = []
             for _ in 0..<3 { after.insert(try await etag()) }
             expectTrue(after.count == 1 && !after.contains(before), "\(after)")

@@ -18,7 +18,8 @@ struct DeviceNotes: Sendable {
         // A password opens a session at each edge and every hour, so that can't identify a device.
         // The address and the label separate machines that share a password or token.
         let (session, label) = (request.signedIn.session, WebDAVAPI.sessionLabel(request.head))
-        let credential = session.label == label ? "password" : session.token.description
+        let credential =
+            WebDAVAPI.isOpenedByPassword(session) ? "password" : session.token.description
         let name =
             "\(drive) \(request.user) \(credential) \(request.exchange.clientAddress) \(label)"
         self.metadata = request.drives.objects.metadata
