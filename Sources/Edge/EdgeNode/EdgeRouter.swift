@@ -67,19 +67,16 @@ final class EdgeRouter: HTTPResponder {
                 $0.addChecked("Strict-Transport-Security", "max-age=31536000")
             }
         }
-        if incarnation == nil {
-            await self.s3.refuse(Refusal(.unavailable, cause: "node is starting"), exchange)
-        } else {
-            await self.route(exchange, host)
-        }
+        await self.route(exchange, host, isStarting: incarnation == nil)
         if !exchange.isHeld { self.record(exchange, began) }
     }
 
-    private func route(_ exchange: APIExchange, _ host: EdgeHosts.Meaning) async {
+    private func route(_ exchange: APIExchange, _ host: EdgeHosts.Meaning, isStarting: Bool) async {
         let (head, hostNamesBucket) = (exchange.head, !exchange.bucketPrefix.isEmpty)
         let match = self.apis.first { type(of: $0).handles(head, hostNamesBucket: hostNamesBucket) }
         let api = match ?? self.s3
         do throws(Refusal) {
+            if isStarting { throw Refusal(.unavailable, cause: "node is starting") }
             if let wait = self.limits.admit(exchange) {
                 throw .tooMany("requests", waitSeconds: UInt64(wait.components.seconds + 1))
             }

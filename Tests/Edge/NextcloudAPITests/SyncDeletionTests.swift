@@ -181,6 +181,18 @@ import Testing
         }
     }
 
+    /// After a 503 the client would skip the folder, which would then count as complete.
+    @Test func `an edge that is still starting fails a listing with 400`() throws {
+        try DAVClient.run(.nextcloud) { dora, _ in
+            let (testbed, machine) = (dora.api.testbed, dora.api.testbed[2])
+            machine.crash()
+            testbed.simulator.network.partition([machine], from: testbed.others(than: machine))
+            testbed.cluster.restart(machine)
+            try await dora.api.wait(.seconds(1))
+            try await dora.desktop.at(2).expect(400, "PROPFIND top", headers: ["Depth": "1"])
+        }
+    }
+
     @Test func `a client that syncs a subfolder starts its runs there`() throws {
         try Self.run { device in
             let laptop = device.owner.with(agent: "mirall/3.16.7")
