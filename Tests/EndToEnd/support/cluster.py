@@ -100,13 +100,8 @@ class Cluster:
 
     def wait_at_every_edge(self, what, condition):
         """Waits until `condition` is true for the base URL of each edge, whose caches may lag."""
-        def holds(edge):
-            # The edge may be restarting.
-            with contextlib.suppress(OSError, http.client.HTTPException):
-                return condition(f"http://{edge}")
-
         for edge in self.edges:
-            wait_for(what, lambda: holds(edge))
+            wait_for(what, lambda: condition(f"http://{edge}"))
 
     def setting(self, node, name):
         """A value from the node's `node.conf`, such as the address of `https` or `admin`."""

@@ -117,6 +117,10 @@ class ProxiedCluster(Cluster):
         """The base URL of the proxy, which chooses the edge."""
         return self.proxy.url if scheme == "http" else f"https://{self.proxy.https_address}"
 
+    def wait_at_every_edge(self, what, condition):
+        with self.killing:
+            super().wait_at_every_edge(what, condition)
+
     @contextlib.contextmanager
     def sudden_kills(self):
         """Kills edges more often and without warning, so that requests in progress can fail."""
