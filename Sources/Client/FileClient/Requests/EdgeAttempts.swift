@@ -112,7 +112,7 @@ package struct EdgeAttempts: Sendable {
 package struct EdgeRotation: Sendable {
     /// How long a failed edge is skipped, if others are available.
     package static let cooldown: Duration = .seconds(5)
-    /// How long an edge is skipped after a timeout, since trying that edge again costs several seconds.
+    /// How long an edge is skipped after a timeout, since trying it again costs several seconds.
     package static let timeoutCooldown: Duration = .seconds(30)
 
     private var turn: Int
