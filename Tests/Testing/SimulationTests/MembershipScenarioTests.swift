@@ -37,10 +37,10 @@ struct MembershipScenarioTests {
             try await testbed.expect(writes.objects)
             try await cluster.awaitVotes(of: new, by: admin)
             try await testbed.wait("its edge serves") { $0.cluster.running.contains { $0 === new } }
+            try await testbed.wait("enough writes succeed") { _ in writes.objects.count > 30 }
             writes.close()
             for writer in writers { await writer.finished() }
             try await testbed.expect(writes.objects)
-            #expect(writes.objects.count > 30)
 
             // Including the lost one, two of the original five are now down, which is the most that
             // chunks tolerate.
