@@ -71,7 +71,10 @@ import Testing
         (#""ready":false,"#, "1 node joining"),
         (#""disk":{"space":"low","freeBytes":1,"recoveryBytes":2},"#, "1 disk nearly full"),
         (
-            #""groups":[{"group":1,"role":"follower","term":3,"applied":4,"commit":4}],"#,
+            // The node that is named as the leader responds, and says that it is a follower.
+            """
+            "groups":[{"group":1,"role":"follower","leader":1,"term":3,"applied":4,"commit":4}],
+            """,
             "1 group without a leader"
         ),
         (

@@ -112,6 +112,8 @@ package struct ClusterHealth: Sendable {
         }
         let latest = all.filter { $0.group.term == all.map(\.group.term).max() }
         return latest.first { $0.group.role == "leader" }?.node
-            ?? latest.compactMap(\.group.leader).first { $0 != 0 }
+            ?? latest.compactMap(\.group.leader).first { leader in
+                leader != 0 && !self.statuses.contains { $0.node == leader }
+            }
     }
 }
