@@ -96,8 +96,8 @@ def test_websockets_and_long_polls_report_changes(deployment):
 class OldProxy(Proxy):
     """HAProxy with TLS 1.2 on both sides, and the PROXY protocol instead of headers."""
 
-    def configuration(self, cluster):
-        lines = super().configuration(cluster).splitlines(keepends=True)
+    def configuration(self, *arguments):
+        lines = super().configuration(*arguments).splitlines(keepends=True)
         text = "".join(line for line in lines if "-header" not in line)
         return text.replace("ssl-min-ver", "ssl-max-ver").replace(
             "default-server", "default-server send-proxy-v2 ssl-max-ver TLSv1.2")
