@@ -11,7 +11,7 @@ extension ClusterTests {
         async throws
     {
         try await withCluster(startsNodes: false) { fixture in
-            let plan = Partitions.Plan(seed: 1, faults: [.link, .leader], span: .seconds(7))
+            let plan = Partitions.Plan(seed: 1, faults: [.link, .leader], span: .seconds(6))
             let report = try await Partitions(plan, on: fixture.cluster, report: { _ in }).run()
             let table = Comment(rawValue: report.lines.joined(separator: "\n"))
             #expect(report.rows.allSatisfy { $0.violations.isEmpty && $0.recovery != nil }, table)
