@@ -98,21 +98,3 @@ package enum GenerateCredentialResponse: WireMessage, Equatable {
         }
     }
 }
-
-extension ClusterClient {
-    /// Generates a credential without storing it. Throws as `query` does.
-    package func generate(
-        _ credential: NewCredential, deadline: Instant
-    ) async throws(ClusterError) -> GeneratedCredential {
-        let head = GenerateCredentialRequest(credential).encoded
-        return try await self.callLeader(
-            of: .system, PeerRequest(kind: MetaCallKind.generateCredential, head: head),
-            deadline: deadline
-        ) { (answer: GenerateCredentialResponse) in
-            switch answer {
-            case .generated(let credential): .answer(credential)
-            case .refused(let refusal): .refused(refusal)
-            }
-        }
-    }
-}

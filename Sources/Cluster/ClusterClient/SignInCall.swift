@@ -21,7 +21,7 @@ package struct SignInRequest: WireMessage, Equatable {
     /// A two-factor or recovery code.
     package var code: String?
     /// See `CommandDeadline`.
-    package fileprivate(set) var deadline: Timestamp?
+    package internal(set) var deadline: Timestamp?
     package var purpose = SignInPurpose.session
 
     package static let codeLimitBytes = 64
@@ -111,42 +111,6 @@ package enum SignInResponse: WireMessage, Equatable {
         case 5: self = .refused(try GroupRefusal(from: &reader))
         case 6: self = .codeNeeded
         default: throw .invalid(field: "answer", offset: reader.offset - 1)
-        }
-    }
-}
-
-extension ClusterClient {
-    /// The result of a sign-in. See `SignInResponse`.
-    package enum SignIn: Equatable, Sendable {
-        case signedIn
-        case wrongPassword
-        case tooManyAttempts(waitSeconds: UInt32)
-        case codeNeeded
-    }
-
-    /// Signs a user in at the leader of the user's group. Throws as `query` does.
-    ///
-    /// - Parameter request: Builds the request for that group.
-    package func signIn(
-        _ user: UserName, deadline: Instant, _ request: (GroupID) -> SignInRequest
-    ) async throws(ClusterError) -> SignIn {
-        func attempt(group: GroupID, timeouts: Int) -> any WireMessage {
-            var request = request(group)
-            request.deadline = self.clock.commandDeadline(after: timeouts)
-            return request
-        }
-        return try await self.callOwner(
-            of: user.slot, MetaCallKind.signIn, deadline: deadline, each: attempt
-        ) { (answer: SignInResponse) -> OwnerReply<SignIn> in
-            switch answer {
-            case .signedIn: .leader(.answer(.signedIn))
-            case .wrongPassword: .leader(.answer(.wrongPassword))
-            case .tooManyAttempts(let seconds):
-                .leader(.answer(.tooManyAttempts(waitSeconds: seconds)))
-            case .codeNeeded: .leader(.answer(.codeNeeded))
-            case .slotNotOwned: .slotNotOwned
-            case .refused(let refusal): .leader(.refused(refusal))
-            }
         }
     }
 }

@@ -117,29 +117,3 @@ package enum SyncNotesResponse: WireMessage, Equatable {
         }
     }
 }
-
-extension ClusterClient {
-    /// Sends a request to the leader of the drive's group, following slot moves. Throws as `query`
-    /// does.
-    package func syncNotes(
-        _ request: SyncNotesRequest, deadline: Instant
-    ) async throws(ClusterError) -> SyncNotesPage {
-        while true {
-            let group = try await self.owner(of: request.drive.slot, deadline: deadline)
-            let head = SyncNotesCall(request, to: group).encoded
-            let page: SyncNotesPage? = try await self.callLeader(
-                of: group, PeerRequest(kind: MetaCallKind.syncNotes, head: head), deadline: deadline
-            ) { (answer: SyncNotesResponse) in
-                switch answer {
-                case .page(let page):
-                    page.items.count == request.items.count
-                        ? .answer(page) : .malformed("the notes do not match the request")
-                case .slotNotOwned: .answer(nil)
-                case .refused(let refusal): .refused(refusal)
-                }
-            }
-            if let page { return page }
-            try await self.slotMoved(deadline: deadline)
-        }
-    }
-}
