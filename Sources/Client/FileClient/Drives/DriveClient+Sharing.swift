@@ -151,3 +151,23 @@ extension DriveClient {
         return try Self.list("grants", in: response, about: subject, FileGrant.init)
     }
 }
+
+/// Locks, by which users of a shared item keep out of each other's way.
+extension DriveClient {
+    /// Returns the locks that cover an item, and those on its descendants.
+    package func locks(of file: DriveFile) async throws(FileClientError) -> [DriveLock] {
+        let response = try await self.send(.get, ["files", file.id, "locks"], about: file.path)
+        return try Self.list("locks", in: response, about: file.path, DriveLock.init)
+    }
+
+    /// Releases a lock, unless it has already ended.
+    ///
+    /// - Parameter path: The locked item's path, for error messages.
+    package func release(_ lock: DriveLock, at path: String) async throws(FileClientError) {
+        do throws(FileClientError) {
+            _ = try await self.send(.delete, ["files", lock.fileID, "locks", lock.id], about: path)
+        } catch .refused(let refusal, _) where refusal.code == "no-such-lock" {
+            return
+        }
+    }
+}

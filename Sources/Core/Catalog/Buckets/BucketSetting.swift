@@ -65,4 +65,8 @@ extension CatalogKeys {
     static func setting(_ setting: BucketSetting, of bucket: BucketName) -> [UInt8] {
         Self.settings(of: bucket) + [setting.rawValue]
     }
+
+    static func versionExpiry(of bucket: BucketName) -> [UInt8] {
+        Self.key(.versionExpiry) { $0.write(bucketPrefix: bucket) }
+    }
 }

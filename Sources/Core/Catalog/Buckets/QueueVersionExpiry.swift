@@ -57,12 +57,6 @@ extension OpenEntry {
     }
 }
 
-extension CatalogKeys {
-    static func versionExpiry(of bucket: BucketName) -> [UInt8] {
-        Self.key(.versionExpiry) { $0.write(bucketPrefix: bucket) }
-    }
-}
-
 extension QueueVersionExpiry: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.bucket)
