@@ -117,6 +117,23 @@ import Testing
         }
     }
 
+    @Test(arguments: ["top", "top/in"], [false, true])
+    func `a lock doesn't tell an uploader which folders exist`(locked: String, deep: Bool) throws {
+        let eve = user("eve")
+        try self.grant(.uploader, to: eve)
+        try self.lock(locked, deep: deep)
+        let query = LocksQuery(path("top"), in: self.drive, for: ada, at: self.world.group.time)
+        let top = unwrap(try self.world.ask(query).found).place.item.number
+        let expected: DriveRefusal? = locked == "top" ? .locked : nil
+        for text in ["in/a", "in/new", "missing/new"] {
+            let file = self.world.file(path(text), size: 3)
+            let put = PutFile(
+                file.file, .object(file.content), to: path(text, from: top), in: self.drive,
+                by: eve, missingFolders: .created)
+            #expect(try self.refusal(put) == expected, "\(text)")
+        }
+    }
+
     @Test func `a locked file fails alone in a batch`() throws {
         try self.lock("top/b")
         let files = ["top/b", "d"].map { self.world.file(path($0), size: 3) }

@@ -102,7 +102,7 @@ package struct PutFile: DriveCommand {
         toStoreAt found: FoundPath, in tree: DriveTree
     ) throws(StoreError) -> DriveRefusal? {
         // `WriteRules` would refuse too, but by rolling back a whole `PutFiles`.
-        guard try tree.locks.view.allowsChanging(found.items, by: self.subject) else {
+        guard try tree.locks.allowsWriting(found.items, by: self.subject) else {
             return .locked
         }
         if let imported { return try imported.refusal(ofSize: self.file.size, at: found, in: tree) }

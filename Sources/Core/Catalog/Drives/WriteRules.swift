@@ -35,7 +35,7 @@ struct WriteRules {
             return false
         }
         let changed = before?.location == item.location ? folders + [item] : folders
-        return try !self.tree.locks.view.allowsChanging(changed, by: subject)
+        return try !self.tree.locks.allowsWriting(changed, by: subject)
     }
 
     private func violation(

@@ -40,6 +40,18 @@ struct DriveLocks {
         }
     }
 
+    /// Returns whether the locks let the subject change an item, or add a child to it.
+    ///
+    /// An uploader is bound only by the locks that cover the folder that they were given. A refusal
+    /// by a lock further down would reveal what that folder contains.
+    func allowsWriting(_ items: [Item], by subject: Subject) throws(StoreError) -> Bool {
+        guard self.tree.drive.lockCount > 0 else { return true }
+        guard let rights = try self.tree.rights(of: subject, to: items), rights.role == .uploader,
+            let top = items.firstIndex(where: { $0.number == rights.top })
+        else { return try self.view.allowsChanging(items, by: subject) }
+        return try self.view.allowsChanging(Array(items[...top]), by: subject)
+    }
+
     /// Releases the locks on and below an item that is leaving its folder.
     ///
     /// - Throws: `StoreError.aborted` if a lock forbids that to the command's subject.
