@@ -114,6 +114,17 @@ import Testing
         }
     }
 
+    @Test func `a lock's owner puts no markup but URLs into a listing`() throws {
+        try DAVClient.run(.plain) { dora, _ in
+            let body =
+                "<lockinfo xmlns='DAV:'><lockscope><shared/></lockscope><locktype><write/>"
+                + "</locktype><owner><xml:a>Dora</xml:a><href>b</href></owner></lockinfo>"
+            try await dora.expect(201, "LOCK a", body)
+            let listing = try await dora.expect(207, "PROPFIND a", headers: ["Depth": "0"]).text
+            #expect(listing.contains(#"<d:owner>Dora<href xmlns="DAV:">b</href></d:owner>"#))
+        }
+    }
+
     @Test func `a link can't upload into a locked folder`() throws {
         try DAVClient.run(.plain) { dora, _ in
             try await dora.create("inbox/")

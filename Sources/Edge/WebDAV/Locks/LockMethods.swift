@@ -23,9 +23,7 @@ enum LockMethods {
         guard isShared != (scope.first(.dav("exclusive")) != nil) else {
             throw .malformed("lockscope must be exclusive or shared")
         }
-        let owner = XMLWriter.fragment { xml in
-            if let owner = document.first(.dav("owner")) { xml.contents(of: owner) }
-        }
+        let owner = document.first(.dav("owner")).map(self.markup(ofOwner:)) ?? ""
         guard owner.utf8.count <= CatalogLimits.lockOwnerBytes else {
             throw .malformed("The owner can have at most \(CatalogLimits.lockOwnerBytes) bytes")
         }
@@ -39,6 +37,21 @@ enum LockMethods {
         let lock = try await self.submit(.new(token, terms), on: target, request)
         await self.respond(
             created == nil ? .ok : .created, lock, on: target, at: path, request, isNew: true)
+    }
+
+    /// Keeps only the text and the URLs of an `owner`. It appears in other users' listings, where
+    /// one name that their XML parser rejects would make the whole folder unreadable.
+    private static func markup(ofOwner owner: XMLElement) -> String {
+        XMLWriter.fragment { xml in
+            for content in owner.contents {
+                switch content {
+                case .text(let text): xml.text(text)
+                case .element(let child) where child.fullName == .dav("href"):
+                    xml.element("href", namespace: "DAV:") { $0.text(child.text) }
+                case .element(let child): xml.text(child.text)
+                }
+            }
+        }
     }
 
     /// Creates the empty file that locking an unmapped URL requires (RFC 4918 §7.3). Returns `nil`
