@@ -118,3 +118,7 @@ def test_the_cluster_view_says_how_many_nodes_can_fail(own_cluster, sign_in):
     expect(admin.text("All data is fully replicated")).to_be_visible()
     expect(admin.text("Healthy", exact=True)).to_have_count(5)
     admin.expect_accessible()
+    admin.allow.append("status of 503")
+    admin.page.route("**/v1/cluster", lambda route: route.fulfill(status=503))
+    expect(admin.heading("The cluster isn’t responding")).to_be_visible(timeout=15_000)
+    expect(admin.text("Healthy", exact=True)).to_have_count(0)

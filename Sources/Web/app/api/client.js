@@ -109,7 +109,8 @@ async function sendOnce(url, options, prefetched) {
 
 /** Creates a `Problem` from an error response, which may come from a proxy. */
 export function problem(status, json, retryAfter = null) {
-    const fallback = {detail: `Something went wrong (error ${status}). Try again later`};
+    const cause = [502, 503, 504].includes(status) ? "The server is unavailable" : "Something went wrong";
+    const fallback = {detail: `${cause} (error ${status}). Try again later`};
     const found = new Problem(status, json?.detail ? json : fallback, Number(retryAfter) || null);
     // An incorrect password is also a 401, but leaves the session valid.
     if (found.kind === "not-signed-in") sessionEvents.dispatchEvent(new Event("signed-out"));

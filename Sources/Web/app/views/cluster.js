@@ -9,6 +9,8 @@ import {element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
 
 const pollIntervalMilliseconds = 5_000;
+/** A request to a node that hangs must not leave an old state on the screen for long. */
+const timeoutMilliseconds = 8_000;
 
 export class ClusterView {
     element;
@@ -43,7 +45,10 @@ export class ClusterView {
         clearTimeout(this.#timer);
         const {signal} = this.#lifetime;
         try {
-            if (!document.hidden) this.#show(await cluster({signal}));
+            if (!document.hidden) this.#show(await cluster({signal, timeoutMilliseconds}));
+        } catch (error) {
+            if (!error.isTransient) throw error;
+            this.#showUnknown();
         } finally {
             if (!signal.aborted) this.#timer = setTimeout(() => this.open().catch(() => {}), pollIntervalMilliseconds);
         }
@@ -57,6 +62,12 @@ export class ClusterView {
     #show(state) {
         this.#health.replaceChildren(...this.#describe(state));
         this.#grid.show(state.nodes.map(node => ({...node, id: `${node.id}`, name: `Node ${node.id}`})));
+    }
+
+    #showUnknown() {
+        this.#health.replaceChildren(element("h2", {}, "The cluster isn’t responding"),
+            element("p", {class: "problem"}, "Run “holdfast status” to see which nodes are down."));
+        this.#grid.show([]);
     }
 
     #describe({nodes, copies, tolerated_losses: losses, repairs}) {
