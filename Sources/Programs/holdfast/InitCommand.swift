@@ -190,7 +190,8 @@ extension InitCommand {
         }
     }
 
-    private static func absolute(_ path: String) -> String {
+    /// Resolves a path against the current directory.
+    static func absolute(_ path: String) -> String {
         guard !path.hasBytePrefix("/"), let current = ProgramEnvironment.currentDirectory else {
             return path
         }

@@ -27,7 +27,8 @@ enum LoginCommand {
               --password-file FILE  read the password from the first line of FILE instead
                                     of prompting
               --code CODE           your two-factor authentication code, instead of a prompt
-              --ca FILE             CA certificates for HTTPS, in PEM (default: system CAs)
+              --ca FILE             CA certificates for HTTPS, in PEM (default: HOLDFAST_CA,
+                                    or else the system's)
 
             """,
         parser: OptionParser(
@@ -43,8 +44,9 @@ enum LoginCommand {
                 throw .failed("cannot save the session: HOME is not set")
             }
             let password = try await Self.password(options, environment)
+            let ca = SettingSources(options: options, variables: variables).find("ca")?.value
             var authorities: String?
-            if let file = options.value("ca") {
+            if let file = ca {
                 authorities = try await ClientCommand.text(ofFile: file, environment)
             }
             let security = try ClientCommand.security(
@@ -66,7 +68,7 @@ enum LoginCommand {
             } catch { throw .transfer(error) }
             let list = edges.map(\.description).joined(separator: ",")
             var lines = ["edges = \(list)", "user = \(username)", "token = \(session)"]
-            if let ca = options.value("ca") { lines.append("ca = \(ca)") }
+            if let ca { lines.append("ca = \(InitCommand.absolute(ca))") }
             try await Self.write(lines, to: file, environment)
             Terminal.write("signed in as \(username)\n", to: .output)
             return ExitStatus.success

@@ -18,6 +18,13 @@ def test_login_takes_the_edges_from_the_environment(cluster, ada):
     assert ada.session["edges"] == cluster.env["HOLDFAST_EDGES"]
 
 
+def test_login_takes_the_ca_from_the_environment_and_saves_its_absolute_path(cluster, ada):
+    (ada.home / "ca.pem").symlink_to(cluster.env["HOLDFAST_CA"])
+    ada.login(cluster.url(scheme="https"), HOLDFAST_CA="ca.pem")
+    assert ada.session["ca"] == str(ada.home / "ca.pem")
+    ada.run("ls")
+
+
 def test_login_needs_a_code_with_two_factor_authentication(cluster, ada):
     secret = ada.api.send("POST", "me/two-factor", {}, status=None)["secret"]
     enabled = ada.api.send("PUT", "me/two-factor", {"secret": secret, "code": totp(secret)}, status=None)
