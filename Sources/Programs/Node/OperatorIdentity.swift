@@ -19,7 +19,7 @@ package enum OperatorError: Error, Equatable, Sendable, CustomStringConvertible 
             "\(directory) is not a cluster directory: expected authority/ca.pem, "
                 + "authority/ca.key and node-*/identity, as created by `holdfast init`"
         case .certificate(let error): "cannot issue a certificate: \(error)"
-        case .cluster(let reason): "the cluster is unavailable: \(reason)"
+        case .cluster(let reason): "\(reason); see holdfast status"
         case .noSuchNode(let node): "node \(node) not found; see `holdfast node list`"
         case .refused(let reason): reason
         }

@@ -13,7 +13,7 @@ enum LinkCommand {
                    holdfast link revoke --all BUCKET  revoke all links to a bucket
 
             Anyone who has the URL can use it, at any edge, until it expires or is revoked.
-            Links to drives have different options; see holdfast help drives.
+            To create, list, copy or revoke links to a drive, see holdfast help drives.
 
               --expires DURATION lifetime, such as 90s, 15m or 1h (default 1h, at most 7d)
               --starts DURATION  delay until the link becomes valid

@@ -114,7 +114,7 @@ extension EdgeFailure: CustomStringConvertible {
         case .unreachable: "could not connect"
         case .broken: "connection lost"
         case .timedOut: "timed out"
-        case .overloaded: "server busy"
+        case .overloaded: "server busy or unavailable"
         case .failed(let status): "request failed with status \(status)"
         case .corrupted: "checksum mismatch"
         case .untrusted(let reason): "certificate not trusted: \(reason)"
