@@ -7,6 +7,7 @@ import Primitives
 /// FoundationXML is not used because a crafted document can make it trap.
 struct XMLReader {
     static let xmlSpace = "http://www.w3.org/XML/1998/namespace"
+    private static let xmlnsSpace = "http://www.w3.org/2000/xmlns/"
 
     /// An element whose end tag has not been reached.
     private struct Open {
@@ -138,17 +139,21 @@ struct XMLReader {
                 guard !value.isEmpty else { throw self.malformed }
                 spaces[String(name.dropFirst(6))] = value
             } else {
-                guard !attributes.contains(where: { $0.name == name }) else {
-                    throw self.malformed
-                }
                 attributes.append((name, value))
             }
         }
         var element = XMLElement(fullName: try self.name(tag, in: spaces, isAttribute: false))
+        // Written back, a reserved or repeated name would make a document that other parsers reject
+        // (Namespaces in XML 1.0 §3, §6.3).
+        guard ![Self.xmlSpace, Self.xmlnsSpace].contains(element.fullName.space) else {
+            throw self.malformed
+        }
         for (name, value) in attributes {
-            element.attributes.append(
-                XMLElement.Attribute(
-                    name: try self.name(name, in: spaces, isAttribute: true), value: value))
+            let name = try self.name(name, in: spaces, isAttribute: true)
+            guard name.space != Self.xmlnsSpace,
+                !element.attributes.contains(where: { $0.name == name })
+            else { throw self.malformed }
+            element.attributes.append(XMLElement.Attribute(name: name, value: value))
         }
         return .opened(Open(element: element, tag: tag, spaces: spaces), isEmpty: isEmpty)
     }

@@ -33,6 +33,8 @@ import Testing
     @Test(arguments: [
         "", "text", "<a>", "<a></b>", "<a/><b/>", "<a b=1/>", "<p:a/>", "<a xmlns:p=''/>",
         "<a>&nothing;</a>", "<a b='1' b='2'/>", "<!DOCTYPE a><a/>", "<1/>", "<a:b:c xmlns:a='x'/>",
+        "<xml:a/>", "<a xmlns='http://www.w3.org/2000/xmlns/'/>",
+        "<a xmlns:p='x' xmlns:q='x' p:b='1' q:b='2'/>",
         "<a>&#0;</a>", "<a>&#x110000;</a>", "<a", "<a b='", "<!-- <a/>",
     ])
     func `malformed documents are rejected`(text: String) {
