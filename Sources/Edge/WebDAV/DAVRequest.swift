@@ -90,7 +90,7 @@ package struct DAVRequest {
         guard path.isInTree, !path.names.isEmpty else { return path }
         var inside = path.entering(try await self.listMounts(bypassCache: false))
         // Another edge may just have listed a mount that isn't in this one's cache yet.
-        if inside.mount == nil, !trustsMounts, let name = path.treeName, MountedItem.mayHave(name),
+        if inside.mount == nil, let name = path.treeName, MountedItem.mayHave(name),
             try await self.find(ItemPath([name]), in: self.user.drive) == nil
         {
             inside = path.entering(try await self.listMounts(bypassCache: true))

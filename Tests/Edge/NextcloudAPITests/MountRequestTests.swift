@@ -28,6 +28,17 @@ import Testing
         }
     }
 
+    @Test func `a shared file that one edge has renamed can be saved at once at another`() throws {
+        try DAVClient.run(.nextcloud) { dora, carl in
+            try await carl.create("note")
+            _ = try await carl.share("note", with: dora)
+            try await dora.api.eventually { try await dora.at(1).status("HEAD note (carl)") == 200 }
+            try await dora.api.eventually { try await dora.status("HEAD note (carl)") == 200 }
+            try await dora.expect(201, "MOVE note (carl)", to: "ours (carl)")
+            try await dora.at(1).expect(204, "PUT ours (carl)", "new")
+        }
+    }
+
     @Test func `each edge lists shares with the permissions of their roles`() throws {
         try Self.run { dora, carl in
             try await carl.create("x/Look/", "x/Look/c.txt", "x/report.pdf")
