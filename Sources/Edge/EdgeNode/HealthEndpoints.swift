@@ -15,9 +15,12 @@ package final class HealthEndpoints: Sendable {
     private static let noticePeriod: Duration = .seconds(3)
     /// How long after its last check a load balancer is assumed to exist.
     private static let balancerLifetime: Duration = .seconds(15)
+    /// How often checks refresh the node records, which otherwise show a removal only after 5 s.
+    private static let refreshPeriod: Duration = .milliseconds(500)
 
     private let cluster: ClusterClient
     private let lastCheck = Mutex<Instant?>(nil)
+    private let lastRefresh = Mutex<Instant?>(nil)
     private let isDraining = Atomic(false)
 
     package init(_ cluster: ClusterClient) { self.cluster = cluster }
@@ -60,6 +63,7 @@ package final class HealthEndpoints: Sendable {
         if self.isDraining.load(ordering: .relaxed) { return "draining" }
         if cluster.isRemoved(cluster.node) { return "removed from the cluster" }
         if cluster.incarnation == nil { return "starting" }
+        self.refreshNodes()
         if let group = cluster.unreachableGroups.first {
             return "cut off: cannot reach a leader of group \(group)"
         }
@@ -69,5 +73,24 @@ package final class HealthEndpoints: Sendable {
         let verdict = cluster.clock.verdict
         guard verdict.exceedsEdgeLimit, let offset = verdict.offset else { return nil }
         return "clock offset is \(offset); rejecting signed requests and links"
+    }
+
+    /// Refreshes the node records in the background, for the next check.
+    private func refreshNodes() {
+        let (cluster, now) = (self.cluster, self.cluster.loop.now)
+        let isDue = self.lastRefresh.withLock { last in
+            if let last, now - last < Self.refreshPeriod { return false }
+            last = now
+            return true
+        }
+        guard isDue else { return }
+        cluster.loop.spawn {
+            let deadline = now + cluster.settings.attemptTimeout
+            do throws(ClusterError) {
+                try await cluster.refreshTables(.leaderLocal, by: deadline)
+            } catch {
+                // If this lasts, the edge counts as cut off.
+            }
+        }
     }
 }

@@ -309,6 +309,24 @@ struct PartitionScenarioTests {
         }
     }
 
+    /// The delays place the removal at different points between the periodic refreshes.
+    @Test(arguments: [1, 3, 5])
+    func `a removed edge is not ready within 5 s`(delaySeconds: Int) throws {
+        try APIClient.run(nodeCount: 3) { ada, _ in
+            let (testbed, admin) = (ada.testbed, ada.testbed.cluster.makeOperator())
+            let edge = try await testbed.cluster.addNode(.edge, zone: "a", by: admin)
+            try await ada.eventually { await testbed.health("/readyz", of: edge) == "200 ok\n" }
+            try await ada.wait(.seconds(delaySeconds))
+            try await testbed.cluster.remove(
+                testbed.cluster.nodeID(of: edge), isLost: false, by: admin)
+            try await testbed.expect(within: .seconds(5)) {
+                try await ada.eventually {
+                    await testbed.health("/readyz", of: edge).hasPrefix("503")
+                }
+            }
+        }
+    }
+
     @Test func `a node without a quorum is alive, but not ready while it starts`() throws {
         try APIClient.run(nodeCount: 3) { ada, _ in
             let testbed = ada.testbed
