@@ -122,8 +122,7 @@ struct HelpTopic: Sendable {
                       "sha256", "checksums": {"crc64nvme": …}, "headers": {…}}
                      {"bucket", "created"}
             du       {"name", "objects", "sizeBytes"}: each folder, then the total
-            status   {"address", "state", "node": {…, as in /status}} or {"address", "state",
-                     "error"} for each node, then {"degraded", "problems": […]}
+            status   {"address", "state", "node" or "error"}; last {"degraded", "problems"}
             link     show: {"link": {"target", "expires", …}, "valid", "reason"}
                      PATH --list: {"id", "label", "created", "expires", "role", …}
             trash    {"id", "path", "isFolder", "sizeBytes", "deleted", "deletedBy"}
