@@ -118,7 +118,7 @@ import Testing
         try DAVClient.run(.plain) { dora, _ in
             let body =
                 "<lockinfo xmlns='DAV:'><lockscope><shared/></lockscope><locktype><write/>"
-                + "</locktype><owner><xml:a>Dora</xml:a><href>b</href></owner></lockinfo>"
+                + "</locktype><owner><name>Dora</name><href>b</href></owner></lockinfo>"
             try await dora.expect(201, "LOCK a", body)
             let listing = try await dora.expect(207, "PROPFIND a", headers: ["Depth": "0"]).text
             #expect(listing.contains(#"<d:owner>Dora<href xmlns="DAV:">b</href></d:owner>"#))
