@@ -53,14 +53,14 @@ export class LinksSection {
     }
 
     /** Closes the form and returns the focus to the button that opened it. */
-    #close(link = null) {
+    #close(link = null, action = "Edit") {
         this.#showCreateButton();
-        this.#focus(link);
+        this.#focus(link, action);
     }
 
-    #focus(link) {
+    #focus(link, action = "Edit") {
         const row = [...this.#list.children].find(({dataset}) => dataset.id === link?.id);
-        (row ?? this.#new).querySelector("button").focus();
+        (row?.querySelector(`button[aria-label^="${action}"]`) ?? this.#new.querySelector("button")).focus();
     }
 
     #edit(link) {
@@ -129,7 +129,8 @@ export class LinksSection {
         this.#edited = link;
         // Use the origin that works for this user.
         const shown = copyField("Link URL", edgeURL(link.path));
-        this.#new.replaceChildren(element("div", {class: "result"}, shown, button("Done", () => this.#close(opener))));
+        const done = button("Done", () => this.#close(opener, "Copy link"));
+        this.#new.replaceChildren(element("div", {class: "result"}, shown, done));
         const copy = shown.querySelector("button");
         copy.focus();
         return copy;
