@@ -136,7 +136,8 @@ def test_two_tabs_share_one_websocket_and_both_see_changes(ada, user, sign_in):
     other.press("Create")
     for page in (first, ada.page):
         expect(page.get_by_role("link", name="created elsewhere")).to_be_visible()
-    assert len(ada.sockets) == 1
+    # The socket is opened again if its edge is killed.
+    assert ada.sockets and sum(not socket.is_closed() for socket in ada.sockets) <= 1
 
 
 def test_a_folder_downloads_as_a_zip_archive(ada):
