@@ -149,7 +149,7 @@ import Wire
 
     // MARK: Refusals
 
-    @Test func `each refusal marks the folders above it anew, also in a later term`() {
+    @Test func `each refusal marks the folders above it again, also in a later term`() {
         let marks = [Term(1), Term(2)].flatMap { term in
             self.table = SyncNoteTable(term: term)
             return (0..<2).compactMap { _ in

@@ -15,7 +15,7 @@ final class EdgeMonitor: Sendable {
     /// The bounds of a probe's timeout. It doubles whenever an abandoned edge passes a probe, since
     /// the client's own transfer may have congested the path to it.
     private static let probeTimeouts = Duration.seconds(2)...Duration.seconds(32)
-    /// How long a connection is silent before the user is told.
+    /// How long a connection is silent before the client reports it.
     private static let noticeDelay: Duration = .seconds(5)
 
     private enum Probe {
