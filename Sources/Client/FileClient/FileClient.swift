@@ -29,7 +29,7 @@ package final class FileClient: Sendable {
     let partialFiles = PartialFiles()
     /// The uploads in progress that read from a pipe, by upload ID.
     let streamedUploads = Mutex<[String: MultipartUpload]>([:])
-    private let edges: EdgeClient
+    let edges: EdgeClient
     /// The user's drive names, cached by `located`.
     private let driveNames = Mutex<[String]?>(nil)
 

@@ -190,7 +190,9 @@ package final class DriveAccess: Sendable {
     }
 
     /// Returns a drive's bucket, with its key.
-    func open(_ drive: BucketName, deadline: Instant) async throws(DriveError) -> OpenBucket {
+    package func open(
+        _ drive: BucketName, deadline: Instant
+    ) async throws(DriveError) -> OpenBucket {
         do throws(AccessError) {
             let bucket = try await self.objects.buckets.open(drive, deadline: deadline)
             if bucket.bucket.isDrive { return bucket }

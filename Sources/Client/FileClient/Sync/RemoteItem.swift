@@ -1,0 +1,129 @@
+import Formats
+import Primitives
+
+/// Where an item is in a drive.
+package struct RemotePlace: Equatable, Sendable {
+    /// The item number of the folder that contains the item.
+    package var parent: UInt64
+    package var name: String
+
+    package init(parent: UInt64, name: String) {
+        self.parent = parent
+        self.name = name
+    }
+}
+
+/// What a drive stores about a file besides its content.
+package struct FileAttributes: Equatable, Sendable {
+    /// The modification time, since the Unix epoch.
+    package var modifiedNanoseconds: Int64
+    package var isExecutable: Bool
+    /// Whether the file is a symbolic link, in which case its content is the link's target.
+    package var isSymbolicLink: Bool
+
+    package init(
+        modifiedNanoseconds: Int64, isExecutable: Bool = false, isSymbolicLink: Bool = false
+    ) {
+        self.modifiedNanoseconds = modifiedNanoseconds
+        self.isExecutable = isExecutable
+        self.isSymbolicLink = isSymbolicLink
+    }
+}
+
+/// The totals of everything below a folder, without the folder itself.
+package struct FolderTotals: Equatable, Sendable {
+    package var files: UInt64
+    package var folders: UInt64
+    package var bytes: UInt64
+
+    package init(files: UInt64 = 0, folders: UInt64 = 0, bytes: UInt64 = 0) {
+        self.files = files
+        self.folders = folders
+        self.bytes = bytes
+    }
+}
+
+/// A file or folder in a drive.
+package struct RemoteItem: Equatable, Sendable {
+    /// A file's current version.
+    package struct File: Equatable, Sendable {
+        package var version: String
+        package var sizeBytes: UInt64
+        /// The API's `content_hash`, or `nil` if the server doesn't have it.
+        package var contentHash: [UInt8]?
+        package var attributes: FileAttributes
+
+        package init(
+            version: String, sizeBytes: UInt64, contentHash: [UInt8]?, attributes: FileAttributes
+        ) {
+            self.version = version
+            self.sizeBytes = sizeBytes
+            self.contentHash = contentHash
+            self.attributes = attributes
+        }
+    }
+
+    /// Identifies the item within its drive, across moves and new versions.
+    package var number: UInt64
+    package var place: RemotePlace
+    /// The current version, or `nil` if the item is a folder.
+    package var file: File?
+    /// The number of the last change to the item or to anything below it.
+    package var change: UInt64
+    package var updated: Timestamp
+    package var updatedBy: String
+
+    package init(
+        number: UInt64, place: RemotePlace, file: File?, change: UInt64, updated: Timestamp,
+        updatedBy: String
+    ) {
+        self.number = number
+        self.place = place
+        self.file = file
+        self.change = change
+        self.updated = updated
+        self.updatedBy = updatedBy
+    }
+}
+
+extension RemoteItem {
+    /// Decodes the API's file document. Returns `nil` if a required member is missing.
+    ///
+    /// The topmost folder that the user can see has the parent 0.
+    init?(_ value: JSONValue) {
+        guard let number = Self.number(in: value["id"]), let kind = value["kind"]?.text,
+            let name = value["name"]?.text,
+            let change = value["change"].flatMap(DriveFile.size),
+            let updated = DriveFile.time(value["updated_at"]?.text)
+        else { return nil }
+        self.init(
+            number: number,
+            place: RemotePlace(parent: Self.number(in: value["parent_id"]) ?? 0, name: name),
+            file: nil, change: change, updated: updated, updatedBy: value["uploaded_by"]?.text ?? ""
+        )
+        guard kind != "folder" else { return }
+        guard let version = value["version_id"]?.text,
+            let size = value["size"].flatMap(DriveFile.size),
+            let modified = value["modified_at"]?.text.flatMap(ISOTime.nanoseconds)
+        else { return nil }
+        self.file = File(
+            version: version, sizeBytes: size,
+            contentHash: value["content_hash"]?.text.flatMap { Hex.decode($0) },
+            attributes: FileAttributes(
+                modifiedNanoseconds: modified, isExecutable: value["executable"] == .bool(true),
+                isSymbolicLink: kind == "link"))
+    }
+
+    /// Returns the item number in an ID such as `ada:1k9x`.
+    static func number(in id: JSONValue?) -> UInt64? {
+        id?.text?.splitBytes(separator: ":").last.flatMap { UInt64($0, radix: 36) }
+    }
+}
+
+/// The target of a conditional write.
+package enum Destination: Equatable, Sendable {
+    /// A new file, if the name is free.
+    case new(RemotePlace)
+    /// A new version of a file, if its current version is `replacing`.
+    case version(of: UInt64, replacing: String)
+}

@@ -1,0 +1,32 @@
+import Catalog
+import DriveAccess
+import Gateway
+import HTTPSyntax
+import ObjectAccess
+import Primitives
+
+/// The API's `life`: an opaque token that tells a drive from an earlier one with the same name.
+///
+/// A drive that is restored from a backup reuses item IDs for other items, so a sync client sends
+/// the token with each write.
+enum DriveLife {
+    static func token(created: Timestamp) -> String { String(created.milliseconds, radix: 36) }
+}
+
+extension FilesRequest {
+    /// Throws 409 unless `life` is `nil` or the drive's. It needs only the edge's cached bucket.
+    func checkLife(_ life: String?, of drive: BucketName) async throws(Refusal) {
+        guard let life else { return }
+        do throws(DriveError) {
+            let created = try await self.drives.open(drive, deadline: self.deadline).bucket.created
+            if DriveLife.token(created: created) == life { return }
+        } catch {
+            // A missing drive gets the same answer, which hides whether it exists.
+            guard case .refused = error else { throw Refusal(of: error) }
+        }
+        throw Refusal(
+            .conflict, code: "drive-restored",
+            "The drive was restored from a backup, and its IDs have changed. List it again",
+            field: "life")
+    }
+}
