@@ -1,0 +1,205 @@
+/// The patterns of an ignore file, with the grammar of gitignore(5).
+///
+/// As in git, patterns match bytes and are case-sensitive, the last matching pattern decides, and a
+/// malformed pattern matches nothing. Matching takes time proportional to the length of the
+/// patterns times that of the path.
+package struct IgnoreRules: Sendable, Equatable {
+    /// Only this much of an ignore file is read.
+    package static let maxTextBytes = 256 << 10
+
+    /// One element of a pattern over a sequence: of bytes in a name, or of names in a path.
+    private enum Step<Test: Sendable & Equatable>: Sendable, Equatable {
+        case one(Test)
+        /// Any number of elements: `*` in a name, and `**` in a path.
+        case any
+    }
+
+    private struct ByteSet: Sendable, Equatable {
+        var words = SIMD4<UInt64>()
+
+        init(_ bytes: some Sequence<UInt8>) { self.insert(bytes) }
+
+        mutating func insert(_ bytes: some Sequence<UInt8>) {
+            for byte in bytes { self.words[Int(byte >> 6)] |= 1 << UInt64(byte & 63) }
+        }
+
+        func contains(_ byte: UInt8) -> Bool {
+            self.words[Int(byte >> 6)] >> UInt64(byte & 63) & 1 == 1
+        }
+    }
+
+    private typealias NamePattern = [Step<ByteSet>]
+
+    private struct Rule: Sendable, Equatable {
+        enum Pattern: Sendable, Equatable {
+            case name(NamePattern)
+            case path([Step<NamePattern>])
+        }
+
+        var pattern: Pattern
+        var isNegated: Bool
+        var isFolderOnly: Bool
+    }
+
+    private static let slash = UInt8(ascii: "/")
+    private static let star = UInt8(ascii: "*")
+    private static let backslash = UInt8(ascii: "\\")
+
+    private let rules: [Rule]
+    /// Whether a result can depend on more than the last name, so that moving a folder can change
+    /// what is ignored in it.
+    package let hasAnchoredPatterns: Bool
+
+    package init(_ text: [UInt8]) {
+        var rest = text.prefix(Self.maxTextBytes)
+        if text.count > Self.maxTextBytes { rest = rest[..<(rest.lastIndex(of: 10) ?? 0)] }
+        if rest.starts(with: [0xEF, 0xBB, 0xBF]) { rest.removeFirst(3) }
+        self.rules = rest.split(separator: 10).compactMap(Self.rule)
+        self.hasAnchoredPatterns = self.rules.contains {
+            if case .path = $0.pattern { true } else { false }
+        }
+    }
+
+    package var isEmpty: Bool { self.rules.isEmpty }
+
+    /// Returns whether an entry is ignored, given that its ancestors are not.
+    ///
+    /// - Parameter path: The names from the root, joined by slashes.
+    package func matches(_ path: [UInt8], isFolder: Bool) -> Bool {
+        let name = path[(path.lastIndex(of: Self.slash).map { $0 + 1 } ?? 0)...]
+        let names = self.hasAnchoredPatterns ? path.split(separator: Self.slash) : []
+        let last = self.rules.last { rule in
+            guard isFolder || !rule.isFolderOnly else { return false }
+            switch rule.pattern {
+            case .name(let pattern): return Self.matches(pattern, name)
+            case .path(let pattern): return Self.matches(pattern, names[...], by: Self.matches)
+            }
+        }
+        return last?.isNegated == false
+    }
+
+    private static func matches(_ pattern: NamePattern, _ name: ArraySlice<UInt8>) -> Bool {
+        Self.matches(pattern, name) { $0.contains($1) }
+    }
+
+    /// Backtracks only to the latest wildcard, which suffices (Cox, "Glob Matching Can Be Simple
+    /// And Fast Too", 2017).
+    private static func matches<Test, Element>(
+        _ steps: [Step<Test>], _ elements: ArraySlice<Element>, by passes: (Test, Element) -> Bool
+    ) -> Bool {
+        var (step, position) = (0, elements.startIndex)
+        var restart: (step: Int, position: Int)?
+        while position < elements.endIndex {
+            if step < steps.count, case .any = steps[step] {
+                step += 1
+                restart = (step, position)
+            } else if step < steps.count, case .one(let test) = steps[step],
+                passes(test, elements[position])
+            {
+                (step, position) = (step + 1, position + 1)
+            } else if let previous = restart {
+                (step, position) = (previous.step, previous.position + 1)
+                restart = (step, position)
+            } else {
+                return false
+            }
+        }
+        return steps[step...].allSatisfy { $0 == .any }
+    }
+}
+
+// MARK: - Parsing
+
+extension IgnoreRules {
+    private static let namedClasses: [String: String] = [
+        "alnum": "09AZaz", "alpha": "AZaz", "blank": "\t\t  ", "cntrl": "\0\u{1F}\u{7F}\u{7F}",
+        "digit": "09", "graph": "!~", "lower": "az", "print": " ~", "punct": "!/:@[`{~",
+        "space": "\t\n\r\r  ", "upper": "AZ", "xdigit": "09AFaf",
+    ]
+
+    private static func rule(_ line: ArraySlice<UInt8>) -> Rule? {
+        var rest = line.last == 13 ? line.dropLast() : line
+        guard rest.first != UInt8(ascii: "#") else { return nil }
+        while rest.last == 32,
+            rest.dropLast().reversed().prefix(while: { $0 == Self.backslash }).count % 2 == 0
+        {
+            rest.removeLast()
+        }
+        let isNegated = rest.first == UInt8(ascii: "!")
+        if isNegated { rest.removeFirst() }
+        let isFolderOnly = rest.last == Self.slash
+        if isFolderOnly { rest.removeLast() }
+        let isAnchored = rest.contains(Self.slash)
+        if rest.first == Self.slash { rest.removeFirst() }
+        guard !rest.isEmpty, let names = Self.names(rest) else { return nil }
+        var steps: [Step<NamePattern>] = names.map { name in
+            name.count > 1 && name.allSatisfy { $0 == .any } ? .any : .one(name)
+        }
+        // A trailing `/**` matches what is in a folder, but not the folder.
+        if steps.last == .any { steps.append(.one([.any])) }
+        return Rule(
+            pattern: isAnchored ? .path(steps) : .name(names[0]), isNegated: isNegated,
+            isFolderOnly: isFolderOnly)
+    }
+
+    /// Parses a pattern into one for each name, or returns `nil` if it is malformed.
+    private static func names(_ pattern: ArraySlice<UInt8>) -> [NamePattern]? {
+        var rest = pattern
+        var names: [NamePattern] = [[]]
+        while let byte = rest.popFirst() {
+            let step: Step<ByteSet>
+            switch byte {
+            case Self.star: step = .any
+            case UInt8(ascii: "?"): step = .one(ByteSet(0...255))
+            case UInt8(ascii: "["):
+                guard let set = Self.characterClass(&rest) else { return nil }
+                step = .one(set)
+            default:
+                guard let literal = byte == Self.backslash ? rest.popFirst() : byte else {
+                    return nil
+                }
+                if literal == Self.slash {
+                    names.append([])
+                    continue
+                }
+                step = .one(ByteSet([literal]))
+            }
+            names[names.count - 1].append(step)
+        }
+        return names
+    }
+
+    /// Parses a character class after its `[`. A leading `]` is a literal.
+    private static func characterClass(_ rest: inout ArraySlice<UInt8>) -> ByteSet? {
+        let isNegated = rest.first == UInt8(ascii: "!") || rest.first == UInt8(ascii: "^")
+        if isNegated { rest.removeFirst() }
+        let (start, close) = (rest.startIndex, UInt8(ascii: "]"))
+        var set = ByteSet([])
+        var rangeStart: UInt8?
+        while let byte = rest.popFirst() {
+            if byte == close, rest.startIndex > start + 1 {
+                if isNegated { set.words = ~set.words }
+                return set
+            }
+            if byte == UInt8(ascii: "["), rest.first == UInt8(ascii: ":"),
+                let end = rest.firstIndex(of: close), end > rest.startIndex + 1,
+                rest[end - 1] == UInt8(ascii: ":")
+            {
+                let name = String(decoding: rest[rest.startIndex + 1..<end - 1], as: UTF8.self)
+                guard var ranges = Self.namedClasses[name]?.utf8[...] else { return nil }
+                while let low = ranges.popFirst(), let high = ranges.popFirst() {
+                    set.insert(low...high)
+                }
+                (rest, rangeStart) = (rest[(end + 1)...], nil)
+                continue
+            }
+            let low = byte == UInt8(ascii: "-") && rest.first != close ? rangeStart : nil
+            guard let next = low == nil ? byte : rest.popFirst(),
+                let high = next == Self.backslash ? rest.popFirst() : next
+            else { return nil }
+            set.insert(stride(from: low ?? high, through: high, by: 1))
+            rangeStart = low == nil ? high : nil
+        }
+        return nil
+    }
+}
