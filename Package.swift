@@ -92,6 +92,7 @@ let all: [Target] = [
     module("Sources/Core/HTTPSyntax", "Primitives"),
     module("Sources/Core/Placement", "Primitives Wire"),
     module("Sources/Core/Signing", "Formats Primitives"),
+    module("Sources/Core/SyncPlan", ""),
 
     module("Sources/Runtime/Cryptography", "COpenSSL COpenSSLShim IORuntime Primitives Signing"),
     module("Sources/Runtime/HTTPTransport", "Cryptography HTTPSyntax IORuntime Primitives Signing"),

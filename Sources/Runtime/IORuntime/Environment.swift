@@ -32,6 +32,9 @@ package protocol Environment: AnyObject, Sendable {
     /// The file system. Call it inside `blocking`.
     var files: any FileSystem { get }
 
+    /// Opens a user's existing folder. Call it inside `blocking`.
+    func openFolder(_ path: String) throws(FileError) -> any FolderTree
+
     /// Opens a TCP connection on `loop`, with TCP_NODELAY.
     ///
     /// - Throws: `StreamError.refused`, `.unreachable` or `.deadlineExceeded` if that fails.

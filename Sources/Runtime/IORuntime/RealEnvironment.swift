@@ -60,6 +60,10 @@ package final class RealEnvironment: Environment {
         }
     }
 
+    package func openFolder(_ path: String) throws(FileError) -> any FolderTree {
+        throw .notFound(path: path)
+    }
+
     package func blocking<Value: Sendable>(
         _ lane: BlockingLane, _ work: @escaping @Sendable () -> Value
     ) async -> Value {

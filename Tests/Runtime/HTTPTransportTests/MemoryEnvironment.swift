@@ -34,6 +34,10 @@ final class MemoryEnvironment: Environment, @unchecked Sendable {
 
     var files: any FileSystem { brokenInvariant("HTTP touches no files") }
 
+    func openFolder(_ path: String) throws(FileError) -> any FolderTree {
+        throw .notFound(path: path)
+    }
+
     func connect(
         to address: SocketAddress, on loop: any EventLoop, deadline: Instant
     ) async throws(StreamError) -> any ByteStream { try self.connectNow(to: address) }

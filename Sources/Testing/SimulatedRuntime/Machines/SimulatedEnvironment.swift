@@ -71,6 +71,10 @@ package final class SimulatedEnvironment: Environment, @unchecked Sendable {
 
     package var files: any FileSystem { self.fileSystem }
 
+    package func openFolder(_ path: String) throws(FileError) -> any FolderTree {
+        throw .notFound(path: path)
+    }
+
     /// Simulates sandboxed work: it returns a suffix of its input, and fails one time in 16.
     package func isolate(_ work: IsolatedWork, by deadline: Instant) async -> IsolatedResult {
         let isKilled = self.randomBytes(1)[0] < 16

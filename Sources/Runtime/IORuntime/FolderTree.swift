@@ -1,0 +1,119 @@
+/// A user's folder, in which other programs change files at any time. Every call may block.
+///
+/// Paths are bytes relative to the root, joined by `/`; the empty path is the root. No call follows
+/// a symbolic link in any component: a path that leads through one is `FileError.notFound`.
+package protocol FolderTree: AnyObject, Sendable {
+    /// Returns an entry's metadata, or `nil` if it does not exist.
+    func status(_ path: [UInt8]) throws(FileError) -> EntryStatus?
+    /// Returns a folder's entries, sorted by name.
+    func list(_ path: [UInt8]) throws(FileError) -> [FolderEntry]
+    /// Opens a regular file. Anything else is `.notFound`, or `.exists` for `FileMode.create`.
+    /// New files get the permissions that the umask allows.
+    func open(_ path: [UInt8], _ mode: FileMode) throws(FileError) -> any File
+    /// Returns the target of a symbolic link. Anything else is `.notFound`.
+    func readLink(_ path: [UInt8]) throws(FileError) -> [UInt8]
+    func createLink(_ path: [UInt8], to target: [UInt8]) throws(FileError)
+    /// Creates one folder, or throws `.exists`.
+    func createFolder(_ path: [UInt8]) throws(FileError)
+    /// Removes an empty folder. Returns `false` if it isn't empty.
+    func removeFolder(_ path: [UInt8]) throws(FileError) -> Bool
+    /// Removes anything but a folder.
+    func remove(_ path: [UInt8]) throws(FileError)
+    /// Renames an entry, or throws `.exists`. On a case-insensitive file system it can change only
+    /// the case of a name.
+    func rename(_ from: [UInt8], to: [UInt8]) throws(FileError)
+    /// Swaps two entries atomically. Returns `false` if the file system can't do that.
+    func exchange(_ first: [UInt8], _ second: [UInt8]) throws(FileError) -> Bool
+    /// Sets an entry's modification time, in nanoseconds since 1970.
+    func setModified(_ path: [UInt8], nanoseconds: Int64) throws(FileError)
+    /// Lets everyone who may read a regular file execute it, or no one.
+    func setExecutable(_ path: [UInt8], _ isExecutable: Bool) throws(FileError)
+    /// Gives a regular file the permissions of another, including the executable bits.
+    func copyPermissions(from: [UInt8], to: [UInt8]) throws(FileError)
+    /// Returns whether any process has the file open for writing, or `false` if that is unknown.
+    func isOpenForWriting(_ path: [UInt8]) -> Bool
+    /// Sets an entry's times to now, and returns its new change time: the file system's clock.
+    func touch(_ path: [UInt8]) throws(FileError) -> Int64
+    /// Makes these files' contents durable, and the presence or absence of their entries and of
+    /// their ancestors' entries.
+    func sync(_ paths: [[UInt8]]) throws(FileError)
+    func freeBytes() throws(FileError) -> UInt64
+    /// Returns whether the path given to `Environment.openFolder` still leads to this folder, which
+    /// it doesn't once the folder has been unmounted, moved or deleted.
+    func isInPlace() -> Bool
+    /// Returns a new watcher, or `nil` if the system has reached its limit. It doesn't block.
+    func watcher(on loop: any EventLoop) -> (any FolderWatcher)?
+    /// Releases the folder. Later calls fail.
+    func close()
+}
+
+/// Reports changes to the entries of folders. Events only say where to look.
+package protocol FolderWatcher: AnyObject, Sendable {
+    /// Watches a folder's own entries. It may block.
+    ///
+    /// - Returns: The watch's number, which is the same for the same folder even after a move, or
+    ///   `nil` if the system has no watches left.
+    func add(_ folder: [UInt8]) throws(FileError) -> Int32?
+    func remove(_ watch: Int32)
+    /// Waits for events. Returns none once the task is cancelled or the watcher is closed, and
+    /// cancellation closes the watcher. Only one task may wait.
+    func next() async -> [FolderEvent]
+    func close()
+}
+
+/// A hint that something has changed.
+package enum FolderEvent: Sendable, Equatable {
+    /// An entry was created, written, closed after writing, given other attributes, moved or
+    /// deleted.
+    case changed(watch: Int32, name: [UInt8])
+    /// Events were lost, or the file system was unmounted, so anything may have changed.
+    case overflow
+}
+
+/// Identifies a file across renames. File systems reuse inode numbers at once, but not birth times.
+package struct FileIdentity: Sendable, Hashable {
+    package var inode: UInt64
+    /// The birth time, or 0 if the file system doesn't record it.
+    package var createdNanoseconds: Int64
+
+    package init(inode: UInt64, createdNanoseconds: Int64) {
+        self.inode = inode
+        self.createdNanoseconds = createdNanoseconds
+    }
+}
+
+/// The metadata of an entry in a `FolderTree`. Times are in nanoseconds since 1970.
+package struct EntryStatus: Sendable, Equatable {
+    package var kind: FileKind
+    package var identity: FileIdentity
+    /// The size of a file or of a link's target, and 0 for anything else.
+    package var sizeBytes: UInt64
+    package var modifiedNanoseconds: Int64
+    /// When the content, the attributes or the name last changed. Programs can't set it.
+    package var changedNanoseconds: Int64
+    /// Whether it is a regular file that its owner may execute.
+    package var isExecutable: Bool
+
+    package init(
+        kind: FileKind, identity: FileIdentity, sizeBytes: UInt64, modifiedNanoseconds: Int64,
+        changedNanoseconds: Int64, isExecutable: Bool
+    ) {
+        self.kind = kind
+        self.identity = identity
+        self.sizeBytes = sizeBytes
+        self.modifiedNanoseconds = modifiedNanoseconds
+        self.changedNanoseconds = changedNanoseconds
+        self.isExecutable = isExecutable
+    }
+}
+
+/// A name in a folder, with its metadata.
+package struct FolderEntry: Sendable, Equatable {
+    package var name: [UInt8]
+    package var status: EntryStatus
+
+    package init(name: [UInt8], status: EntryStatus) {
+        self.name = name
+        self.status = status
+    }
+}
