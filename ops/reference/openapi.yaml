@@ -663,6 +663,50 @@ paths:
         "200": {description: The file has a thumbnail}
         "304": {description: The cached thumbnail is current}
         default: {description: "An error, without a body"}
+  /v1/files/{id}/sums:
+    get:
+      summary: Get the hashes of a file's blocks, or the checksums of its pieces
+      description: >
+        A block is 4 MiB of the file, or the rest of it. The SHA-256 of all block hashes is the file's content hash,
+        also where `content_hash` is null. Hashes that weren't recorded when the file was written are computed by reading
+        it, and a page then has only a few. With `piece_size`, the response has the checksums by which a client finds
+        the file's data in another file, as rsync does. The request is recorded as a read in the audit log.
+      parameters:
+        - {$ref: "#/components/parameters/id"}
+        - {name: version_id, in: query, schema: {type: string}, description: Defaults to the current version}
+        - name: offset
+          in: query
+          schema: {type: integer, minimum: 0, multipleOf: 4194304, default: 0}
+          description: The first byte
+        - {name: piece_size, in: query, schema: {type: integer, enum: [4096, 8192, 16384, 32768, 65536]}}
+        - name: length
+          in: query
+          schema: {type: integer, minimum: 4194304, maximum: 67108864, multipleOf: 4194304, default: 4194304}
+          description: The number of bytes to divide into pieces. The range ends early where the file does
+      responses:
+        "200":
+          description: One page of block hashes or, with `piece_size`, the checksums of the whole range
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version_id, size, blocks, next_offset]
+                properties:
+                  version_id: {type: string}
+                  size: {$ref: "#/components/schemas/Size"}
+                  blocks:
+                    type: string
+                    format: byte
+                    description: The concatenated SHA-256s of the blocks from `offset` on. An empty file has none
+                  next_offset: {type: integer, nullable: true, description: "The next page's `offset`, if there is one"}
+            application/octet-stream:
+              schema:
+                type: string
+                format: binary
+                description: >-
+                  12 bytes for each piece: its CRC-32C, little-endian, and the first 8 bytes of its SHA-256. The file's
+                  last piece may be short
+        default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/versions:
     get:
       summary: List a file's old versions, newest first
@@ -1158,8 +1202,9 @@ paths:
       summary: Start a resumable upload
       description: >
         Chunks can be sent to any edge, in any order and in parallel. The file appears when the last one arrives. If
-        you send the hashes of the chunks, you get back your unfinished upload of the same content, if there is one.
-        Preconditions are evaluated when the file appears.
+        you send `content_hash` or `chunks`, you get back your unfinished upload of the same content, if there is one.
+        Preconditions are evaluated when the file appears and, with `content_hash`, also now. Send only the chunks
+        that the response lists as `missing`. If the drive has them all, the response already has the `file`.
       parameters:
         - {$ref: "#/components/parameters/ifMatch"}
         - name: If-None-Match
@@ -1187,7 +1232,41 @@ paths:
                   minimum: 4194304
                   multipleOf: 4194304
                   nullable: true
-                  description: Defaults to 4 MiB, or more if the file would have over 10,000 chunks
+                  description: >-
+                    Defaults to 4 MiB, or more if the file would have over 10,000 chunks. An upload that is resumed by
+                    its `content_hash` keeps its chunk size
+                content_hash:
+                  type: string
+                  nullable: true
+                  pattern: "^[0-9a-f]{64}$"
+                  description: >-
+                    The file's content hash. If the chunks add up to another, the last one fails with 400
+                    `content-mismatch` and the upload is cancelled. If you can read a file of at least 1 MiB with this
+                    hash in the drive, no chunk needs to be sent
+                base:
+                  type: object
+                  nullable: true
+                  required: [file_id, version_id]
+                  description: >-
+                    A version of a file in the same drive, which `blocks` is compared with and patches copy from. It is
+                    ignored if you can't read it
+                  properties:
+                    file_id: {type: string}
+                    version_id: {type: string}
+                blocks:
+                  type: string
+                  format: byte
+                  nullable: true
+                  description: >-
+                    The concatenated SHA-256s of the file's 4 MiB blocks, at most 65,536. A chunk needn't be sent if
+                    `base` has all its blocks, at any position
+                if_version: {type: string, nullable: true, description: Fail with 412 unless this is the file's version}
+                if_absent: {type: boolean, nullable: true, description: Fail with 412 if the name is taken}
+                life: {type: string, nullable: true, description: Fail with 409 `drive-restored` if the drive has another}
+                signed_urls:
+                  type: boolean
+                  nullable: true
+                  description: If false, the response omits `chunks`, and you send them with your session
                 chunks:
                   type: array
                   nullable: true
@@ -1226,17 +1305,23 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/uploads/{id}/chunks/{number}:
     put:
-      summary: Upload a chunk. Use the chunk's signed URL
+      summary: Upload a chunk, with a session or to its signed URL
+      description: >
+        With a session, the body can be a patch in the format of librsync's `rdiff delta`. Its copy commands have
+        offsets in the upload's `base`, and there may be 1,024 of them for each 4 MiB of the chunk. A patch fails with
+        400 `invalid-patch` if it is malformed, and with 409 `base-gone` if the base can't be read. A stored chunk
+        stays stored if the file is then refused: complete the upload later, or cancel it.
       parameters:
         - {name: id, in: path, required: true, schema: {type: string}}
         - {name: number, in: path, required: true, schema: {type: integer, minimum: 1, maximum: 10000}}
         - name: sha256
           in: query
           schema: {type: string, pattern: '^[0-9a-f]{64}$'}
-          description: The chunk is rejected unless it has this hash
+          description: The chunk is rejected unless it has this hash, after any patch is applied
       requestBody:
         required: true
         content:
+          "application/x-rdiff-delta": {schema: {type: string, format: binary}}
           "application/octet-stream": {schema: {type: string, format: binary}}
       responses:
         "200":
@@ -1596,8 +1681,17 @@ components:
             allOf:
               - $ref: "#/components/schemas/Upload"
               - type: object
-                required: [chunks]
+                required: [missing, file]
                 properties:
+                  missing:
+                    type: array
+                    description: The chunks that aren't stored, as ascending ranges of first and last number
+                    items: {type: array, minItems: 2, maxItems: 2, items: {type: integer, minimum: 1, maximum: 10000}}
+                  file:
+                    nullable: true
+                    description: The file, if this request completed the upload
+                    allOf:
+                      - {$ref: "#/components/schemas/File"}
                   chunks:
                     type: array
                     items:
