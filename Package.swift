@@ -88,6 +88,7 @@ let all: [Target] = [
     module("Sources/Core/Catalog", "OrderedStorage Placement Primitives Wire"),
     module("Sources/Core/ChunkProtocol", "Placement Primitives Wire"),
     module("Sources/Core/Consensus", "Primitives Wire"),
+    module("Sources/Core/Delta", "CChecksum Primitives"),
     module("Sources/Core/Formats", "Primitives"),
     module("Sources/Core/HTTPSyntax", "Primitives"),
     module("Sources/Core/Placement", "Primitives Wire"),

@@ -125,3 +125,35 @@ uint32_t holdfast_crc32(uint32_t crc, const void *bytes, size_t size) {
     pthread_once(&tables_once, build_all);
     return by_tables(iso_tables, crc, bytes, size);
 }
+
+// The body of `holdfast_crc32c_roll`. `step` appends the byte `entering` to the register `state`.
+#define ROLL(step)                                                                \
+    uint32_t state = *crc;                                                        \
+    for (size_t at = start;; at++) {                                              \
+        uint32_t bit = state & mask;                                              \
+        if (filter[bit / 64] >> (bit % 64) & 1) return *crc = state, at;          \
+        if (at == last) return last + 1;                                          \
+        uint8_t entering = bytes[at + window];                                    \
+        state = (step) ^ leaving[bytes[at]];                                      \
+    }
+
+#if defined(__x86_64__)
+__attribute__((target("sse4.2")))
+static size_t roll_by_instruction(const uint8_t *bytes, size_t start, size_t last, size_t window,
+                                  uint32_t *crc, const uint32_t *leaving, const uint64_t *filter,
+                                  uint32_t mask) {
+    ROLL(__builtin_ia32_crc32qi(state, entering))
+}
+#endif
+
+size_t holdfast_crc32c_roll(const uint8_t *bytes, size_t start, size_t last, size_t window,
+                            uint32_t *crc, const uint32_t *leaving, const uint64_t *filter,
+                            uint32_t mask) {
+    pthread_once(&tables_once, build_all);
+#if defined(__x86_64__)
+    if (has_crc32c_instruction) {
+        return roll_by_instruction(bytes, start, last, window, crc, leaving, filter, mask);
+    }
+#endif
+    ROLL((state >> 8) ^ castagnoli_tables[0][(state ^ entering) & 0xff])
+}
