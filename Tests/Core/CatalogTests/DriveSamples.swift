@@ -144,6 +144,10 @@ enum DriveSamples {
                     attributes: ObjectAttributes(
                         contentType: "a/b", metadata: [ObjectHeader(name: "c", value: "d")]),
                     modifiedNanoseconds: -5, precondition: .revision(revision))),
+            AnyCommand(
+                SetFileMetadata(
+                    deep, in: drive, by: subject, isExecutable: true,
+                    precondition: .at(.root, deep.names[0], and: .version(revision)))),
             AnyCommand(RecordAudit([self.auditEntry(by: ada)], in: drive)),
             AnyCommand(self.limitedLink),
             AnyCommand(
@@ -228,6 +232,10 @@ enum DriveSamples {
                         PutFiles.File(file, small, to: path("Ä/d")),
                         PutFiles.File(file, small, to: deep),
                     ], in: drive, by: ada)),
+            AnyCommand(
+                PutFiles(
+                    [PutFiles.File(file, small, to: deep, precondition: .version(revision))],
+                    in: drive, by: ada)),
             AnyCommand(CopyFile(path("Ä/b"), to: path("c"), in: drive, by: ada)),
             AnyCommand(CopyFile(deep, version: revision, to: path("c"), in: drive, by: ada)),
             AnyCommand(MoveItem(path("c"), to: path("Ä/c"), in: drive, by: ada, replaces: true)),
@@ -305,6 +313,7 @@ enum DriveSamples {
         AnyQuery(MountsQuery(of: ada)),
         AnyQuery(LocksQuery(deep, in: drive, for: subject, at: Timestamp(milliseconds: 5))),
         AnyQuery(FilesQuery(in: .root, of: drive, for: subject, after: [1])),
+        AnyQuery(ContentsQuery([.init(.root, version: revision)], in: drive, for: subject)),
         AnyQuery(UploadPreflightQuery(for: 5, at: deep, in: drive, by: subject)),
         AnyQuery(FileUploadQuery(UploadName(bucket: drive, id: UploadID(rawValue: 7)))),
         AnyQuery(FileUploadsQuery(of: ada, in: drive)),
@@ -366,6 +375,9 @@ enum DriveSamples {
                 AnyQuery(TwoFactorQuery(of: ada)), AnyQuery(TeamsQuery()),
                 AnyQuery(JobsQuery(of: ada)), AnyQuery(MountsQuery(of: ada)),
                 AnyQuery(FilesQuery(in: .root, of: world.drive, for: ada)),
+                AnyQuery(
+                    ContentsQuery(
+                        (1...4).map { .init(ItemNumber(rawValue: $0)) }, in: world.drive, for: ada)),
                 AnyQuery(UploadPreflightQuery(for: 5, at: path("x"), in: world.drive, by: ada)),
                 AnyQuery(FileUploadQuery(UploadName(bucket: world.drive, id: upload.id))),
                 AnyQuery(FileUploadsQuery(of: ada, in: world.drive)),

@@ -215,7 +215,7 @@ import Wire
         ).files
         #expect(files[2] == .refused(.wrongKind))
         let changes = files.compactMap { file in
-            if case .stored(_, _, let change) = file { change } else { nil }
+            if case .stored(let file) = file { file.change } else { nil }
         }
         #expect(changes.count == 4 && changes == changes.sorted() && Set(changes).count == 4)
         #expect(try world.item(path("a/x"))?.bytes == 3)

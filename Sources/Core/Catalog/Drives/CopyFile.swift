@@ -19,6 +19,8 @@ package struct CopyFile: DriveCommand {
     package let attributes: ObjectAttributes?
     /// A condition on the target.
     package let precondition: ItemPrecondition
+    /// The details of the copy, or `nil` to keep the source's. The content hash is always kept.
+    package var details: FileDetails?
 
     package init(
         _ source: ItemPath, version: VersionID? = nil, to target: ItemPath, in drive: BucketName,
@@ -58,9 +60,12 @@ package struct CopyFile: DriveCommand {
         }
         try entry.manifests.retain(file.head.manifest, in: self.drive)
         let head = file.head.copied(as: entry.version, at: entry.now, self.attributes)
+        var details = self.details ?? file.details
+        details.contentHash = file.details.contentHash
+        // Editors that save by copying don't supply details.
         return try tree.store(
-            StoredFile(head: head, details: file.details), at: target, self.missingFolders,
-            by: self.subject)
+            StoredFile(head: head, details: details), at: target, self.missingFolders,
+            by: self.subject, mayBeAtomicSave: self.details == nil)
     }
 
     private func refusal(
@@ -107,6 +112,7 @@ extension CopyFile: WireMessage {
         writer.write(self.missingFolders.rawValue)
         writer.writeOptionalMessage(self.attributes)
         writer.write(self.precondition)
+        if let details { writer.write(details) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -121,5 +127,6 @@ extension CopyFile: WireMessage {
             missingFolders: try MissingFolders(from: &reader),
             attributes: try reader.readOptionalMessage(),
             precondition: try ItemPrecondition(from: &reader))
+        if reader.remaining > 0 { self.details = try FileDetails(from: &reader) }
     }
 }

@@ -154,6 +154,11 @@ package enum ItemPrecondition: Equatable, Sendable {
     case change(VersionID)
     /// An S3 condition on the file's content.
     case content(ObjectPrecondition)
+    /// The file's current version is this one. Moves and changes of metadata don't affect it.
+    case version(VersionID)
+    /// The item has exactly this name in this folder, and meets another condition, which isn't
+    /// `at`.
+    indirect case at(ItemNumber, ItemName, and: ItemPrecondition)
 
     package func holds(for item: Item?) -> Bool {
         switch self {
@@ -163,6 +168,9 @@ package enum ItemPrecondition: Equatable, Sendable {
         case .revision(let revision): item?.revision == revision
         case .change(let change): item?.change == change
         case .content(let precondition): precondition.holds(for: item?.file?.head)
+        case .version(let version): item?.file?.head.version == version
+        case .at(let folder, let name, let other):
+            item?.folder == folder && item?.name == name && other.holds(for: item)
         }
     }
 }
@@ -176,10 +184,21 @@ extension ItemPrecondition: WireMessage {
         case .content(let precondition): writer.write(tag: 3) { $0.write(precondition) }
         case .present: writer.write(UInt8(4))
         case .change(let change): writer.write(tag: 5) { $0.write(change.rawValue) }
+        case .version(let version): writer.write(tag: 6) { $0.write(version.rawValue) }
+        case .at(let folder, let name, let other):
+            writer.write(tag: 7) {
+                $0.write(folder.rawValue)
+                $0.write(name)
+                $0.write(other)
+            }
         }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
+        try self.init(from: &reader, isNested: false)
+    }
+
+    private init(from reader: inout ByteReader, isNested: Bool) throws(FormatError) {
         let at = reader.offset
         switch try reader.read(UInt8.self) {
         case 0: self = .none
@@ -188,6 +207,11 @@ extension ItemPrecondition: WireMessage {
         case 3: self = .content(try ObjectPrecondition(from: &reader))
         case 4: self = .present
         case 5: self = .change(VersionID(rawValue: try reader.read()))
+        case 6: self = .version(VersionID(rawValue: try reader.read()))
+        case 7 where !isNested:
+            let folder = ItemNumber(rawValue: try reader.read())
+            let name = try ItemName(from: &reader)
+            self = .at(folder, name, and: try Self(from: &reader, isNested: true))
         default: throw .invalid(field: "precondition", offset: at)
         }
     }

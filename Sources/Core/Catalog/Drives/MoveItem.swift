@@ -18,7 +18,7 @@ package struct MoveItem: DriveCommand {
     /// Whether an existing file at the target gets the source's content as a new version. See
     /// `AtomicSave`.
     package let replaces: Bool
-    /// A condition on the source.
+    /// A condition on the source. With any condition, the source must not be in the trash.
     package let precondition: ItemPrecondition
 
     package init(
@@ -47,18 +47,27 @@ package struct MoveItem: DriveCommand {
         if let refusal = try tree.refusal(toTake: item, from: source.folders, by: self.subject) {
             return .driveRefused(refusal)
         }
+        guard source.isPresent || self.precondition == .none else {
+            return .driveRefused(.noSuchItem)
+        }
         guard self.precondition.holds(for: item) else { return .driveRefused(.changed) }
         let start = self.target.start == .none ? item.folder : self.target.start
         let target = try tree.view.find(ItemPath(from: start, self.target.names))
         if let refusal = try self.refusal(for: target, of: item, source, tree) {
             return .driveRefused(refusal)
         }
-        if source.isPresent,
+        if source.isPresent, self.mayBeAtomicSave,
             let outcome = try tree.atomicSave.replace(target, with: item, by: self.subject)
         {
             return outcome
         }
         return try self.move(item, from: source, to: target, tree)
+    }
+
+    /// Whether the move may be a step of an editor's save. A client that states where it expects an
+    /// item tracks items by number, so the drive must not exchange them.
+    private var mayBeAtomicSave: Bool {
+        if case .at = self.precondition { self.replaces } else { true }
     }
 
     private func refusal(
@@ -118,7 +127,7 @@ package struct MoveItem: DriveCommand {
         }
         moved.markUpdated(by: self.subject.user, tree.entry)
         try tree.write(moved, from: item)
-        tree.atomicSave.noteRename(of: item, to: moved)
+        if self.mayBeAtomicSave { tree.atomicSave.noteRename(of: item, to: moved) }
         let marked = tree.propagate(folders, FolderDelta(of: moved, isAdded: true))
         return try tree.report(moved, in: marked, for: self.subject, as: .moved)
     }

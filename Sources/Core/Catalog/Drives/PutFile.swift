@@ -16,6 +16,8 @@ package struct PutFile: DriveCommand {
     package let precondition: ItemPrecondition
     /// If set, the content is stored as an old version instead of the current one.
     package var imported: ImportedVersion?
+    /// Whether the file may complete an editor's save. `PutFiles` clears it, and it isn't encoded.
+    var mayBeAtomicSave = true
 
     package init(
         _ file: NewFile, _ content: FileContent, to path: ItemPath, in drive: BucketName,
@@ -80,20 +82,20 @@ package struct PutFile: DriveCommand {
                 CatalogFamilies.manifests, CatalogKeys.manifest(manifest, in: self.drive),
                 Manifest.parts(parts).row)
         }
-        let stored = StoredFile(
-            head: ObjectHead(
-                version: entry.version, manifest: manifest,
-                isInline: self.content.isInline, sealedFor: bucket.version,
-                size: self.file.size, modified: entry.now, etag: self.file.etag,
-                sha256: self.file.sha256, checksums: self.file.checksums,
-                attributes: self.file.attributes),
-            details: self.file.details)
+        let head = ObjectHead(
+            version: entry.version, manifest: manifest, isInline: self.content.isInline,
+            sealedFor: bucket.version, size: self.file.size, modified: entry.now,
+            etag: self.file.etag, sha256: self.file.sha256, checksums: self.file.checksums,
+            attributes: self.file.attributes)
+        let stored = StoredFile(head: head, details: self.file.details)
         if let upload, !upload.isImplicit {
             let name = UploadName(bucket: self.drive, id: upload.id)
             try entry.uploads.recordCompletion(stored.head, of: upload, in: name)
         }
         if let imported { return try imported.store(stored, at: found, in: tree, by: self.subject) }
-        let outcome = try tree.store(stored, at: found, self.missingFolders, by: self.subject)
+        let outcome = try tree.store(
+            stored, at: found, self.missingFolders, by: self.subject,
+            mayBeAtomicSave: self.mayBeAtomicSave)
         try self.writeReceipt(for: outcome, in: entry)
         return outcome
     }
@@ -206,10 +208,13 @@ package struct NewFile: Equatable, Sendable {
 extension DriveTree {
     /// Overwrites the file at `found`, or creates it along with any missing folders.
     ///
-    /// - Parameter number: A previously allocated number for a new file, or `nil` to allocate one.
+    /// - Parameters:
+    ///   - number: A previously allocated number for a new file, or `nil` to allocate one.
+    ///   - mayBeAtomicSave: Whether a new file may instead become a version of one that has just
+    ///     been renamed to a backup name. See `AtomicSave`.
     func store(
         _ file: StoredFile, at found: FoundPath, _ missingFolders: MissingFolders,
-        by subject: Subject, number: ItemNumber? = nil
+        by subject: Subject, number: ItemNumber? = nil, mayBeAtomicSave: Bool = true
     ) throws(StoreError) -> DriveOutcome {
         if let before = found.item {
             try self.keepVersion(of: before)
@@ -220,7 +225,9 @@ extension DriveTree {
             self.propagate(found.folders, FolderDelta(from: before.bytes, to: item.bytes))
             return try self.report(item, in: found.folders, for: subject, as: .changed)
         }
-        if number == nil, let original = try self.atomicSave.reclaim(found, by: subject) {
+        if number == nil, mayBeAtomicSave,
+            let original = try self.atomicSave.reclaim(found, by: subject)
+        {
             return try self.store(file, at: original, missingFolders, by: subject)
         }
         guard let name = found.missing.last else {

@@ -4,7 +4,8 @@ internal import Wire
 
 /// Stores a batch of small files. Each succeeds or fails independently, as with its own `PutFile`.
 ///
-/// The batch produces a single result in the session, and one audit entry per folder and action.
+/// The batch produces a single result in the session and, unless it has only one file, one audit
+/// entry per folder and action.
 package struct PutFiles: SubjectCommand {
     package static let rules = CommandRules(
         tag: 90, scope: .dataGroups, proposer: .anyNode, grows: true)
@@ -14,8 +15,13 @@ package struct PutFiles: SubjectCommand {
         package let path: ItemPath
         package let file: NewFile
         package let content: ObjectContent
+        package fileprivate(set) var precondition: ItemPrecondition
 
-        package init(_ file: NewFile, _ content: ObjectContent, to path: ItemPath) {
+        package init(
+            _ file: NewFile, _ content: ObjectContent, to path: ItemPath,
+            precondition: ItemPrecondition = .none
+        ) {
+            self.precondition = precondition
             self.path = path
             self.file = file
             self.content = content
@@ -40,12 +46,38 @@ package struct PutFiles: SubjectCommand {
 
     /// The outcome for one file of the batch.
     package enum FileOutcome: Equatable, Sendable {
-        /// The name is the stored one, which may differ from the requested one.
-        case stored(ItemNumber, ItemName, change: VersionID)
+        case stored(Stored)
         case refused(DriveRefusal)
         /// See `PutObject.Outcome`.
         case bucketReplaced
         case chunkMarkedForDeletion(ChunkName)
+    }
+
+    /// What the drive assigned to a file. Sessions keep every outcome, so it omits what the sender
+    /// already knows.
+    package struct Stored: Equatable, Sendable {
+        package let number: ItemNumber
+        /// The stored name, which may differ from the requested one.
+        package let name: ItemName
+        /// The file's version and change number.
+        package let change: VersionID
+        /// The file's folder, or `.none` if the subject can't see it.
+        package fileprivate(set) var folder = ItemNumber.none
+        package fileprivate(set) var time = Timestamp(milliseconds: 0)
+
+        /// Takes these from a file whose last change created its current version.
+        package init(_ place: LocatedItem) {
+            let item = place.item
+            self.init(item.number, item.name, item.change)
+            if place.top != item.number { self.folder = item.folder }
+            self.time = item.updated
+        }
+
+        fileprivate init(_ number: ItemNumber, _ name: ItemName, _ change: VersionID) {
+            self.number = number
+            self.name = name
+            self.change = change
+        }
     }
 
     package var slot: Slot? { self.drive.slot }
@@ -60,19 +92,20 @@ package struct PutFiles: SubjectCommand {
         }
         // Suppress per-file audit entries. Aggregated ones are written below.
         var subject = self.subject
-        subject.origin = nil
+        let isAggregated = self.files.count > 1
+        if isAggregated { subject.origin = nil }
         var outcomes: [FileOutcome] = []
         var folders: [(folder: ItemNumber, action: AuditAction, count: UInt32)] = []
         for (ordinal, file) in self.files.enumerated() {
             if ordinal > 0 { entry.takeNextVersion() }
-            let outcome = try PutFile(
+            var put = PutFile(
                 file.file, .object(file.content), to: file.path, in: self.drive, by: subject,
-                missingFolders: .created
-            ).apply(to: entry)
-            switch outcome {
+                missingFolders: .created, precondition: file.precondition)
+            put.mayBeAtomicSave = false
+            switch try put.apply(to: entry) {
             case .itemChanged(let stored):
-                let item = stored.maskingName(as: file.path.names.last).item
-                outcomes.append(.stored(item.number, item.name, change: item.change))
+                let item = stored.item
+                outcomes.append(.stored(Stored(stored.maskingName(as: file.path.names.last))))
                 let action: AuditAction = item.created == entry.now ? .created : .changed
                 if let known = folders.firstIndex(where: {
                     $0.folder == item.folder && $0.action == action
@@ -86,7 +119,7 @@ package struct PutFiles: SubjectCommand {
             case .chunkMarkedForDeletion(let name): outcomes.append(.chunkMarkedForDeletion(name))
             }
         }
-        try self.audit(folders, in: entry)
+        if isAggregated { try self.audit(folders, in: entry) }
         return Outcome(files: outcomes)
     }
 
@@ -109,17 +142,29 @@ extension PutFiles: WireMessage {
         writer.write(self.drive)
         writer.write(self.subject)
         writer.writeMessages(self.files)
+        guard self.files.contains(where: { $0.precondition != .none }) else { return }
+        for file in self.files { writer.write(file.precondition) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         let subject = try Subject(from: &reader)
-        self.init(
-            try reader.readMessages(field: "files", limit: CatalogLimits.filesPerCommand),
-            in: drive, by: subject)
+        var files: [File] = try reader.readMessages(
+            field: "files", limit: CatalogLimits.filesPerCommand)
+        if reader.remaining > 0 {
+            let at = reader.offset
+            for index in files.indices {
+                files[index].precondition = try ItemPrecondition(from: &reader)
+            }
+            guard files.contains(where: { $0.precondition != .none }) else {
+                throw .invalid(field: "preconditions", offset: at)
+            }
+        }
+        self.init(files, in: drive, by: subject)
     }
 }
 
+/// The precondition is encoded at the end of the command.
 extension PutFiles.File: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.path)
@@ -154,11 +199,13 @@ extension PutFiles.Outcome {
 extension PutFiles.FileOutcome: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         switch self {
-        case .stored(let number, let name, let change):
-            writer.write(tag: 1) {
-                $0.write(number.rawValue)
-                $0.write(name)
-                $0.write(change.rawValue)
+        case .stored(let file):
+            writer.write(tag: 5) {
+                $0.write(file.number.rawValue)
+                $0.write(file.name)
+                $0.write(file.change.rawValue)
+                $0.write(file.folder.rawValue)
+                $0.write(file.time)
             }
         case .refused(let refusal): writer.write(tag: 2) { $0.write(refusal.rawValue) }
         case .bucketReplaced: writer.write(UInt8(3))
@@ -168,11 +215,18 @@ extension PutFiles.FileOutcome: WireMessage {
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
-        switch try reader.read(UInt8.self) {
-        case 1:
+        let tag = try reader.read(UInt8.self)
+        switch tag {
+        case 1, 5:
             let number = ItemNumber(rawValue: try reader.read())
             let name = try ItemName(from: &reader)
-            self = .stored(number, name, change: VersionID(rawValue: try reader.read()))
+            var file = PutFiles.Stored(number, name, VersionID(rawValue: try reader.read()))
+            // Tag 1 is the former layout, which ends here.
+            if tag == 5 {
+                file.folder = ItemNumber(rawValue: try reader.read())
+                file.time = try reader.readTimestamp()
+            }
+            self = .stored(file)
         case 2:
             guard let refusal = DriveRefusal(rawValue: try reader.read()) else {
                 throw .invalid(field: "refusal", offset: at)

@@ -2,7 +2,8 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Replaces a file's attributes and modification time, without creating a new version.
+/// Replaces a file's attributes and modification time, or its executable bit, without creating a
+/// new version.
 package struct SetFileMetadata: DriveCommand {
     package static let rules = CommandRules(
         tag: 92, scope: .dataGroups, proposer: .anyNode, grows: true)
@@ -14,6 +15,8 @@ package struct SetFileMetadata: DriveCommand {
     /// See `FileDetails.modifiedNanoseconds`.
     package let modifiedNanoseconds: Int64?
     package let precondition: ItemPrecondition
+    /// If set, only the executable bit changes.
+    package private(set) var isExecutable: Bool?
 
     package init(
         _ path: ItemPath, in drive: BucketName, by subject: some SubjectConvertible,
@@ -26,6 +29,16 @@ package struct SetFileMetadata: DriveCommand {
         self.attributes = attributes
         self.modifiedNanoseconds = modifiedNanoseconds
         self.precondition = precondition
+    }
+
+    package init(
+        _ path: ItemPath, in drive: BucketName, by subject: some SubjectConvertible,
+        isExecutable: Bool, precondition: ItemPrecondition = .none
+    ) {
+        self.init(
+            path, in: drive, by: subject, attributes: ObjectAttributes(), modifiedNanoseconds: nil,
+            precondition: precondition)
+        self.isExecutable = isExecutable
     }
 
     package typealias Outcome = DriveOutcome
@@ -41,11 +54,14 @@ package struct SetFileMetadata: DriveCommand {
         guard let item = found.item, found.isPresent else { return .driveRefused(.noSuchItem) }
         guard let file = item.file else { return .driveRefused(.wrongKind) }
         guard self.precondition.holds(for: item) else { return .driveRefused(.changed) }
-        var details = file.details
-        details.modifiedNanoseconds = self.modifiedNanoseconds
+        var (head, details) = (file.head, file.details)
+        if let isExecutable {
+            details.isExecutable = isExecutable
+        } else {
+            details.modifiedNanoseconds = self.modifiedNanoseconds
+            head = head.copied(as: head.version, at: head.modified, self.attributes)
+        }
         var changed = item
-        let head = file.head.copied(
-            as: file.head.version, at: file.head.modified, self.attributes)
         changed.content = .file(StoredFile(head: head, details: details))
         changed.markUpdated(by: self.subject.user, entry)
         try tree.write(changed, from: item)
@@ -62,6 +78,7 @@ extension SetFileMetadata: WireMessage {
         writer.write(self.attributes)
         writer.writeOptional(self.modifiedNanoseconds) { $0.write($1) }
         writer.write(self.precondition)
+        if let isExecutable { writer.write(isExecutable) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -74,5 +91,6 @@ extension SetFileMetadata: WireMessage {
                 try reader.read()
             },
             precondition: try ItemPrecondition(from: &reader))
+        if reader.remaining > 0 { self.isExecutable = try reader.readBool() }
     }
 }

@@ -34,6 +34,7 @@ enum QueryTable {
         ItemQuery.self,
         ChildrenQuery.self,
         FilesQuery.self,
+        ContentsQuery.self,
         UploadPreflightQuery.self,
         UploadReceiptQuery.self,
         PathsQuery.self,

@@ -71,7 +71,7 @@ extension DriveAccess {
             deadline: deadline)
         return outcome.files.map { file in
             switch file {
-            case .stored(_, let name, _): .success(name)
+            case .stored(let file): .success(file.name)
             case .refused(let refusal): .failure(.refused(refusal))
             case .bucketReplaced: .failure(.access(self.objects.buckets.bucketReplaced(bucket)))
             case .chunkMarkedForDeletion: .failure(.access(self.objects.bodies.lateCommit()))

@@ -1,0 +1,153 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// Looks up versions of files by number, with their manifests, so that thousands of small files can
+/// be read with a few queries.
+package struct ContentsQuery: Query {
+    package static let rules = QueryRules(tag: 210, answerTag: 210, mayAnswerFromMemory: false)
+    /// The maximum number of files in one query.
+    package static let maxFiles = 256
+
+    /// A version of a file.
+    package struct File: Equatable, Sendable {
+        package let number: ItemNumber
+        /// The version, or `nil` for the current one.
+        package let version: VersionID?
+
+        package init(_ number: ItemNumber, version: VersionID? = nil) {
+            self.number = number
+            self.version = version
+        }
+    }
+
+    package let drive: BucketName
+    package let subject: Subject
+    package let files: [File]
+    /// Whether to include the manifests. Without them, the query only checks permissions.
+    package let withManifests: Bool
+
+    package init(
+        _ files: [File], in drive: BucketName, for subject: some SubjectConvertible,
+        withManifests: Bool = true
+    ) {
+        self.drive = drive
+        self.subject = subject.subject
+        self.files = files
+        self.withManifests = withManifests
+    }
+
+    package var slot: Slot? { self.drive.slot }
+
+    /// A page ends with the file that brings its manifests to this size.
+    private static let pageBytes = 512 << 10
+    /// A page also ends once it may have looked up this many grants.
+    private static let pageGrantLookups = 20_000
+
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<ContentsPage> {
+        let drive = view.drive(self.drive)
+        guard let owner = try drive.owner() else { return .noSuchBucket }
+        var page = ContentsPage()
+        var (bytes, lookups) = (0, 0)
+        var folders: [Item] = []
+        for file in self.files {
+            guard bytes < Self.pageBytes, lookups < Self.pageGrantLookups else { break }
+            var content: FoundContent?
+            if let item = try drive.item(file.number) {
+                if folders.last?.number != item.folder {
+                    folders = try drive.folders(above: item) ?? []
+                }
+                lookups += (folders.count + 1) * (self.subject.teams.count + 1)
+                content = try self.content(of: item, file.version, in: folders, drive, owner)
+            }
+            bytes += content?.object.manifest?.encoded.count ?? 0
+            page.files.append(content)
+        }
+        return .found(page)
+    }
+
+    private func content(
+        of item: Item, _ version: VersionID?, in folders: [Item], _ drive: DriveView,
+        _ owner: OwnerID
+    ) throws(StoreError) -> FoundContent? {
+        guard let folder = folders.last, item.isPresent, folders.allSatisfy(\.isPresent),
+            let access = try drive.access(of: self.subject, to: folders + [item], ownedBy: owner),
+            let file = try drive.file(of: item, version: version, for: self.subject, with: access)
+        else { return nil }
+        return FoundContent(
+            name: item.name, folder: folder.number,
+            folderName: folder.number == .root ? nil : folder.name,
+            object: try FoundObject(
+                file.head, in: self.drive, withManifest: self.withManifests, drive.view))
+    }
+}
+
+/// The answer to a `ContentsQuery`.
+package struct ContentsPage: Equatable, Sendable {
+    /// The first files of the query, in order, and at least one. An element is `nil` if the version
+    /// doesn't exist, the file is in the trash, or the subject may not read it.
+    package fileprivate(set) var files: [FoundContent?] = []
+}
+
+/// The content of a file, and what the audit log records about reading it. The subject may not be
+/// allowed to see the folder.
+package struct FoundContent: Equatable, Sendable {
+    package let name: ItemName
+    package let folder: ItemNumber
+    /// The folder's name, or `nil` for the root.
+    package let folderName: ItemName?
+    package let object: FoundObject
+}
+
+extension ContentsQuery: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.drive)
+        writer.write(self.subject)
+        writer.writeArray(self.files) { writer, file in
+            writer.write(file.number.rawValue)
+            writer.writeOptional(file.version) { $0.write($1.rawValue) }
+        }
+        writer.write(self.withManifests)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        let drive = try BucketName(from: &reader)
+        let subject = try Subject(from: &reader)
+        let files = try reader.readArray(field: "files", limit: Self.maxFiles) {
+            (reader) throws(FormatError) in
+            let number = ItemNumber(rawValue: try reader.read())
+            let version = try reader.readOptional { (reader) throws(FormatError) in
+                VersionID(rawValue: try reader.read())
+            }
+            return File(number, version: version)
+        }
+        self.init(files, in: drive, for: subject, withManifests: try reader.readBool())
+    }
+}
+
+extension ContentsPage: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.writeArray(self.files) { $0.writeOptionalMessage($1) }
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.files = try reader.readArray(field: "files", limit: ContentsQuery.maxFiles) {
+            (reader) throws(FormatError) in try reader.readOptionalMessage(FoundContent.self)
+        }
+    }
+}
+
+extension FoundContent: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.name)
+        writer.write(self.folder.rawValue)
+        writer.writeOptionalMessage(self.folderName)
+        writer.write(self.object)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(
+            name: try ItemName(from: &reader), folder: ItemNumber(rawValue: try reader.read()),
+            folderName: try reader.readOptionalMessage(), object: try FoundObject(from: &reader))
+    }
+}
