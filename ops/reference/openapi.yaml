@@ -568,11 +568,12 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/batch:
     post:
-      summary: Delete, move, copy and restore many items in one request
+      summary: Upload small files, and create, move, copy, delete and restore many items, in one request
       description: >
-        Each change succeeds or fails independently. If one is malformed, the whole request is rejected. Consecutive
-        changes with the same action run concurrently; otherwise changes run in order. All restores run together with
-        the first one, folders before their contents.
+        Each change succeeds or fails independently, and its conditions are checked atomically with it. A failed
+        condition is 412 `changed`. If a change is malformed, the whole request is rejected, but an invalid name fails
+        only its own change. Consecutive changes with the same action run concurrently; otherwise changes run in order.
+        All restores run together with the first one, folders before their contents.
       requestBody:
         required: true
         content:
@@ -581,24 +582,51 @@ paths:
               type: object
               required: [changes]
               properties:
+                life: {type: string, nullable: true, description: "The drive's `life`. If it has changed, the request is rejected with 409 `drive-restored`"}
                 changes:
                   type: array
                   maxItems: 1000
                   items:
                     type: object
-                    required: [action, id]
+                    required: [action]
                     properties:
                       action:
                         type: string
-                        enum: [delete, move, copy, restore, delete-permanently]
+                        enum: [put, create-folder, set-executable, move, copy, delete, restore, delete-permanently]
                         description: >
-                          `delete` moves to the trash. `copy` applies to files only. `restore` renames an item if its
-                          name is taken
-                      id: {type: string}
-                      parent_id: {type: string, nullable: true, description: "For `move` and `copy`: a folder in the same drive"}
-                      name: {type: string, nullable: true, description: "For `move` and `copy`: the name at the destination, even if it is unchanged"}
-                      path: {type: string, nullable: true, description: "The new path, instead of parent_id and name"}
-                      replace: {type: boolean, nullable: true, description: Store the content as a new version of an existing file at the destination}
+                          `put` stores a file, and creates missing folders. If its `if_absent` or `if_version` fails only
+                          because the file already has this name, content, time and flags, it succeeds without a new
+                          version, so it can be retried. `set-executable` creates no version. `copy` applies to files
+                          only. `delete` moves to the trash. `restore` renames an item if its name is taken
+                      id: {type: string, nullable: true, description: "The item. `create-folder` takes a destination instead, and `put` either"}
+                      parent_id: {type: string, nullable: true, description: "The destination's folder. For `move` and `copy`, it must be in the same drive"}
+                      name: {type: string, nullable: true, description: "The name at the destination, even if it is unchanged"}
+                      path: {type: string, nullable: true, description: "The destination, instead of parent_id and name"}
+                      target_id: {type: string, nullable: true, description: "For `copy`: a file that gets a new version, instead of parent_id and name"}
+                      version_id: {type: string, nullable: true, description: "For `copy`: the version to copy, instead of the current one"}
+                      replace: {type: boolean, nullable: true, description: "For `move` and `copy`: store the content as a new version of an existing file at the destination"}
+                      size: {type: integer, minimum: 0, maximum: 262144, description: "For `put`: the number of bytes"}
+                      modified_at: {type: string, format: date-time, nullable: true, description: "For `put` and `copy`. A copy keeps its source's time and flags unless one of them is given"}
+                      executable: {type: boolean, nullable: true, description: "For `put`, `copy` and `set-executable`"}
+                      symlink: {type: boolean, nullable: true, description: "For `put` and `copy`: the content is the target of a symbolic link"}
+                      if_absent: {type: boolean, nullable: true, description: "For `put` and `copy`: the destination must not exist"}
+                      if_version: {type: string, nullable: true, description: "The `version_id` that the file, or a copy's destination, must have. Unlike an ETag, it survives a move"}
+                      if_change: {type: string, nullable: true, description: "The `change` that the item must have, so nothing in a folder has changed. Use only one of if_absent, if_version and if_change"}
+                      if_at:
+                        type: object
+                        nullable: true
+                        description: >
+                          Where the item must be, in exactly this spelling. Such a move is never treated as a step of an
+                          editor's save, so all items keep their IDs
+                        required: [parent_id, name]
+                        properties:
+                          parent_id: {type: string}
+                          name: {type: string}
+          application/octet-stream:
+            schema:
+              type: string
+              format: binary
+              description: The same JSON on one line, a newline, and then the bytes of each `put` in order, at most 8 MiB in all
       responses:
         "200":
           description: The result of each change, in the order of the request
@@ -613,9 +641,51 @@ paths:
                     items:
                       type: object
                       properties:
-                        file: {$ref: "#/components/schemas/File"}
+                        file:
+                          description: "The item's new state. After `put`, it may lack path, owner, status, created_at, mime_type and role"
+                          allOf: [{$ref: "#/components/schemas/Entry"}]
                         deleted_at: {type: string, format: date-time, description: Set if the item is now in the trash}
                         problem: {$ref: "#/components/schemas/Problem"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/fetch:
+    post:
+      summary: Download many files of one drive, or byte ranges of them, in one request
+      description: >
+        For each file in order, the response has a line of JSON with `version_id`, `size` and `length`, followed by
+        `length` bytes: the file, or its ranges without separators. If a file can't be read, its line has only a
+        `problem`. The connection is closed early if access to a file ends while it is being sent.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [files]
+              properties:
+                life: {type: string, nullable: true, description: "The drive's `life`. If it has changed, the request is rejected with 409 `drive-restored`"}
+                files:
+                  type: array
+                  minItems: 1
+                  maxItems: 1000
+                  items:
+                    type: object
+                    required: [id]
+                    properties:
+                      id: {type: string}
+                      version_id: {type: string, nullable: true, description: The default is the current version}
+                      ranges:
+                        type: array
+                        nullable: true
+                        maxItems: 4096
+                        description: >
+                          Pairs of offset and length, in ascending order and without overlap, at most 4,096 per request.
+                          They are cut off at the end of the file
+                        items: {type: array, minItems: 2, maxItems: 2, items: {type: integer, minimum: 0}}
+      responses:
+        "200":
+          description: The files
+          content:
+            application/octet-stream: {schema: {type: string, format: binary}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/children:
     get:

@@ -92,26 +92,22 @@ package final class DriveAccess: Sendable {
         }
     }
 
-    /// The maximum number of calls that `concurrently` has in flight. A group commits them in
-    /// batches.
-    private static let maxConcurrentCalls = 64
-
     /// Makes a call for each input, several at a time, and returns the results in the inputs'
     /// order.
-    package static func concurrently<Input: Sendable>(
-        _ inputs: [Input],
-        call: @escaping @Sendable (Input) async throws(DriveError) -> LocatedItem
-    ) async -> [Result<LocatedItem, DriveError>] {
-        await withTaskGroup(of: (Int, Result<LocatedItem, DriveError>).self) { group in
-            var results: [(Int, Result<LocatedItem, DriveError>)] = []
+    ///
+    /// - Parameter limit: The maximum number of calls in flight. A group commits them in batches.
+    package static func concurrently<Input: Sendable, Output: Sendable>(
+        _ inputs: [Input], limit: Int = 64,
+        call: @escaping @Sendable (Input) async throws(DriveError) -> Output
+    ) async -> [Result<Output, DriveError>] {
+        await withTaskGroup(of: (Int, Result<Output, DriveError>).self) { group in
+            var results: [(Int, Result<Output, DriveError>)] = []
             for (index, input) in inputs.enumerated() {
-                if index >= Self.maxConcurrentCalls, let result = await group.next() {
-                    results.append(result)
-                }
+                if index >= limit, let result = await group.next() { results.append(result) }
                 group.addTask {
                     do throws(DriveError) {
-                        let item = try await call(input)
-                        return (index, .success(item))
+                        let output = try await call(input)
+                        return (index, .success(output))
                     } catch { return (index, .failure(error)) }
                 }
             }

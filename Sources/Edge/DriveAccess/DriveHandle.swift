@@ -125,16 +125,19 @@ package struct DriveHandle<Failure: Error> {
     /// - Parameters:
     ///   - version: The version to copy, or `nil` for the current one. Copying an old version
     ///     onto its own file restores it.
+    ///   - details: The copy's details, or `nil` to keep the source's.
     ///   - precondition: Applies to the target.
     @discardableResult
     package func copyFile(
         _ source: ItemPath, version: VersionID? = nil, to target: ItemPath,
-        createsParents: Bool = false, precondition: ItemPrecondition = .none
+        createsParents: Bool = false, details: FileDetails? = nil,
+        precondition: ItemPrecondition = .none
     ) async throws(Failure) -> LocatedItem {
-        try await self.change(
-            CopyFile(
-                source, version: version, to: target, in: self.name, by: self.subject,
-                missingFolders: createsParents ? .created : .refused, precondition: precondition))
+        var copy = CopyFile(
+            source, version: version, to: target, in: self.name, by: self.subject,
+            missingFolders: createsParents ? .created : .refused, precondition: precondition)
+        copy.details = details
+        return try await self.change(copy)
     }
 
     /// Moves an item to the trash.
@@ -195,6 +198,16 @@ package struct DriveHandle<Failure: Error> {
             SetFileMetadata(
                 path, in: self.name, by: self.subject, attributes: attributes,
                 modifiedNanoseconds: modifiedNanoseconds, precondition: precondition))
+    }
+
+    /// Sets or clears a file's executable bit, without creating a version.
+    package func setExecutable(
+        _ isExecutable: Bool, of path: ItemPath, precondition: ItemPrecondition
+    ) async throws(Failure) -> LocatedItem {
+        try await self.change(
+            SetFileMetadata(
+                path, in: self.name, by: self.subject, isExecutable: isExecutable,
+                precondition: precondition))
     }
 
     private func query<Q: Query>(_ query: Q) async throws(Failure) -> Q.Answer {

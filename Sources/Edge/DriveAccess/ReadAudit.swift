@@ -55,9 +55,17 @@ package final class ReadAudit: Sendable {
     package func note(
         _ item: Item, in drive: BucketName, by subject: Subject, on loop: any EventLoop
     ) {
+        let name = item.number == .root ? drive.text : item.name.description
+        self.note(item.number, named: name, in: drive, by: subject, on: loop)
+    }
+
+    func note(
+        _ item: ItemNumber, named name: String, in drive: BucketName, by subject: Subject,
+        on loop: any EventLoop
+    ) {
         guard let origin = subject.origin else { return }
         let key = Key(
-            drive: drive, user: subject.user, item: item.number, address: origin.address,
+            drive: drive, user: subject.user, item: item, address: origin.address,
             label: origin.label)
         let now = self.objects.environment.wallClock
         let mustSchedule = self.state.withLock { state in
@@ -65,7 +73,6 @@ package final class ReadAudit: Sendable {
                 self.dropped.add()
                 return false
             }
-            let name = item.number == .root ? drive.text : item.name.description
             let first = Reads(ordinal: state.reads.count, name: name, first: now)
             state.reads[key, default: first].count += 1
             defer { state.isFlushScheduled = true }

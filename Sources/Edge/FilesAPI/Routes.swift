@@ -51,6 +51,7 @@ extension FilesRoute {
         .init(.delete, "files/{}/locks/{}", LockOperations.delete),
         .init(.post, "folders", FileOperations.createFolder),
         .init(.post, "batch", BatchOperations.run),
+        .init(.post, "fetch", FetchOperations.run),
         .init(.get, "archive/{*}", ArchiveOperations.get),
         .init(.head, "archive/{*}", ArchiveOperations.get),
         .init(.put, "archive/{*}", ArchiveOperations.put),

@@ -109,6 +109,8 @@ enum RoleTable {
         Row("DELETE files/<file>/locks/<00000000-0000-0000-0000-000000000000>", editors, 409),
         Row("POST folders", #"{"path": "<new path>"}"#, editors, 201),
         Row("POST batch", #"{"changes": []}"#, signedIn),
+        // Each file has its own status.
+        Row("POST fetch", #"{"files": [{"id": "<file>"}]}"#, signedIn),
         // Strangers find nothing in the trash, and nothing to restore.
         Row("GET trash?drive=<drive>", signedIn),
         Row(

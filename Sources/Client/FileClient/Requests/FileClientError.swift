@@ -96,6 +96,13 @@ package struct EdgeRefusal: Error, Equatable, Sendable {
         self.init(status: status.rawValue, code: Self.oneLine(code), message: Self.oneLine(message))
     }
 
+    /// Decodes the problem document of one entry of a batch.
+    init(problem: JSONValue) {
+        let status = problem["status"]?.integer(as: UInt16.self) ?? Status.internalError.rawValue
+        let parsed = Self(status: .internalError, body: problem.bytes)
+        self.init(status: status, code: parsed.code, message: parsed.message)
+    }
+
     /// Sanitizes untrusted text for a terminal by truncating it and blanking control characters.
     private static func oneLine(_ text: String) -> String {
         let scalars = text.unicodeScalars.prefix(300).map { $0.value < 0x20 ? " " : $0 }

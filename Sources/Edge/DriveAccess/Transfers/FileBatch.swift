@@ -10,6 +10,7 @@ package struct FileBatch: Sendable {
         package var bytes: [UInt8]
         package var attributes = ObjectAttributes()
         package var details = FileDetails()
+        package var precondition = ItemPrecondition.none
 
         package init(_ bytes: [UInt8], to path: ItemPath) {
             self.path = path
@@ -17,6 +18,24 @@ package struct FileBatch: Sendable {
         }
     }
 
+    /// What became of a file that wasn't refused.
+    package enum Outcome: Sendable {
+        case stored(PutFiles.Stored, NewFile)
+        /// The precondition failed only because the drive already has this very file, as it does
+        /// when a write is retried after a lost response.
+        case unchanged(LocatedItem)
+
+        /// The stored name, which may differ from the requested one.
+        var name: ItemName {
+            switch self {
+            case .stored(let file, _): file.name
+            case .unchanged(let place): place.item.name
+            }
+        }
+    }
+
+    /// The number of batches that one request stores concurrently.
+    static let maxConcurrency = 16
     /// The maximum size of a file in a batch.
     package static let largestFileBytes = 256 << 10
     /// Limits the total size, since the content stays in memory until the command completes.
@@ -44,7 +63,9 @@ package struct FileBatch: Sendable {
 
     /// Adds a file of at most `largestFileBytes`. The batch must not be full.
     package mutating func add(_ file: File) {
-        let shared = zip(file.path.names, self.files.last?.path.names ?? []).prefix { $0 == $1 }
+        let previous = self.files.last?.path
+        let names = previous?.start == file.path.start ? previous?.names : nil
+        let shared = zip(file.path.names, names ?? []).prefix { $0 == $1 }
         self.distinctNames += file.path.names.count - shared.count
         self.files.append(file)
         self.sizeBytes += file.bytes.count
@@ -56,67 +77,92 @@ extension DriveAccess {
     /// The number of a batch's files that are written to the stores concurrently.
     private static let maxConcurrentWrites = 8
 
-    /// Stores a batch, creating missing folders.
+    /// Stores small files with as few commands as possible, creating missing folders.
     ///
-    /// - Returns: Each file's stored name or error, in order.
-    /// - Throws: `DriveError` if the whole batch fails.
+    /// - Returns: Each file's outcome or error, in order.
     package func store(
-        _ batch: FileBatch, in drive: BucketName, by subject: LiveSubject,
+        _ files: [FileBatch.File], in drive: BucketName, by subject: Subject,
         on loop: any EventLoop, deadline: Instant
-    ) async throws(DriveError) -> [Result<ItemName, DriveError>] {
-        let bucket = try await self.open(drive, deadline: deadline)
-        let files = try await self.write(batch.files, in: bucket, on: loop, deadline: deadline)
-        let outcome = try await self.submit(
-            PutFiles(files, in: drive, by: try await subject.current(deadline: deadline)),
-            deadline: deadline)
-        return outcome.files.map { file in
-            switch file {
-            case .stored(let file): .success(file.name)
-            case .refused(let refusal): .failure(.refused(refusal))
-            case .bucketReplaced: .failure(.access(self.objects.buckets.bucketReplaced(bucket)))
-            case .chunkMarkedForDeletion: .failure(.access(self.objects.bodies.lateCommit()))
+    ) async -> [Result<FileBatch.Outcome, DriveError>] {
+        var batches: [FileBatch] = []
+        for file in files {
+            if batches.last?.isFull ?? true { batches.append(FileBatch(for: self)) }
+            batches[batches.count - 1].add(file)
+        }
+        let sender = LiveSubject(subject, self)
+        let results = await Self.concurrently(batches, limit: FileBatch.maxConcurrency) {
+            (batch) async throws(DriveError) in
+            try await self.store(batch, in: drive, by: sender, on: loop, deadline: deadline)
+        }
+        return zip(batches, results).flatMap {
+            (batch, result) -> [Result<FileBatch.Outcome, DriveError>] in
+            switch result {
+            case .success(let outcomes): outcomes
+            case .failure(let error): batch.files.map { _ in .failure(error) }
             }
         }
+    }
+
+    /// Stores a batch, creating missing folders.
+    ///
+    /// - Returns: Each file's outcome or error, in order.
+    /// - Throws: `DriveError` if the whole batch fails.
+    func store(
+        _ batch: FileBatch, in drive: BucketName, by sender: LiveSubject,
+        on loop: any EventLoop, deadline: Instant
+    ) async throws(DriveError) -> [Result<FileBatch.Outcome, DriveError>] {
+        let bucket = try await self.open(drive, deadline: deadline)
+        let files = try await self.write(batch.files, in: bucket, on: loop, deadline: deadline)
+        let subject = try await sender.current(deadline: deadline)
+        let outcomes = try await self.submit(
+            PutFiles(files, in: drive, by: subject), deadline: deadline)
+        var results: [Result<FileBatch.Outcome, DriveError>] = []
+        for (file, outcome) in zip(files, outcomes.files) {
+            switch outcome {
+            case .stored(let stored): results.append(.success(.stored(stored, file.file)))
+            case .refused(.changed):
+                results.append(await self.findSame(file, in: drive, for: subject, by: deadline))
+            case .refused(let refusal): results.append(.failure(.refused(refusal)))
+            case .bucketReplaced:
+                results.append(.failure(.access(self.objects.buckets.bucketReplaced(bucket))))
+            case .chunkMarkedForDeletion:
+                results.append(.failure(.access(self.objects.bodies.lateCommit())))
+            }
+        }
+        return results
+    }
+
+    /// Returns the file at the destination if it has the same name, content hash, time and flags.
+    private func findSame(
+        _ file: PutFiles.File, in drive: BucketName, for subject: Subject, by deadline: Instant
+    ) async -> Result<FileBatch.Outcome, DriveError> {
+        if case .at = file.precondition { return .failure(.refused(.changed)) }
+        do throws(DriveError) {
+            let place = try await self.find(file.path, in: drive, for: subject, deadline: deadline)
+                .place
+            let isSame =
+                place.isPresent && place.item.file?.details == file.file.details
+                && file.path.names.last ?? place.item.name == place.item.name
+            return isSame ? .success(.unchanged(place)) : .failure(.refused(.changed))
+        } catch { return .failure(error == .refused(.noSuchItem) ? .refused(.changed) : error) }
     }
 
     /// Stores the files' content, and returns their entries for the command, in order.
     private func write(
         _ files: [FileBatch.File], in bucket: OpenBucket, on loop: any EventLoop, deadline: Instant
     ) async throws(DriveError) -> [PutFiles.File] {
-        var written = [PutFiles.File?](repeating: nil, count: files.count)
-        var failure: AccessError?
-        await withTaskGroup(of: (Int, Result<PutFiles.File, AccessError>).self) { group in
-            var waiting = files.enumerated().makeIterator()
-            func beginNext() {
-                guard failure == nil, let (place, file) = waiting.next() else { return }
-                group.addTask {
-                    let result = await self.write(file, in: bucket, on: loop, deadline: deadline)
-                    return (place, result)
-                }
-            }
-            for _ in 0..<Self.maxConcurrentWrites { beginNext() }
-            while let (place, result) = await group.next() {
-                switch result {
-                case .success(let file): written[place] = file
-                case .failure(let error): failure = failure ?? error
-                }
-                beginNext()
-            }
+        let results = await Self.concurrently(files, limit: Self.maxConcurrentWrites) {
+            (file) async throws(DriveError) -> PutFiles.File in
+            do throws(AccessError) {
+                let (new, body) = try await self.write(
+                    BytesSource(file.bytes), DeclaredBody(sizeBytes: UInt64(file.bytes.count)),
+                    file.attributes, file.details, in: bucket, on: loop, deadline: deadline)
+                // A body this small becomes a multipart upload only after a long wait for memory.
+                guard case .row(let row) = body.content else { throw .overloaded }
+                return PutFiles.File(
+                    new, row.content(in: bucket), to: file.path, precondition: file.precondition)
+            } catch { throw .access(error) }
         }
-        if let failure { throw .access(failure) }
-        return written.compactMap(\.self)
-    }
-
-    private func write(
-        _ file: FileBatch.File, in bucket: OpenBucket, on loop: any EventLoop, deadline: Instant
-    ) async -> Result<PutFiles.File, AccessError> {
-        do throws(AccessError) {
-            let (new, body) = try await self.write(
-                BytesSource(file.bytes), DeclaredBody(sizeBytes: UInt64(file.bytes.count)),
-                file.attributes, file.details, in: bucket, on: loop, deadline: deadline)
-            // A body this small becomes a multipart upload only after a long wait for memory.
-            guard case .row(let row) = body.content else { return .failure(.overloaded) }
-            return .success(PutFiles.File(new, row.content(in: bucket), to: file.path))
-        } catch { return .failure(error) }
+        return try results.map { (result) throws(DriveError) in try result.get() }
     }
 }

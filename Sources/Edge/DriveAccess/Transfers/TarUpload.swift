@@ -51,7 +51,7 @@ package struct TarUpload: Sendable {
 
     /// The number of folders or batches that are stored concurrently. Large files are streamed one
     /// at a time.
-    private static let maxConcurrency = 16
+    private static let maxConcurrency = FileBatch.maxConcurrency
     private static let stepTimeout: Duration = .seconds(60)
 
     private let drives: DriveAccess
@@ -232,9 +232,9 @@ package struct TarUpload: Sendable {
             return zip(zip(batch.entries, batch.files.files), outcomes).map { sent, outcome in
                 let (entry, file) = sent
                 switch outcome {
-                case .success(let name):
-                    let isOther = name != file.path.names.last
-                    return Stored(entry: entry, error: isOther ? .replaced(name) : nil)
+                case .success(let stored):
+                    let isOther = stored.name != file.path.names.last
+                    return Stored(entry: entry, error: isOther ? .replaced(stored.name) : nil)
                 case .failure(let failure): return Stored(entry: entry, error: .error(failure))
                 }
             }

@@ -3,88 +3,132 @@ import DriveAccess
 import Formats
 import Gateway
 import HTTPSyntax
+import IORuntime
 import ObjectAccess
 import Primitives
 
-/// Applies many changes in one request, to save round trips.
-enum BatchOperations {
+/// Applies many changes in one request, to save round trips and commits.
+struct BatchOperations: Sendable {
     private static let maxChanges = 1_000
-    private static let documentLimitBytes = 4 << 20
-    /// The timeout for each restored item.
-    private static let restoreTimeout: Duration = .seconds(30)
+    /// The timeout for all changes once the body has arrived, and for each restored item.
+    private static let timeout: Duration = .seconds(30)
 
-    private struct Change: Sendable {
-        enum Action: Sendable {
-            case delete
-            /// Moves an item within its drive.
-            case move(ItemPath, replaces: Bool)
-            /// Copies a file. Folders are copied by jobs instead, since that takes long.
-            case copy(ItemPath, replaces: Bool)
-            case restore
-            case purge
-        }
+    /// The members of a change's result.
+    private typealias Outcome = Result<[Member], DriveError>
 
-        let item: DriveItem
-        let action: Action
-        /// The action as the client named it.
-        let verb: String
-
-        var isRestore: Bool { if case .restore = self.action { true } else { false } }
-    }
+    private let drives: DriveAccess
+    private let subject: Subject
+    private let loop: any EventLoop
+    private let deadline: Instant
 
     /// Applies the changes, each of which succeeds or fails independently. If one is malformed,
     /// none is applied.
     static func run(_ request: FilesRequest) async throws(Refusal) {
-        let document = try await request.document(limitBytes: Self.documentLimitBytes)
+        let sender = LiveSubject(try request.subject, request.drives)
+        let parsed = try await self.changes(of: request)
+        let loop = request.exchange.loop
+        let deadline = loop.now + Self.timeout
+        let subject = try await mappingErrors { () throws(DriveError) in
+            try await sender.current(deadline: deadline)
+        }
+        let batch = Self(drives: request.drives, subject: subject, loop: loop, deadline: deadline)
+        let changes = parsed.compactMap {
+            if case .success(let change) = $0 { change } else { nil }
+        }
+        var outcomes = await batch.perform(changes)[...]
+        let results = parsed.map { change -> JSONValue in
+            switch change.flatMap({ _ in outcomes.removeFirst().mapError(\.refusal) }) {
+            case .success(let members): .object(members)
+            case .failure(let refusal): ["problem": refusal.problem(request.exchange.id)]
+            }
+        }
+        await request.respond(.ok, ["results": .array(results)])
+    }
+
+    /// Reads the body. An invalid name fails only its own change, since names come from users.
+    private static func changes(
+        of request: FilesRequest
+    ) async throws(Refusal) -> [Result<BatchChange, Refusal>] {
+        let body = BatchBody(of: request)
+        let document = try await body.document()
         guard let values = try document.list("changes", limit: Self.maxChanges) else {
             throw .invalid("changes", "changes is missing")
         }
-        var changes: [Change] = []
-        for value in values { changes.append(try self.change(value)) }
-        let outcomes = await self.perform(
-            changes, request.drives, for: try request.subject, by: request.deadline)
-        let results = zip(changes, outcomes).map { (change, outcome) -> JSONValue in
-            switch outcome {
-            case .success(let file): .object(self.describe(file, in: change.item.drive))
-            case .failure(let error):
-                .object([Member("problem", error.refusal.problem(request.exchange.id))])
+        let life = try document.text("life")
+        var changes: [Result<BatchChange, Refusal>] = []
+        var sizes: [Int] = []
+        var checkedDrive: BucketName?
+        for value in values {
+            guard value.names != nil else {
+                throw .invalid("changes", "A change must be an object")
+            }
+            let member = JSONBody(value)
+            sizes.append(try self.contentSize(of: member))
+            do throws(Refusal) {
+                let change = try BatchChange(member)
+                if change.drive != checkedDrive {
+                    try await request.checkLife(life, of: change.drive)
+                }
+                checkedDrive = change.drive
+                changes.append(.success(change))
+            } catch {
+                guard let field = error.field, ["name", "path"].contains(field),
+                    member.has(field)
+                else { throw error }
+                changes.append(.failure(error))
             }
         }
-        await request.respond(.ok, .object([Member("results", .array(results))]))
+        return zip(changes, try await body.contents(ofSizes: sizes)).map { parsed, content in
+            parsed.map { change in
+                var change = change
+                change.content = content
+                return change
+            }
+        }
     }
 
-    private static func change(_ value: JSONValue) throws(Refusal) -> Change {
-        guard value.names != nil else { throw .invalid("changes", "A change must be an object") }
-        let document = JSONBody(value)
-        let file = try FileReference(id: try document.requiredText("id"), field: "id")
-        let action: Change.Action
-        let verb = try document.requiredText("action")
-        switch verb {
-        case "delete": action = .delete
-        case "move":
-            action = .move(
-                try self.target(document, of: file), replaces: try document.flag("replace"))
-        case "copy":
-            action = .copy(
-                try self.target(document, of: file), replaces: try document.flag("replace"))
-        case "restore": action = .restore
-        case "delete-permanently": action = .purge
-        default:
-            throw .invalid(
-                "action", "action must be one of delete, move, copy, restore, delete-permanently")
+    private static func contentSize(of change: JSONBody) throws(Refusal) -> Int {
+        guard try change.text("action") == BatchChange.Verb.put.rawValue else { return 0 }
+        guard let size = try change.number("size"), size <= FileBatch.largestFileBytes else {
+            throw .invalid("size", "size must be a number from 0 to \(FileBatch.largestFileBytes)")
         }
-        return Change(item: DriveItem(file.path.start, in: file.drive), action: action, verb: verb)
+        return Int(size)
     }
 
-    private static func target(
-        _ document: JSONBody, of file: FileReference
-    ) throws(Refusal) -> ItemPath {
-        let target = try FileReference(target: document)
-        guard target.drive == file.drive else {
-            throw .invalid(
-                "parent_id", "A batch can't move or copy to another drive. Send a separate request")
+    /// Runs consecutive changes with the same action concurrently, and these groups in order. All
+    /// restores run with the first one, so that no file is restored before its folder.
+    private func perform(_ changes: [BatchChange]) async -> [Outcome] {
+        var runs: [[Int]] = []
+        for (index, change) in changes.enumerated() {
+            let first = change.verb == .restore ? 0 : max(0, runs.count - 1)
+            let run = runs[first...].firstIndex { run in
+                let other = changes[run[0]]
+                return other.verb == change.verb
+                    && (other.verb != .put || other.drive == change.drive)
+            }
+            if let run { runs[run].append(index) } else { runs.append([index]) }
         }
-        return target.path
+        var outcomes = [Outcome](repeating: .success([]), count: changes.count)
+        for run in runs {
+            let results = await self.perform(run: run.map { changes[$0] })
+            for (index, result) in zip(run, results) { outcomes[index] = result }
+        }
+        return outcomes
+    }
+
+    private func perform(run changes: [BatchChange]) async -> [Outcome] {
+        if changes[0].verb == .put { return await self.put(changes, in: changes[0].drive) }
+        let places: [Result<LocatedItem, DriveError>]
+        if changes[0].verb == .restore {
+            places = await self.restore(changes.map { DriveItem($0.path.start, in: $0.drive) })
+        } else {
+            places = await DriveAccess.concurrently(changes) { (change) async throws(DriveError) in
+                try await self.perform(change)
+            }
+        }
+        return zip(changes, places).map { change, place in
+            place.map { Self.describe($0, in: change.drive) }
+        }
     }
 
     /// Describes a result. For a deleted item it has only the time, since the client knows the
@@ -97,42 +141,32 @@ enum BatchOperations {
         }
     }
 
-    /// Runs consecutive changes with the same action concurrently, and these groups in order. All
-    /// restores run with the first one, so that no file is restored before its folder.
-    ///
-    /// - Returns: The item's new state or the error, for each change.
-    private static func perform(
-        _ changes: [Change], _ drives: DriveAccess, for subject: Subject, by deadline: Instant
-    ) async -> [Result<LocatedItem, DriveError>] {
-        var runs: [[Int]] = []
-        for (index, change) in changes.enumerated() {
-            let first = change.isRestore ? 0 : max(0, runs.count - 1)
-            if let run = runs[first...].firstIndex(where: { changes[$0[0]].verb == change.verb }) {
-                runs[run].append(index)
-            } else {
-                runs.append([index])
-            }
+    private func put(_ changes: [BatchChange], in drive: BucketName) async -> [Outcome] {
+        let files = changes.map { change in
+            var file = FileBatch.File(change.content, to: change.path)
+            file.details = change.details ?? FileDetails()
+            file.precondition = change.precondition
+            return file
         }
-        var outcomes: [(Int, Result<LocatedItem, DriveError>)] = []
-        for run in runs {
-            let results: [Result<LocatedItem, DriveError>]
-            if changes[run[0]].isRestore {
-                results = await self.restore(
-                    run.map { changes[$0].item }, drives, for: subject, by: deadline)
-            } else {
-                results = await DriveAccess.concurrently(run) { (index) async throws(DriveError) in
-                    try await self.perform(changes[index], drives, for: subject, by: deadline)
+        let results = await self.drives.store(
+            files, in: drive, by: self.subject, on: self.loop, deadline: self.deadline)
+        return results.map { result in
+            result.map { outcome -> [Member] in
+                switch outcome {
+                case .stored(let stored, let file):
+                    [
+                        Member(
+                            "file",
+                            FileDocument.make(stored, file, in: drive, by: self.subject.user))
+                    ]
+                case .unchanged(let place): Self.describe(place, in: drive)
                 }
             }
-            outcomes += zip(run, results).map { ($0, $1) }
         }
-        return outcomes.sorted { $0.0 < $1.0 }.map { $0.1 }
     }
 
-    private static func restore(
-        _ items: [DriveItem], _ drives: DriveAccess, for subject: Subject, by deadline: Instant
-    ) async -> [Result<LocatedItem, DriveError>] {
-        var results = await drives.find(items, for: subject, deadline: deadline)
+    private func restore(_ items: [DriveItem]) async -> [Result<LocatedItem, DriveError>] {
+        var results = await self.drives.find(items, for: self.subject, deadline: self.deadline)
         var indices: [Int] = []
         var found: [(place: LocatedItem, drive: BucketName)] = []
         for (index, result) in results.enumerated() {
@@ -140,30 +174,36 @@ enum BatchOperations {
             indices.append(index)
             found.append((place, items[index].drive))
         }
-        let restored = await drives.restore(found, by: subject, stepTimeout: Self.restoreTimeout)
+        let restored = await self.drives.restore(found, by: self.subject, stepTimeout: Self.timeout)
         for (index, result) in zip(indices, restored) { results[index] = result }
         return results
     }
 
-    private static func perform(
-        _ change: Change, _ drives: DriveAccess, for subject: Subject, by deadline: Instant
-    ) async throws(DriveError) -> LocatedItem {
-        let (path, name) = (ItemPath(from: change.item.number), change.item.drive)
-        let drive = drives.drive(name, for: subject, deadline: deadline)
-        switch change.action {
-        case .delete: return try await drive.delete(path)
-        case .move(let target, let replaces):
-            // A move must not restore an item from the trash.
-            let found = try await drives.find(path, in: name, for: subject, deadline: deadline)
-            guard found.place.isPresent else { throw .refused(.noSuchItem) }
-            return try await drive.move(path, to: target, replaces: replaces)
-        case .copy(let target, let replaces):
+    private func perform(_ change: BatchChange) async throws(DriveError) -> LocatedItem {
+        let (path, precondition) = (change.path, change.precondition)
+        let drive = self.drives.drive(change.drive, for: self.subject, deadline: self.deadline)
+        switch change.verb {
+        case .put, .restore: brokenInvariant("puts and restores must run as a group")
+        case .createFolder: return try await drive.createFolder(path)
+        case .setExecutable:
+            return try await drive.setExecutable(
+                change.details?.isExecutable ?? false, of: path, precondition: precondition)
+        case .move:
+            // Without a condition, a move would restore an item from the trash.
+            return try await drive.move(
+                path, to: change.target, replaces: change.replaces,
+                precondition: precondition == .none ? .present : precondition)
+        case .copy:
+            let needsFreeName = precondition == .none && !change.replaces
             do throws(DriveError) {
                 return try await drive.copyFile(
-                    path, to: target, precondition: replaces ? .none : .absent)
-            } catch { throw error == .refused(.changed) ? .refused(.nameTaken) : error }
-        case .restore: brokenInvariant("restores must run as a group")
-        case .purge: return try await drive.purge(change.item.number)
+                    path, version: change.version, to: change.target, details: change.details,
+                    precondition: needsFreeName ? .absent : precondition)
+            } catch {
+                throw needsFreeName && error == .refused(.changed) ? .refused(.nameTaken) : error
+            }
+        case .delete: return try await drive.delete(path, precondition: precondition)
+        case .purge: return try await drive.purge(path.start)
         }
     }
 }

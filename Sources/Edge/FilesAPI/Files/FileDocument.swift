@@ -45,6 +45,28 @@ enum FileDocument {
         return .object(members)
     }
 
+    /// Describes a file that a batch has just stored, with the members that a sync client needs.
+    static func make(
+        _ stored: PutFiles.Stored, _ file: NewFile, in drive: BucketName, by user: UserName
+    ) -> JSONValue {
+        let (details, time) = (file.details, ISOTime.text(stored.time))
+        let modified = details.modifiedNanoseconds.map { ISOTime.text(nanoseconds: $0) } ?? time
+        let parent: JSONValue =
+            stored.folder == .none ? .null : .text(self.id(stored.folder, in: drive))
+        let hash: JSONValue = details.contentHash.map { .text(Hex.encode($0)) } ?? .null
+        return .object([
+            Member("id", .text(self.id(stored.number, in: drive))),
+            Member("kind", .text(details.isSymbolicLink ? "link" : "file")),
+            Member("name", .text(stored.name.description)), Member("parent_id", parent),
+            Member("size", .size(file.size)), Member("uploaded_by", .text(user.text)),
+            Member("updated_at", .text(time)),
+            Member("change", .text(String(stored.change.rawValue))), Member("content_hash", hash),
+            Member("version_id", .text(stored.change.description)),
+            Member("modified_at", .text(modified)),
+            Member("executable", .bool(details.isExecutable)),
+        ])
+    }
+
     /// Returns a path that begins with the drive's name, or with the ID of the topmost folder that
     /// the user can see.
     private static func path(

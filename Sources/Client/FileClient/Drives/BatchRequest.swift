@@ -1,0 +1,55 @@
+import Formats
+import HTTPSyntax
+import HTTPTransport
+import Primitives
+
+/// A request to `/v1/batch`, which may carry the content of small files.
+struct BatchRequest: Sendable {
+    /// The maximum number of changes in a request. It is also the limit of `/v1/fetch`.
+    static let maxChanges = 1_000
+    /// The maximum total size of the files in a request.
+    static let maxContentBytes = 8 << 20
+
+    private var changes: [JSONValue] = []
+    private var contents: [[UInt8]] = []
+
+    mutating func add(_ action: String, _ members: [JSONValue.Member]) {
+        self.changes.append(.object([.init("action", .text(action))] + members))
+    }
+
+    mutating func put(_ content: [UInt8], _ members: [JSONValue.Member]) {
+        self.add("put", members + [.init("size", .integer(content.count))])
+        self.contents.append(content)
+    }
+
+    /// Sends the request, and returns each change's `file`, which is `nil` for a deletion.
+    ///
+    /// - Parameter life: See `RemoteFolder.life`.
+    func send(
+        life: String? = nil, about subject: String, through edges: EdgeClient
+    ) async throws(FileClientError) -> [Result<JSONValue?, EdgeRefusal>] {
+        guard !self.changes.isEmpty else { return [] }
+        let document: JSONValue = [
+            "life": life.map { .text($0) } ?? .null, "changes": .array(self.changes),
+        ]
+        var body = document.line
+        body.reserveCapacity(self.contents.reduce(body.count) { $0 + $1.count })
+        for content in self.contents { body += content }
+        var request = EdgeRequest(.post, filesAPI: ["batch"], subject: subject)
+        request.headers = [("content-type", "application/octet-stream")]
+        let response: EdgeResponse
+        do throws(FileClientError) {
+            response = try await edges.fetch(request, bodyBytes: UInt64(body.count)) {
+                .bytes(body)
+            }
+        } catch .refused(let refusal, _) where refusal.status == Status.unauthorized.rawValue {
+            throw .sessionExpired
+        }
+        guard case .array(let results)? = JSONValue(response.body)?["results"],
+            results.count == self.changes.count
+        else { throw .malformedResponse(subject: subject) }
+        return results.map { result in
+            result["problem"].map { .failure(EdgeRefusal(problem: $0)) } ?? .success(result["file"])
+        }
+    }
+}

@@ -1,0 +1,191 @@
+import Catalog
+import IORuntime
+import ObjectAccess
+import Primitives
+
+/// Reads many files of one drive, or byte ranges of them, in order and in bounded memory.
+///
+/// Files are looked up a page at a time. Small ones are read ahead concurrently, and large ones are
+/// streamed.
+package final class FileFetch {
+    /// A version of a file, and which of its bytes to read.
+    package struct File: Sendable {
+        let version: ContentsQuery.File
+        /// Byte ranges, which are clamped to the file's size.
+        let ranges: [Range<UInt64>]
+
+        package init(_ version: ContentsQuery.File, ranges: [Range<UInt64>]) {
+            self.version = version
+            self.ranges = ranges
+        }
+    }
+
+    /// Each file yields either `failure`, or `start` and then its `bytes`.
+    package enum Part: Sendable {
+        case start(ObjectHead, lengthBytes: UInt64)
+        case bytes(ArraySlice<UInt8>)
+        case failure(DriveError)
+    }
+
+    /// A file that has been looked up.
+    private struct Found: Sendable {
+        /// The content, or `nil` if the subject can't read it.
+        let object: FoundObject?
+        let ranges: [Range<UInt64>]
+
+        var lengthBytes: UInt64 { self.ranges.reduce(0) { $0 + $1.upperBound - $1.lowerBound } }
+    }
+
+    /// The most content to read ahead. A file with more is streamed.
+    private static let readAheadBytes: UInt64 = 1 << 20
+    private static let stepTimeout: Duration = .seconds(30)
+
+    private let drives: DriveAccess
+    private let drive: BucketName
+    private let subject: LiveSubject
+    private let loop: any EventLoop
+    private var waiting: ArraySlice<File>
+    private var found: ArraySlice<Found> = []
+    private var ready: ArraySlice<Part> = []
+    private var streamed: RangeReader?
+
+    package init(
+        _ files: [File], in drive: BucketName, for subject: Subject, _ drives: DriveAccess,
+        on loop: any EventLoop
+    ) {
+        self.drives = drives
+        self.drive = drive
+        self.subject = LiveSubject(subject, drives)
+        self.loop = loop
+        self.waiting = files[...]
+    }
+
+    /// Returns the next part, or `nil` after the last file.
+    ///
+    /// - Throws: `DriveError` if a lookup fails, access is revoked, or a large file can't be read.
+    package func next() async throws(DriveError) -> Part? {
+        if let bytes = try await self.streamed?.next() { return .bytes(bytes) }
+        self.streamed = nil
+        if let part = self.ready.popFirst() { return part }
+        if self.found.isEmpty, !self.waiting.isEmpty { try await self.lookUpPage() }
+        guard let first = self.found.first else { return nil }
+        if let object = first.object, first.lengthBytes > Self.readAheadBytes {
+            self.found.removeFirst()
+            self.streamed = try await RangeReader(
+                object, first.ranges, in: self.drive, self.drives, on: self.loop)
+            return .start(object.head, lengthBytes: first.lengthBytes)
+        }
+        await self.readAhead()
+        return self.ready.popFirst()
+    }
+
+    private func readAhead() async {
+        var bytes: UInt64 = 0
+        let files = self.found.prefix { file in
+            bytes += file.lengthBytes
+            return bytes <= Self.readAheadBytes
+        }
+        self.found.removeFirst(files.count)
+        let (drives, drive, loop) = (self.drives, self.drive, self.loop)
+        let results = await DriveAccess.concurrently(
+            Array(files), limit: SmallFiles.maxConcurrency
+        ) { (file) async throws(DriveError) -> [Part] in
+            guard let object = file.object else { throw .refused(.noSuchItem) }
+            let reader = try await RangeReader(object, file.ranges, in: drive, drives, on: loop)
+            var content: [UInt8] = []
+            while let bytes = try await reader.next() { content += bytes }
+            return [.start(object.head, lengthBytes: file.lengthBytes), .bytes(content[...])]
+        }
+        self.ready = []
+        for result in results {
+            switch result {
+            case .success(let parts): self.ready += parts
+            case .failure(let error): self.ready.append(.failure(error))
+            }
+        }
+    }
+
+    private func lookUpPage() async throws(DriveError) {
+        // The caller may still hold bytes of the previous page, whose check is replaced below.
+        do throws(AccessError) { try await self.drives.objects.metadata.lease?.validate() } catch {
+            throw .access(error)
+        }
+        let deadline = self.loop.now + Self.stepTimeout
+        let subject = try await self.subject.current(deadline: deadline)
+        let wanted = self.waiting.prefix(ContentsQuery.maxFiles)
+        var contents = [FoundContent?](repeating: nil, count: wanted.count)
+        do throws(DriveError) {
+            let query = ContentsQuery(wanted.map(\.version), in: self.drive, for: subject)
+            contents = try await self.drives.query(query, deadline: deadline).files
+        } catch {
+            // A missing drive must look like one in which the subject can read nothing.
+            guard error == .refused(.noSuchDrive) else { throw error }
+        }
+        self.waiting = self.waiting.dropFirst(contents.count)
+        self.found =
+            zip(wanted, contents).map { file, content in
+                let whole = 0..<(content?.object.head.size ?? 0)
+                return Found(
+                    object: content?.object, ranges: file.ranges.map { $0.clamped(to: whole) })
+            }[...]
+        let readable = zip(wanted, contents).compactMap { file, content in
+            content.map { (number: file.version.number, content: $0) }
+        }
+        self.audit(readable, by: subject)
+        self.requireReadPermission(to: readable.map { ContentsQuery.File($0.number) }, for: subject)
+    }
+
+    /// Records a read of each file, or a single one of their folder if it has several of them. A
+    /// first sync would otherwise flood the audit log.
+    private func audit(_ files: [(number: ItemNumber, content: FoundContent)], by subject: Subject)
+    {
+        let folders = Dictionary(grouping: files, by: \.content.folder)
+        for (number, content) in files {
+            let isAlone = folders[content.folder]?.count == 1
+            self.drives.reads.note(
+                isAlone ? number : content.folder,
+                named: (isAlone ? content.name : content.folderName)?.description
+                    ?? self.drive.text,
+                in: self.drive, by: subject, on: self.loop)
+        }
+    }
+
+    private func requireReadPermission(to files: [ContentsQuery.File], for subject: Subject) {
+        guard !files.isEmpty else { return }
+        let drive = self.drive
+        self.drives.require(.readPermission, of: subject) { drives, subject, deadline in
+            let query = ContentsQuery(files, in: drive, for: subject, withManifests: false)
+            let page = try await drives.query(query, deadline: deadline)
+            return page.files.count { $0 != nil } == files.count
+        }
+    }
+}
+
+/// Reads byte ranges of one version, one after another.
+private final class RangeReader {
+    private static let openTimeout: Duration = .seconds(30)
+
+    private let reader: ObjectReader
+    private var ranges: ArraySlice<Range<UInt64>>
+
+    init(
+        _ object: FoundObject, _ ranges: [Range<UInt64>], in drive: BucketName,
+        _ drives: DriveAccess, on loop: any EventLoop
+    ) async throws(DriveError) {
+        do throws(AccessError) {
+            self.reader = try await drives.objects.read(
+                object, in: drive, on: loop, deadline: loop.now + Self.openTimeout)
+        } catch { throw .access(error) }
+        self.ranges = ranges[...]
+        self.reader.restrict(to: 0..<0)
+    }
+
+    func next() async throws(DriveError) -> ArraySlice<UInt8>? {
+        while self.reader.remainingBytes == 0, let range = self.ranges.popFirst() {
+            self.reader.restrict(to: range)
+        }
+        do throws(AccessError) { return try await self.reader.next() } catch {
+            throw .access(error)
+        }
+    }
+}

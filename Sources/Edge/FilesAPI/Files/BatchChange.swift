@@ -1,0 +1,117 @@
+import Catalog
+import DriveAccess
+import Formats
+import Gateway
+import Primitives
+
+/// One change in a request to `/v1/batch`.
+struct BatchChange: Sendable {
+    enum Verb: String, CaseIterable, Sendable {
+        case put
+        case createFolder = "create-folder"
+        case setExecutable = "set-executable"
+        case move
+        /// Copies a file. Folders are copied by jobs instead, since that takes long.
+        case copy
+        case delete
+        case restore
+        case purge = "delete-permanently"
+    }
+
+    let verb: Verb
+    let drive: BucketName
+    /// The item to change or copy, or the path to create.
+    let path: ItemPath
+    /// The destination of a move or copy, which is in the same drive.
+    private(set) var target = ItemPath()
+    /// The version to copy, or `nil` for the current one.
+    private(set) var version: VersionID?
+    /// The details that the request states, if any.
+    let details: FileDetails?
+    let replaces: Bool
+    /// The condition on the target of a copy, or else on `path`.
+    private(set) var precondition = ItemPrecondition.none
+    /// The content of a `put`.
+    var content: [UInt8] = []
+
+    /// - Throws: 400 if the change is malformed.
+    init(_ document: JSONBody) throws(Refusal) {
+        guard let verb = Verb(rawValue: try document.requiredText("action")) else {
+            let verbs = Verb.allCases.map(\.rawValue).joined(separator: ", ")
+            throw .invalid("action", "action must be one of \(verbs)")
+        }
+        let file =
+            switch verb {
+            case .put: try Self.destination(in: document, orID: "id")
+            case .createFolder: try FileReference(target: document)
+            case .setExecutable, .move, .copy, .delete, .restore, .purge:
+                try FileReference(id: try document.requiredText("id"), field: "id")
+            }
+        (self.verb, self.drive, self.path) = (verb, file.drive, file.path)
+        self.details = try Self.details(in: document)
+        self.replaces = try document.flag("replace")
+        self.precondition = try self.precondition(in: document)
+        if verb == .setExecutable, try document.choice("executable") == nil {
+            throw .invalid("executable", "executable is missing")
+        }
+        guard verb == .move || verb == .copy else { return }
+        let target = try Self.destination(in: document, orID: "target_id")
+        guard target.drive == file.drive else {
+            throw .invalid(
+                "parent_id", "A batch can't move or copy to another drive. Send a separate request")
+        }
+        self.target = target.path
+        self.version = try document.text("version_id").map(VersionOperations.id)
+    }
+
+    private static func destination(
+        in document: JSONBody, orID field: String
+    ) throws(Refusal) -> FileReference {
+        guard let id = try document.text(field) else { return try FileReference(target: document) }
+        return try FileReference(id: id, field: field)
+    }
+
+    private static func details(in document: JSONBody) throws(Refusal) -> FileDetails? {
+        guard ["modified_at", "executable", "symlink"].contains(where: document.has) else {
+            return nil
+        }
+        var details = FileDetails()
+        details.modifiedNanoseconds = try document.time("modified_at")
+        details.isExecutable = try document.flag("executable")
+        details.isSymbolicLink = try document.flag("symlink")
+        return details
+    }
+
+    private func precondition(in document: JSONBody) throws(Refusal) -> ItemPrecondition {
+        var conditions: [ItemPrecondition] = []
+        if try document.flag("if_absent") {
+            guard [.put, .copy, .createFolder].contains(self.verb) else {
+                throw .invalid("if_absent", "\(self.verb.rawValue) doesn't support if_absent")
+            }
+            conditions.append(.absent)
+        }
+        if let version = try document.text("if_version") {
+            conditions.append(.version(try VersionOperations.id(version)))
+        }
+        if let change = try document.number("if_change") {
+            conditions.append(.change(VersionID(rawValue: change)))
+        }
+        guard conditions.count <= 1 else {
+            throw .invalid("changes", "Use only one of if_absent, if_version and if_change")
+        }
+        var precondition = conditions.first ?? .none
+        if let place = try document.document("if_at") {
+            let at = try FileReference(target: place)
+            guard at.drive == self.drive, at.path.names.count == 1 else {
+                throw .invalid("if_at", "if_at must have a parent_id in the same drive, and a name")
+            }
+            precondition = .at(at.path.start, at.path.names[0], and: precondition)
+        }
+        // A condition must never be dropped silently.
+        guard
+            precondition == .none || precondition == .absent
+                || ![.createFolder, .restore, .purge].contains(self.verb)
+        else { throw .invalid("changes", "\(self.verb.rawValue) doesn't support this condition") }
+        return precondition
+    }
+}

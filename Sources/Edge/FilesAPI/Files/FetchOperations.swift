@@ -1,0 +1,96 @@
+import Catalog
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import Primitives
+
+/// Downloads many files, or byte ranges of them, in one request. The response has a line of JSON
+/// for each file, followed by its bytes.
+enum FetchOperations {
+    private static let maxFiles = 1_000
+    /// The maximum number of ranges in a request. Each may cost a read from a store.
+    private static let maxRanges = 4_096
+    private static let documentLimitBytes = 512 << 10
+    /// The amount of output to buffer before it is sent.
+    private static let pieceBytes = 256 << 10
+
+    static func run(_ request: FilesRequest) async throws(Refusal) {
+        let document = try await request.document(limitBytes: Self.documentLimitBytes)
+        let (files, drive) = try self.files(in: document)
+        try await request.checkLife(try document.text("life"), of: drive)
+        let fetch = FileFetch(
+            files, in: drive, for: try request.subject, request.drives, on: request.exchange.loop)
+        var headers = request.exchange.makeHeaders()
+        headers.addChecked("Content-Type", "application/octet-stream")
+        headers.addChecked("Cache-Control", "no-store")
+        var large: ArraySlice<UInt8>?
+        try await request.exchange.stream(.ok, headers, lengthBytes: nil) { () throws(Refusal) in
+            var piece: [UInt8] = []
+            while large == nil, piece.count < Self.pieceBytes {
+                let part: FileFetch.Part?
+                do throws(DriveError) { part = try await fetch.next() } catch {
+                    throw Refusal(of: error)
+                }
+                switch part {
+                case nil: return piece.isEmpty ? nil : piece[...]
+                case .bytes(let bytes) where bytes.count >= Self.pieceBytes: large = bytes
+                case .bytes(let bytes): piece += bytes
+                case .start(let head, let lengthBytes):
+                    let line: JSONValue = [
+                        "version_id": .text(head.version.description), "size": .size(head.size),
+                        "length": .size(lengthBytes),
+                    ]
+                    piece += line.line
+                case .failure(let error):
+                    let line: JSONValue = ["problem": error.refusal.problem(request.exchange.id)]
+                    piece += line.line
+                }
+            }
+            return piece.isEmpty ? large.take() : piece[...]
+        }
+    }
+
+    private static func files(
+        in document: JSONBody
+    ) throws(Refusal) -> ([FileFetch.File], BucketName) {
+        var files: [FileFetch.File] = []
+        var drive: BucketName?
+        var rangesLeft = Self.maxRanges
+        for value in try document.list("files", limit: Self.maxFiles) ?? [] {
+            let member = JSONBody(value)
+            let file = try FileReference(id: try member.requiredText("id"), field: "id")
+            guard file.drive == drive ?? file.drive else {
+                throw .invalid("id", "All files must be in the same drive")
+            }
+            drive = file.drive
+            let version = try member.text("version_id").map(VersionOperations.id)
+            let ranges = try member.list("ranges", limit: rangesLeft).map(self.ranges)
+            rangesLeft -= ranges?.count ?? 0
+            files.append(
+                FileFetch.File(
+                    ContentsQuery.File(file.path.start, version: version),
+                    ranges: ranges ?? [0..<UInt64.max]))
+        }
+        guard let drive else { throw .invalid("files", "files must have at least one entry") }
+        return (files, drive)
+    }
+
+    private static func ranges(_ values: [JSONValue]) throws(Refusal) -> [Range<UInt64>] {
+        var ranges: [Range<UInt64>] = []
+        for value in values {
+            guard case .array(let pair) = value, pair.count == 2,
+                let offset = pair[0].integer(as: UInt64.self),
+                let length = pair[1].integer(as: UInt64.self), length <= UInt64.max - offset,
+                offset >= ranges.last?.upperBound ?? 0
+            else {
+                throw .invalid(
+                    "ranges",
+                    "Each range must be [offset, length], and begin after the previous one"
+                )
+            }
+            ranges.append(offset..<offset + length)
+        }
+        return ranges
+    }
+}
