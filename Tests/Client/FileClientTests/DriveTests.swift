@@ -50,38 +50,15 @@ import Testing
         sizes.enumerated().map { PlannedUpload(path: "\($0)", key: "\($0)", sizeBytes: $1) }
     }
 
-    @Test func `small files are archived unless there are only a few`() {
-        let few = ArchiveUpload.split(self.planned([1, 2, 3]))
-        #expect(few.archives.isEmpty && few.others.count == 3)
-        let mixed = ArchiveUpload.split(self.planned([1, 2 * Self.mebibyte, 3, 4, 5]))
-        #expect(mixed.archives.map { $0.map(\.sizeBytes) } == [[1, 3, 4, 5]])
-        #expect(mixed.others.map(\.sizeBytes) == [2 * Self.mebibyte])
-    }
-
-    @Test func `archives are bounded and include every file`() {
+    @Test func `batches are bounded and include every small file`() {
         let small = self.planned(Array(repeating: 1, count: 2_500))
-        let byCount = ArchiveUpload.split(small)
-        #expect(byCount.archives.map(\.count) == [1_000, 1_000, 500])
-        #expect(byCount.archives.flatMap { $0 } == small)
-        let bySize = ArchiveUpload.split(
-            self.planned(Array(repeating: Self.mebibyte, count: 20)))
-        #expect(bySize.archives.map(\.count) == [8, 8, 4])
-    }
-
-    @Test func `a report must name every failure to be complete`() throws {
-        let named = ArchiveReport(
-            Array(
-                #"{"files":2,"folders":0,"failed":1,"failures":[{"path":"a","detail":"no"}]}"#.utf8)
-        )
-        #expect(named?.failedPaths == ["a"])
-        #expect(named?.isWhole(of: 3) == true)
-        #expect(named?.isWhole(of: 4) == false)
-        let broken = ArchiveReport(
-            Array(
-                #"{"files":2,"folders":0,"failed":1,"failures":[{"path":null,"detail":"no"}]}"#.utf8
-            ))
-        #expect(broken?.isWhole(of: 3) == false)
-        #expect(ArchiveReport(Array("<html>".utf8)) == nil)
+        let byCount = BatchUpload.split(small)
+        #expect(byCount.batches.map(\.count) == [1_000, 1_000, 500])
+        #expect(byCount.batches.flatMap { $0 } == small)
+        let bySize = BatchUpload.split(
+            self.planned([Self.mebibyte] + Array(repeating: Self.mebibyte / 4, count: 70)))
+        #expect(bySize.batches.map(\.count) == [32, 32, 6])
+        #expect(bySize.others.map(\.sizeBytes) == [Self.mebibyte])
     }
 
     @Test func `names that differ in case or normalization conflict in a drive`() throws {

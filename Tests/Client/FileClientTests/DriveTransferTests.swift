@@ -57,7 +57,7 @@ import Testing
         #expect(world.store.content("ada", "large") == Self.content)
     }
 
-    @Test func `small files are uploaded as one archive, and a rejected one individually`() {
+    @Test func `small files are uploaded as one batch, and a rejected one individually`() {
         let world = EdgeWorld()
         var files = Self.files
         files["1/odd"] = [1, 2, 3]
@@ -74,7 +74,7 @@ import Testing
             #expect(progress.counts.bytesDone == progress.counts.bytes)
         }
         for (name, bytes) in sent { #expect(world.store.content("ada", "box/\(name)") == bytes) }
-        #expect(self.count("PUT /v1/archive/ada", world) == 1)
+        #expect(self.count("POST /v1/batch", world) == 1)
         #expect(self.count("PUT /v1/content/ada/box/1/odd", world) == 1)
         #expect(self.count("PUT /v1/content/", world) == 1)
     }

@@ -35,7 +35,7 @@ extension FakeEdge {
             self.store.set(Self.drive, Self.key(rest), body)
             let hash = Hex.encode(SHA256.hash(SHA256.hash(body)))
             try await self.answer(["content_hash": .text(hash)], exchange)
-        case (.put, "archive"): try await self.unpack(exchange)
+        case (.post, "batch"): try await self.storeBatch(exchange)
         case (.get, "archive"): try await self.pack(Self.key(rest), exchange)
         case (.post, "uploads"): try await self.openUpload(exchange)
         case (.put, "uploads"): try await self.putChunk(words[1], words[3], head, exchange)
@@ -121,41 +121,26 @@ extension FakeEdge {
             ], exchange)
     }
 
-    // MARK: - Archives
+    // MARK: - Many files
 
-    /// Unpacks an archive. Files whose names end in `odd` are reported as failed.
-    private func unpack(_ exchange: HTTPExchange) async throws(HTTPExchangeError) {
-        var rest = try await exchange.collectBody(limit: 1 << 28)[...]
-        func take(_ count: Int) -> [UInt8] {
-            defer { rest = rest.dropFirst(count + TarWriter.padding(after: UInt64(count)).count) }
-            return Array(rest.prefix(count))
+    /// Stores the files of a batch, and rejects those whose names end in `odd`.
+    private func storeBatch(_ exchange: HTTPExchange) async throws(HTTPExchangeError) {
+        let body = try await exchange.collectBody(limit: 1 << 28)
+        let line = body.prefix { $0 != UInt8(ascii: "\n") }
+        guard case .array(let changes)? = JSONValue(Array(line))?["changes"] else {
+            return try await exchange.respond(OutgoingResponse(.badRequest))
         }
-        var reader = TarReader()
-        var files = 0
-        var failures: [JSONValue] = []
-        reading: while !rest.isEmpty {
-            do throws(TarReader.Failure) {
-                switch try reader.read(header: take(TarWriter.blockBytes)) {
-                case .next: continue
-                case .readExtendedHeader(let count): try reader.read(extendedHeader: take(count))
-                case .skip(_, let size, _): _ = take(Int(size))
-                case .end: break reading
-                case .entry(let entry):
-                    let content = take(Int(entry.sizeBytes))
-                    if entry.path.hasSuffix("odd") {
-                        failures.append(["path": .text(entry.path), "detail": "It is odd"])
-                    } else {
-                        files += 1
-                        self.store.set(Self.drive, entry.path, content)
-                    }
-                }
-            } catch { return try await exchange.respond(OutgoingResponse(.badRequest)) }
+        var rest = body.dropFirst(line.count + 1)
+        let results = changes.map { change -> JSONValue in
+            let content = Array(rest.prefix(change["size"]?.integer(as: Int.self) ?? 0))
+            rest.removeFirst(content.count)
+            let key = Self.key(change["path"]?.text ?? "")
+            guard !key.hasSuffix("odd") else { return ["problem": ["status": .integer(409)]] }
+            self.store.set(Self.drive, key, content)
+            let hash = SHA256.hash(content.isEmpty ? [] : SHA256.hash(content))
+            return ["file": ["content_hash": .text(Hex.encode(hash))]]
         }
-        try await self.answer(
-            [
-                "files": .integer(files), "folders": .integer(0),
-                "failed": .integer(failures.count), "failures": .array(failures),
-            ], exchange)
+        try await self.answer(["results": .array(results)], exchange)
     }
 
     private func pack(_ folder: String, _ exchange: HTTPExchange) async throws(HTTPExchangeError) {

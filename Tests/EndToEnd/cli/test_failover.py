@@ -12,7 +12,7 @@ from support.cluster import unique
 def test_an_upload_leaves_a_silent_edge_within_seconds_and_says_so(ada, cluster, api):
     (ada.home / "folder").mkdir()
     for name in "abcd":
-        # Too large to share an archive, so that requests go to both edges.
+        # Too large to share a batch, so that requests go to both edges.
         (ada.home / "folder" / name).write_bytes(name.encode() * 2_000_000)
     variables, target = ({}, ada.name) if api == "files" else (dict(cluster.env, HOME=""), unique("bucket"))
     with socket.create_server(("127.0.0.1", 0)) as silent:

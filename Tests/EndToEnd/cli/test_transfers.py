@@ -23,7 +23,7 @@ def count(request):
 
 @pytest.fixture
 def tree(ada, count):
-    """ada's local folder `tree`, which she has uploaded. Its small files are sent in archives."""
+    """ada's local folder `tree`, which she has uploaded. Its small files are sent in batches."""
     folder = ada.home / "tree"
     files = {small_file(number): bytes([number % 256]) * number for number in range(count - 1)}
     for name, content in (files | {"large": os.urandom(3 << 20)}).items():

@@ -48,8 +48,10 @@ extension FileClient {
             .leavingOut(uploads, progress, until: stop)
             (uploads, unknown) = (verdict.new, verdict.unknown)
         }
-        if destination.home != .bucket, options.keepsTimes, !options.verifies, stop.error == nil {
-            uploads = await self.putAsArchives(uploads, in: destination, progress, until: stop)
+        if destination.home != .bucket, uploads.count > 1, !options.verifies, stop.error == nil {
+            let upload = BatchUpload(
+                drive: destination.with(key: ""), client: self, keepsTimes: options.keepsTimes)
+            uploads = await self.put(uploads, with: upload, progress, until: stop)
         }
         await self.inParallel(uploads + unknown, until: stop) { upload in
             do throws(FileClientError) {
@@ -64,18 +66,17 @@ extension FileClient {
         if let failure = stop.error { throw failure }
     }
 
-    /// Uploads small files to a drive in archives, and returns the remaining files.
-    private func putAsArchives(
-        _ uploads: [PlannedUpload], in destination: RemotePath, _ progress: TransferProgress,
+    /// Uploads small files to a drive in batches, and returns the remaining files.
+    private func put(
+        _ uploads: [PlannedUpload], with upload: BatchUpload, _ progress: TransferProgress,
         until stop: TransferStop
     ) async -> [PlannedUpload] {
-        let (archives, others) = ArchiveUpload.split(uploads)
+        let (batches, others) = BatchUpload.split(uploads)
         let left = Mutex(others)
-        await self.inParallel(archives, until: stop) { files in
+        await self.inParallel(batches, until: stop) { files in
             do throws(FileClientError) {
                 let failed = try await self.slots.holding { () async throws(FileClientError) in
-                    try await ArchiveUpload(drive: destination.with(key: ""), client: self).send(
-                        files, progress)
+                    try await upload.send(files, progress)
                 }
                 left.withLock { $0 += failed }
             } catch {

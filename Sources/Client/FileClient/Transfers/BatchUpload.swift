@@ -1,0 +1,91 @@
+import Cryptography
+import Formats
+import IORuntime
+import Primitives
+
+/// Uploads many small files to a drive, up to a thousand per request.
+package struct BatchUpload: Sendable {
+    /// The drive, or a folder by ID.
+    let drive: RemotePath
+    let client: FileClient
+    /// See `TransferOptions.keepsTimes`.
+    let keepsTimes: Bool
+
+    /// Splits uploads into batches and files to upload individually.
+    package static func split(
+        _ uploads: [PlannedUpload]
+    ) -> (batches: [[PlannedUpload]], others: [PlannedUpload]) {
+        var batches: [[PlannedUpload]] = []
+        var bytes: UInt64 = 0
+        for upload in uploads where upload.sizeBytes <= RemoteFolder.maxSmallFileBytes {
+            bytes += upload.sizeBytes
+            if batches.last?.count ?? .max >= BatchRequest.maxChanges
+                || bytes > BatchRequest.maxContentBytes
+            {
+                batches.append([])
+                bytes = upload.sizeBytes
+            }
+            batches[batches.count - 1].append(upload)
+        }
+        return (batches, uploads.filter { $0.sizeBytes > RemoteFolder.maxSmallFileBytes })
+    }
+
+    /// Sends one batch, and returns the files that were not confirmed as stored. Uploading them
+    /// individually reveals why.
+    func send(
+        _ uploads: [PlannedUpload], _ progress: TransferProgress
+    ) async throws(FileClientError) -> [PlannedUpload] {
+        let (request, hashes) = await self.client.environment.blocking(.disk) {
+            var request = BatchRequest()
+            let hashes = uploads.map { self.add($0, to: &request) }
+            return (request, hashes)
+        }
+        var results: ArraySlice<Result<JSONValue?, EdgeRefusal>>
+        do throws(FileClientError) {
+            results = try await request.send(
+                about: self.drive.description, through: self.client.edges)[...]
+        } catch {
+            guard case .refused = error, !error.isFatal else { throw error }
+            return uploads
+        }
+        var left: [PlannedUpload] = []
+        for (upload, hash) in zip(uploads, hashes) {
+            if let hash, case .success(let file?)? = results.popFirst(),
+                file["content_hash"]?.text == hash
+            {
+                progress.moved(Int(upload.sizeBytes))
+                progress.finished()
+            } else {
+                left.append(upload)
+            }
+        }
+        return left
+    }
+
+    /// Reads a file into the request, which blocks.
+    ///
+    /// - Returns: The file's content hash, or `nil` if it is unreadable or its size has changed.
+    private func add(_ upload: PlannedUpload, to request: inout BatchRequest) -> String? {
+        let files = self.client.environment.files
+        do throws(FileError) {
+            guard let status = try files.status(upload.path), !status.isDirectory else {
+                return nil
+            }
+            let content = try files.contents(of: upload.path, limit: RemoteFolder.maxSmallFileBytes)
+            guard content.count == upload.sizeBytes, status.sizeBytes == upload.sizeBytes else {
+                return nil
+            }
+            let attributes = UploadAttributes(status, keepsTime: self.keepsTimes)
+            let modified = attributes.modified.map { JSONValue.text(ISOTime.text($0)) }
+            request.put(
+                content,
+                [
+                    .init("path", .text(self.drive.with(key: upload.key).description)),
+                    .init("modified_at", modified ?? .null),
+                    .init("executable", .bool(attributes.isExecutable)),
+                ])
+            // A small file has one block, and an empty file has none.
+            return Hex.encode(SHA256.hash(content.isEmpty ? [] : SHA256.hash(content)))
+        } catch { return nil }
+    }
+}

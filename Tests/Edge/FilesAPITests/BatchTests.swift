@@ -1,0 +1,200 @@
+import FileClient
+import Formats
+import IORuntime
+import Primitives
+import SimulatedAPI
+import SimulatedRuntime
+import Simulation
+import Telemetry
+import Testing
+
+extension APIClient {
+    /// Runs a test with a client of the root of a drive, on the client's machine.
+    fileprivate func withRoot(
+        of drive: String, _ test: @escaping @Sendable (RemoteFolder) async throws -> Void
+    ) async throws {
+        let root = try await self.get("files/\(drive):1")
+        let created = try #require(ISOTime.nanoseconds(of: root.string("created_at")))
+        let machine = self.testbed.cluster.clientMachine
+        let environment = machine.environment
+        let edges = self.testbed.cluster.machines.map { EdgeAddress(SimulatedClient.edge(of: $0)) }
+        let options = FileClientOptions(edges: edges, .session(Redacted(self.token)))
+        _ = await self.testbed.cluster.run(on: machine) {
+            let client = FileClient(environment, loop: environment.loops[0], options: options)
+            defer { client.close() }
+            let life = String(created / 1_000_000, radix: 36)
+            do {
+                try await test(RemoteFolder(client: client, drive: drive, number: 1, life: life))
+            } catch { Issue.record(error) }
+        }
+    }
+
+    /// Sends a batch, and returns the status of each change.
+    fileprivate func statuses(_ changes: JSONValue, content: String = "") async throws -> [Int] {
+        let body = (["changes": changes] as JSONValue).line + Array(content.utf8)
+        return try await self.expect(
+            200, "POST batch", body: body, headers: ["Content-Type": "application/octet-stream"]
+        ).list("results").map { $0["problem"]?["status"]?.integer(as: Int.self) ?? 200 }
+    }
+}
+
+extension RemoteFolder {
+    fileprivate func item(_ change: RemoteChange) async throws -> RemoteItem {
+        let item = try await self.apply([change])[0].get()
+        return try #require(item)
+    }
+
+    fileprivate func status(_ change: RemoteChange) async throws -> UInt16 {
+        if case .failure(let refusal) = try await self.apply([change])[0] {
+            refusal.status
+        } else {
+            200
+        }
+    }
+}
+
+extension RemoteItem {
+    fileprivate var version: String { self.file?.version ?? "" }
+    fileprivate var next: Destination { .version(of: self.number, replacing: self.version) }
+}
+
+/// `/v1/batch` and `/v1/fetch`, mostly through the client that the sync agent uses.
+@Suite struct BatchTests {
+    private static let plain = FileAttributes(modifiedNanoseconds: 1_700_000_000_123_456_789)
+
+    private static func place(_ name: String, in parent: UInt64 = 1) -> RemotePlace {
+        RemotePlace(parent: parent, name: name)
+    }
+
+    @Test func `files that go up in one batch come down in one fetch`() throws {
+        try APIClient.run { _, ben in
+            try await ben.withRoot(of: "ben") { root in
+                let contents = [[], bytes(40_000)] + (0..<260).map { Array("\($0)\n".utf8) }
+                let link = FileAttributes(modifiedNanoseconds: 5, isSymbolicLink: true)
+                let results = try await root.apply(
+                    contents.enumerated().map {
+                        .put(.new(Self.place("\($0)")), bytes: $1, $0 == 2 ? link : Self.plain)
+                    })
+                let items = try results.compactMap { try $0.get() }
+                expectEqual(items.map(\.place), contents.indices.map { Self.place("\($0)") })
+                expectEqual(items[1...2].map(\.file?.attributes), [Self.plain, link])
+                let fetched = try await root.fetch(
+                    [(9_999, "1")] + items.map { ($0.number, $0.version) })
+                expectEqual(fetched.map { try? $0.get() }, [nil] + contents)
+            }
+            try await ben.wait(.seconds(11))
+            expectEqual(try await ben.auditLog("ben").count { $0.hasPrefix("read") }, 1)
+        }
+    }
+
+    @Test func `a put by ID follows a rename, can be retried, and loses to another edit`() throws {
+        try APIClient.run { _, ben in
+            try await ben.withRoot(of: "ben") { root in
+                let create = RemoteChange.put(.new(Self.place("a")), bytes: [1], Self.plain)
+                let first = try await root.item(create)
+                expectEqual(try await root.item(create), first)
+                expectEqual(
+                    try await root.status(.put(.new(Self.place("A")), bytes: [1], Self.plain)), 412)
+                _ = try await root.item(.move(first.number, from: first.place, to: Self.place("b")))
+                let second = try await root.item(.put(first.next, bytes: [2], Self.plain))
+                expectEqual(second.place, Self.place("b"))
+                expectEqual(try await root.item(.put(first.next, bytes: [2], Self.plain)), second)
+                expectEqual(try await root.status(.put(first.next, bytes: [3], Self.plain)), 412)
+                let copy = try await root.item(
+                    .copy(
+                        first.number, version: first.version, to: .new(Self.place("c")), Self.plain)
+                )
+                expectEqual(copy.file?.contentHash, first.file?.contentHash)
+                let marked = try await root.item(
+                    .setExecutable(second.number, version: second.version, true))
+                expectEqual(marked.version, second.version)
+                expectEqual(marked.file?.attributes.isExecutable, true)
+            }
+        }
+    }
+
+    @Test func `moves and deletions are refused unless the item is as expected`() throws {
+        try APIClient.run { _, ben in
+            try await ben.withRoot(of: "ben") { root in
+                let folder = try await root.item(.createFolder(Self.place("f")))
+                let file = try await root.item(
+                    .put(.new(Self.place("a", in: folder.number)), bytes: [1], Self.plain))
+                for stale in [
+                    RemoteChange.deleteFolder(
+                        folder.number, at: folder.place, change: folder.change),
+                    .deleteFile(file.number, at: Self.place("a"), version: file.version),
+                    .deleteFile(file.number, at: file.place, version: "1"),
+                    .move(folder.number, from: Self.place("F"), to: Self.place("g")),
+                ] { expectEqual(try await root.status(stale), 412, "\(stale)") }
+                expectEqual(
+                    try await root.status(
+                        .deleteFolder(folder.number, at: folder.place, change: file.change)), 200)
+                expectEqual(
+                    try await root.status(
+                        .move(file.number, from: file.place, to: Self.place("a"))), 404)
+                let restored = RemoteFolder(client: root.client, drive: "ben", number: 1, life: "1")
+                await #expect(throws: FileClientError.self) {
+                    try await restored.apply([.createFolder(Self.place("g"))])
+                }
+            }
+            expectEqual(try await ben.names(in: "ben:1"), [])
+        }
+    }
+
+    @Test func `a rename to a backup name doesn't make conditional changes exchange IDs`() throws {
+        try APIClient.run { _, ben in
+            for name in ["a", "b"] {
+                let id = try await ben.create("ben/\(name)")
+                try await ben.expect(200, "PATCH files/\(id)", ["name": "\(name)~"])
+            }
+            try await ben.withRoot(of: "ben") { root in
+                let new = try await root.item(.put(.new(Self.place("a")), bytes: [1], Self.plain))
+                let moved = try await root.item(
+                    .move(new.number, from: new.place, to: Self.place("b")))
+                expectEqual([new.number, moved.number], [4, 4])
+            }
+        }
+    }
+
+    @Test func `a lock, a missing role or an invalid name fails only its own change`() throws {
+        try APIClient.run { ada, ben in
+            try await ben.create("ben/locked")
+            try await DAVClient(ben, root: "/dav/ben").lock("locked")
+            let paths = ["ben/locked", "ada/a", "ben/..", "ben/new/a"]
+            let puts = paths.map { ["action": "put", "path": "\($0)", "size": 1] as JSONValue }
+            expectEqual(
+                try await ben.statuses(.array(puts), content: "wxyz"), [423, 404, 400, 200])
+            expectEqual(try await ben.content("ben/new/a"), "z")
+            try await ben.expect(400, "POST batch", ["changes": [puts[3]]])
+            let id = try await ben.id("ben/new/a")
+            try await ada.expect(200, "POST fetch", ["files": [["id": "\(id)"]]])
+                .has(["problem": ["status": 404]])
+        }
+    }
+
+    @Test func `ranges of a large file are streamed, until its share is revoked`() throws {
+        try APIClient.run { ada, ben in
+            let content = [UInt8].large(3 << 20)
+            let file = try await ben.expect(201, "PUT content/ben/a", body: content)
+            let (id, version) = (file.string("id"), file.string("version_id"))
+            try await ben.withRoot(of: "ben") { root in
+                var received: [UInt8] = []
+                try await root.read(2, version: version, ranges: [5..<9, 70_000..<1_300_000]) {
+                    (bytes, _) async throws(FileClientError) in received += bytes
+                }
+                expectTrue(received == Array(content[5..<9] + content[70_000..<1_300_000]))
+            }
+            try await ben.grant("viewer", on: id, to: "ada")
+            ben.testbed.simulator.network.streamBufferBytes = RevocationProbe.socketBufferBytes
+            let body = (["files": [["id": "\(id)"]]] as JSONValue).bytes
+            let request = try await OpenRequest(
+                ada, "POST fetch", headers: ["Connection: close", "Content-Length: \(body.count)"],
+                body: body)
+            try await ben.wait(.milliseconds(300))
+            try await ben.call("DELETE", "/v1/files/\(id)/grants/ada")
+            try await ben.waitForRevocation()
+            let response = try await request.read()
+            expectTrue(response.status == 200 && response.bytes.count < 1 << 20)
+        }
+    }
+}
