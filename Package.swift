@@ -126,7 +126,8 @@ let all: [Target] = [
     module(
         "Sources/Edge/DriveAccess",
         """
-        Catalog ClusterClient Cryptography Formats IORuntime ObjectAccess Primitives Telemetry Wire
+        Catalog ClusterClient Cryptography Formats IORuntime ObjectAccess Placement Primitives
+        Telemetry Wire
         """),
     module(
         "Sources/Edge/EdgeNode",
@@ -138,8 +139,8 @@ let all: [Target] = [
     module(
         "Sources/Edge/FilesAPI",
         """
-        Catalog ChunkProtocol ClusterClient Cryptography DriveAccess Formats Gateway HTTPSyntax
-        HTTPTransport IORuntime ObjectAccess Primitives Wire
+        Catalog ChunkProtocol ClusterClient Cryptography Delta DriveAccess Formats Gateway
+        HTTPSyntax HTTPTransport IORuntime ObjectAccess Primitives Wire
         """),
     module(
         "Sources/Edge/Gateway",
@@ -289,8 +290,8 @@ let all: [Target] = [
     tests(
         "Tests/Edge/FilesAPITests",
         """
-        Catalog CatalogNames ClusterClient Cryptography DriveAccess FileClient FilesAPI Formats
-        HTTPSyntax IORuntime MetaNode Node ObjectAccess Primitives Signing SimulatedAPI
+        Catalog CatalogNames ClusterClient Cryptography Delta DriveAccess FileClient FilesAPI
+        Formats HTTPSyntax IORuntime MetaNode Node ObjectAccess Primitives Signing SimulatedAPI
         SimulatedRuntime Simulation Telemetry TestSupport
         """),
     tests(

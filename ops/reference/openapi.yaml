@@ -748,7 +748,10 @@ paths:
           in: query
           schema: {type: integer, minimum: 0, multipleOf: 4194304, default: 0}
           description: The first byte
-        - {name: piece_size, in: query, schema: {type: integer, enum: [4096, 8192, 16384, 32768, 65536]}}
+        - name: piece_size
+          in: query
+          schema: {type: integer, minimum: 4096, maximum: 4194304}
+          description: A power of two
         - name: length
           in: query
           schema: {type: integer, minimum: 4194304, maximum: 67108864, multipleOf: 4194304, default: 4194304}
@@ -774,7 +777,7 @@ paths:
                 type: string
                 format: binary
                 description: >-
-                  12 bytes for each piece: its CRC-32C, little-endian, and the first 8 bytes of its SHA-256. The file's
+                  12 bytes for each piece: its CRC-32C, big-endian, and the first 8 bytes of its SHA-256. The file's
                   last piece may be short
         default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/versions:
@@ -1378,7 +1381,7 @@ paths:
       summary: Upload a chunk, with a session or to its signed URL
       description: >
         With a session, the body can be a patch in the format of librsync's `rdiff delta`. Its copy commands have
-        offsets in the upload's `base`, and there may be 1,024 of them for each 4 MiB of the chunk. A patch fails with
+        offsets in the upload's `base`, and there may be 1,024 of them. A patch fails with
         400 `invalid-patch` if it is malformed, and with 409 `base-gone` if the base can't be read. A stored chunk
         stays stored if the file is then refused: complete the upload later, or cancel it.
       parameters:
@@ -2030,7 +2033,7 @@ components:
         role: {$ref: "#/components/schemas/Role"}
         quota_bytes: {type: integer, nullable: true, description: "Covers files, unfinished uploads and buckets"}
         file_bytes: {$ref: "#/components/schemas/Size"}
-        version_bytes: {$ref: "#/components/schemas/Size"}
+        version_bytes: {type: integer, minimum: 0, description: "Old versions, without blocks that a newer one shares"}
         trash_bytes: {$ref: "#/components/schemas/Size"}
         upload_bytes: {$ref: "#/components/schemas/Size"}
         bucket_bytes: {$ref: "#/components/schemas/Size"}
@@ -2061,7 +2064,7 @@ components:
         parent_id: {type: string, nullable: true}
         size: {$ref: "#/components/schemas/Size"}
         mime_type: {type: string}
-        content_hash: {type: string, nullable: true, description: The SHA-256 of the concatenated SHA-256s of each 4 MiB block}
+        content_hash: {type: string, nullable: true, description: "The SHA-256 of the concatenated SHA-256s of each 4 MiB block. If null, compute it from /v1/files/{id}/sums"}
         owner: {type: string}
         uploaded_by: {type: string}
         locked_by: {type: string, description: "The holder of a lock that covers the item, if any. Only in lists of children"}

@@ -41,54 +41,89 @@ package struct Patch: Equatable, Sendable {
         }
     }
 
-    /// Decodes a patch. No operation of the result is empty.
-    ///
-    /// - Parameters:
-    ///   - baseBytes: The size of the base, within which every copy must lie.
-    ///   - outputBytes: The exact size of the content that the patch must build.
-    /// - Throws: `FormatError` if the patch is malformed, doesn't fit these sizes, or exceeds
-    ///   `maxCopies` or `maxOperations`.
+    /// Decodes a whole patch. See `Parser` for the parameters and errors.
     package init(decoding bytes: [UInt8], baseBytes: UInt64, outputBytes: Int) throws(FormatError) {
         var reader = ByteReader(bytes)
-        guard try reader.readBigEndian(UInt32.self) == Self.magic else {
-            throw .invalid(field: "magic number", offset: 0)
-        }
+        var parser = Parser(baseBytes: baseBytes, outputBytes: UInt64(outputBytes))
         var operations: [Operation] = []
-        var (leftBytes, copyCount) = (UInt64(outputBytes), 0)
-        while true {
-            let at = reader.offset
-            let command = try reader.read(UInt8.self)
-            if command == Self.end { break }
-            guard command <= Self.lastCopy else { throw .invalid(field: "command", offset: at) }
-            var (source, count): (UInt64?, UInt64) = (nil, UInt64(command))
-            if command >= Self.firstCopy {
-                source = try reader.readNumber(width: (command - Self.firstCopy) / 4)
-            }
-            if command >= Self.firstLiteral {
-                count = try reader.readNumber(width: (command - Self.firstLiteral) % 4)
-            }
-            guard count > 0, count <= leftBytes else { throw .invalid(field: "count", offset: at) }
-            leftBytes -= count
-            if let source {
-                guard source <= baseBytes, count <= baseBytes - source else {
-                    throw .invalid(field: "copy", offset: at)
-                }
-                operations.append(.copy(source..<source + count))
-                copyCount += 1
-            } else {
-                operations.append(.literal(try reader.readRaw(Int(count))))
-            }
-            guard copyCount <= Self.maxCopies else {
-                throw .tooLarge(field: "number of copies", size: copyCount, limit: Self.maxCopies)
-            }
-            guard operations.count <= Self.maxOperations else {
-                throw .tooLarge(
-                    field: "number of commands", size: operations.count, limit: Self.maxOperations)
+        while let command = try parser.next(from: &reader) {
+            switch command {
+            case .copy(let range): operations.append(.copy(range))
+            case .literal(let count): operations.append(.literal(try reader.readRaw(Int(count))))
             }
         }
-        guard leftBytes == 0 else { throw .truncated(offset: reader.offset) }
         try reader.finish()
         self.operations = operations
+    }
+
+    /// Parses a patch one command at a time, so that an edge needn't buffer it.
+    package struct Parser: Sendable {
+        /// A command. It never builds zero bytes.
+        package enum Command: Equatable, Sendable {
+            case copy(Range<UInt64>)
+            /// The caller must take this many bytes from the input before the next command.
+            case literal(count: UInt64)
+        }
+
+        /// The most that `next` reads: the magic number, and a copy with two numbers of 8 bytes.
+        package static let maxCommandBytes = 21
+
+        private let baseBytes: UInt64
+        private var leftBytes: UInt64
+        private var copyCount = 0
+        private var commandCount = 0
+
+        /// - Parameters:
+        ///   - baseBytes: The size of the base, within which every copy must lie.
+        ///   - outputBytes: The exact size of the content that the patch must build.
+        package init(baseBytes: UInt64, outputBytes: UInt64) {
+            self.baseBytes = baseBytes
+            self.leftBytes = outputBytes
+        }
+
+        /// Returns the next command, or `nil` at the patch's end.
+        ///
+        /// - Throws: `FormatError` if the patch is malformed, doesn't fit the sizes, or exceeds
+        ///   `maxCopies` or `maxOperations`.
+        package mutating func next(from reader: inout ByteReader) throws(FormatError) -> Command? {
+            if self.commandCount == 0, try reader.readBigEndian(UInt32.self) != Patch.magic {
+                throw .invalid(field: "magic number", offset: 0)
+            }
+            let at = reader.offset
+            let command = try reader.read(UInt8.self)
+            if command == Patch.end {
+                guard self.leftBytes == 0 else { throw .truncated(offset: reader.offset) }
+                return nil
+            }
+            guard command <= Patch.lastCopy else { throw .invalid(field: "command", offset: at) }
+            var (source, count): (UInt64?, UInt64) = (nil, UInt64(command))
+            if command >= Patch.firstCopy {
+                source = try reader.readNumber(width: (command - Patch.firstCopy) / 4)
+            }
+            if command >= Patch.firstLiteral {
+                count = try reader.readNumber(width: (command - Patch.firstLiteral) % 4)
+            }
+            guard count > 0, count <= self.leftBytes else {
+                throw .invalid(field: "count", offset: at)
+            }
+            self.leftBytes -= count
+            self.commandCount += 1
+            guard self.commandCount <= Patch.maxOperations else {
+                throw .tooLarge(
+                    field: "number of commands", size: self.commandCount,
+                    limit: Patch.maxOperations)
+            }
+            guard let source else { return .literal(count: count) }
+            guard source <= self.baseBytes, count <= self.baseBytes - source else {
+                throw .invalid(field: "copy", offset: at)
+            }
+            self.copyCount += 1
+            guard self.copyCount <= Patch.maxCopies else {
+                throw .tooLarge(
+                    field: "number of copies", size: self.copyCount, limit: Patch.maxCopies)
+            }
+            return .copy(source..<source + count)
+        }
     }
 
     /// Returns the size of the largest valid patch that builds `outputBytes` bytes.

@@ -36,6 +36,16 @@ package struct PieceSum: Hashable, Sendable {
         self.init(weak: CRC32C.of(piece), strong: Self.strong(of: piece, sha256: sha256))
     }
 
+    /// Creates the sums of a piece that was hashed elsewhere.
+    package init(crc32c: UInt32, sha256: [UInt8]) {
+        self.init(weak: crc32c, strong: Self.strong(ofDigest: sha256))
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.writeBigEndian(self.weak)
+        writer.writeBigEndian(self.strong)
+    }
+
     /// Returns the encoded sums of the consecutive pieces of `bytes`. The last piece may be short.
     package static func encodedSums(
         of bytes: ArraySlice<UInt8>, pieceBytes: Int, sha256: Hash
@@ -44,9 +54,7 @@ package struct PieceSum: Hashable, Sendable {
         bytes.withUnsafeBytes { bytes in
             for start in stride(from: 0, to: bytes.count, by: pieceBytes) {
                 let piece = UnsafeRawBufferPointer(rebasing: bytes[start...].prefix(pieceBytes))
-                let sum = Self(of: piece, sha256: sha256)
-                writer.writeBigEndian(sum.weak)
-                writer.writeBigEndian(sum.strong)
+                Self(of: piece, sha256: sha256).encode(into: &writer)
             }
         }
         return writer.bytes
@@ -84,6 +92,10 @@ package struct PieceSum: Hashable, Sendable {
     private static let maxPieces: UInt64 = 1 << 18
 
     static func strong(of piece: UnsafeRawBufferPointer, sha256: Hash) -> UInt64 {
-        sha256(piece).prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
+        Self.strong(ofDigest: sha256(piece))
+    }
+
+    private static func strong(ofDigest digest: [UInt8]) -> UInt64 {
+        digest.prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
     }
 }

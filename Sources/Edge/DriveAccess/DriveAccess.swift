@@ -6,7 +6,6 @@
 // and `Accounts` manages users and teams.
 
 import Catalog
-import Cryptography
 import IORuntime
 import ObjectAccess
 import Primitives
@@ -224,16 +223,10 @@ package final class DriveAccess: Sendable {
         guard let key = Self.uploadKey else {
             brokenInvariant("the upload key constant must be a valid key")
         }
-        let hashed = HashedBody.isOneBlock(stated) ? nil : HashedBody(source)
         let body = try await self.objects.bodies.write(
-            hashed ?? source, stated, for: BodyDestination(key: key, bucket: bucket), on: loop,
+            source, stated, for: BodyDestination(key: key, bucket: bucket), on: loop,
             deadline: deadline)
-        var details = details
-        details.contentHash = hashed?.contentHash ?? SHA256.hash(body.sha256)
-        let file = NewFile(
-            size: body.sizeBytes, etag: body.etag, sha256: body.sha256,
-            checksums: body.checksums, attributes: attributes, details: details)
-        return (file, body)
+        return (NewFile(body, attributes: attributes, details: details), body)
     }
 
     private func store(

@@ -43,6 +43,7 @@ extension FilesRoute {
         .init(.post, "files/{}/copy", FileOperations.copy),
         .init(.get, "files/{}/thumbnail", ThumbnailOperations.get),
         .init(.head, "files/{}/thumbnail", ThumbnailOperations.get),
+        .init(.get, "files/{}/sums", SumOperations.get),
         .init(.get, "files/{}/versions", VersionOperations.list),
         .init(.delete, "files/{}/versions", for: .recentSignIn, VersionOperations.delete),
         .init(.delete, "files/{}/versions/{}", for: .recentSignIn, VersionOperations.delete),

@@ -36,6 +36,7 @@ extension Refusal {
             case .isRoot: (.conflict, "is-drive")
             case .notDeleted: (.conflict, "not-deleted")
             case .folderGone: (.conflict, "folder-gone")
+            case .contentMismatch: (.badRequest, "content-mismatch")
             case .locked: (.locked, "locked")
             case .noSuchLock: (.conflict, "no-such-lock")
             case .isOwner: (.conflict, "is-owner")

@@ -30,7 +30,9 @@ package struct Metadata: Sendable {
                 try lease.requireClient()
             }
             // Uploads and their parts are invisible until another command completes them.
-            if C.self != OpenUpload.self, C.self != PutPart.self { lease.noteWrite() }
+            if C.self != OpenUpload.self, C.self != PutPart.self, C.self != KeepParts.self {
+                lease.noteWrite()
+            }
             return outcome
         } catch {
             if case .unavailable = error, lease.isRevoked { throw .forbidden }

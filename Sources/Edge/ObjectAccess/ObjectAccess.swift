@@ -88,7 +88,7 @@ package final class ObjectAccess: Sendable {
     }
 
     /// The deadline for a call that starts now.
-    var callDeadline: Instant {
+    package var callDeadline: Instant {
         self.environment.now + self.metadata.cluster.settings.callTimeout
     }
 

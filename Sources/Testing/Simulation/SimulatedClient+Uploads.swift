@@ -48,9 +48,9 @@ extension SimulatedClient {
     package func completeUpload(
         _ upload: UploadID, of key: ObjectKey, etag: ObjectETag, through machine: SimulatedNode
     ) async -> Reply<CompletedObject> {
-        await self.withAccess(on: machine) { access, _, deadline throws(AccessError) in
+        await self.withAccess(on: machine) { access, loop, deadline throws(AccessError) in
             let outcome = try await access.completeUpload(
-                upload, of: key, in: self.bucket, deadline: deadline
+                upload, of: key, in: self.bucket, on: loop, deadline: deadline
             ) { contents -> Result<UploadCompletion, Never> in
                 .success(
                     UploadCompletion(parts: contents.parts.map(\.number), etag: etag))

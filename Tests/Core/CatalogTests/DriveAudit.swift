@@ -77,7 +77,7 @@ struct DriveAudit {
             try self.group.view.heldBytes(of: UploadName(bucket: self.drive, id: upload.id))
         }
         try #require(row.trashBytes == trashBytes)
-        try #require(row.versionBytes == versions.reduce(0) { $0 + $1.file.head.size })
+        try #require(row.versionBytes == versions.reduce(0) { $0 + $1.chargedBytes })
         // The owner's buckets also count as reserved bytes.
         let hasBuckets = try !(self.rows(.bucketCharges) as [BucketCharges]).isEmpty
         try #require(hasBuckets || row.reservedBytes == held.reduce(0, +))

@@ -166,6 +166,22 @@ enum DriveSamples {
                     checksums: [ObjectChecksum(algorithm: .crc32, value: [1, 2, 3, 4])],
                     to: path("e"), in: drive, by: subject)),
             AnyCommand(CreateFolder(path("f"), in: drive, by: subject)),
+        ] + self.uploadFromBase(by: subject)
+    }
+
+    private static func uploadFromBase(by subject: Subject) -> [AnyCommand] {
+        let base = FileUpload.Base(ItemNumber(rawValue: 5), version: revision)
+        let upload = UploadName(bucket: drive, id: UploadID(rawValue: 7))
+        var open = OpenFileUpload(self.plan, to: path("g"), in: drive, by: subject)
+        open.base = base
+        let part = UploadBaseTests.part(1, block: 1, of: upload, sealedFor: revision)
+        var complete = CompleteFileUpload(
+            upload.id, UploadTests.table([(1, 4)]), revision: 1, etag: tag("x-1"),
+            contentHash: nil, in: drive, by: subject)
+        complete.shared = .init(4, of: revision)
+        return [
+            AnyCommand(open), AnyCommand(KeepParts([part], of: upload, from: base, by: subject)),
+            AnyCommand(complete),
         ]
     }
 

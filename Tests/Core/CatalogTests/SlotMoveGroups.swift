@@ -218,6 +218,7 @@ struct SlotMoveGroups {
         try world.send(ChargeBucket(photos, sizeBytes: 1, to: Self.user))
         try world.send(CreateTeam(Self.team, wrappedKey: [1], quotaBytes: nil))
         try world.send(SetTwoFactor(DriveSamples.twoFactor, of: Self.user))
+        try world.change(world.put(path("\(folder)/large"), block: 1))
         let plan = FileUpload.Plan(sizeBytes: 5, chunkBytes: 4)
         try world.send(
             OpenFileUpload(plan, to: path("\(folder)/c"), in: world.drive, by: Self.user))

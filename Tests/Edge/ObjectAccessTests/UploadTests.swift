@@ -40,7 +40,8 @@ import Testing
         ) async throws -> CompletedObject {
             let tag = try #require(ObjectETag("whole"))
             let outcome = try await self.world.access.completeUpload(
-                self.id, of: self.key, in: try self.bucket, deadline: self.deadline
+                self.id, of: self.key, in: try self.bucket, on: self.world.loop,
+                deadline: self.deadline
             ) { (contents: UploadContents) -> Result<UploadCompletion, NoRefusal> in
                 do { try before() } catch { return .failure(.refused) }
                 let chosen =

@@ -64,7 +64,7 @@ package struct DeleteFileVersions: Command {
                 access.seesHistory(at: version.replaced)
                     || version.isReadable(by: self.subject, with: access)
             else { continue }
-            try tree.delete(version, row.key)
+            try tree.allowance.deleteVersion(at: row.key)
             count += 1
         }
         if count > 0 {

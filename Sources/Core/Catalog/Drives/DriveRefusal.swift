@@ -29,6 +29,8 @@ package enum DriveRefusal: UInt8, CaseIterable, Sendable {
     /// A lock whose token the subject doesn't present forbids the change.
     case locked = 200
     case noSuchLock = 201
+    /// An upload's chunks don't have the content hash that it declared. The upload was aborted.
+    case contentMismatch = 226
 }
 
 extension DriveRefusal: CustomStringConvertible {
@@ -60,6 +62,7 @@ extension DriveRefusal: CustomStringConvertible {
         case .locked:
             "This item, its folder or something in it is locked. Try again later, or ask a "
                 + "manager to unlock it"
+        case .contentMismatch: "The file changed while it was being uploaded. Upload it again"
         case .noSuchLock: "This lock has expired, or doesn't apply to this item"
         }
     }

@@ -83,8 +83,7 @@ enum FileVersionRows: SlotRowKind {
     static func expire(
         _ key: [UInt8], _ value: [UInt8], in entry: OpenEntry
     ) throws(StoreError) {
-        let version: FileVersion = try CatalogView.decode(value, of: CatalogFamilies.rows, key)
-        try entry.tree(of: try DriveView.name(ofRow: key))?.delete(version, key)
+        try entry.tree(of: try DriveView.name(ofRow: key))?.allowance.deleteVersion(at: key)
     }
 }
 
@@ -114,12 +113,13 @@ extension Item {
         }
     }
 
-    /// Returns the item's index keys: in its folder's change index, or in the drive's trash and
-    /// history indexes.
+    /// Returns the item's index keys: in its folder's change index and the `ContentIndex`, or in
+    /// the drive's trash and history indexes.
     func index(in drive: BucketName) -> [[UInt8]] {
         switch self.state {
         case .present:
             [CatalogKeys.itemChange(self.listedChange, self.number, in: self.folder, drive)]
+                + ContentIndex.keys(of: self, in: drive)
         case .deleted(let time, _):
             [
                 CatalogKeys.trash(self.number, at: time, in: drive),
@@ -245,6 +245,11 @@ extension CatalogKeys {
             $0.write(number.rawValue)
             $0.writeDescending(version.rawValue)
         }
+    }
+
+    /// Returns the keys of the versions of the same file that are older than the one at `key`.
+    static func fileVersions(after key: [UInt8]) -> KeyRange {
+        KeyRange(start: key + [0], end: KeyRange(prefix: Array(key.dropLast(8))).end)
     }
 
     static func history(of drive: BucketName) -> [UInt8] {

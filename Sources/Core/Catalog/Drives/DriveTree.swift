@@ -305,11 +305,12 @@ final class DriveTree {
     }
 
     /// Saves a file's current content as an old version, before it is overwritten.
-    func keepVersion(of item: Item) throws(StoreError) {
+    func keepVersion(of item: Item, sharedBytes: UInt64) throws(StoreError) {
         guard let file = item.file else { return }
         let version = FileVersion(
-            file: file, updatedBy: item.updatedBy, replaced: self.entry.now)
-        try self.allowance.evict(toFit: file.head.size)
+            file: file, updatedBy: item.updatedBy, replaced: self.entry.now,
+            sharedBytes: sharedBytes)
+        try self.allowance.evict(toFit: version.chargedBytes)
         try self.allowance.add(version, of: item.number)
     }
 
@@ -317,9 +318,11 @@ final class DriveTree {
 
     /// Returns why a file of `size` bytes doesn't fit at `place`, or `nil` if it does.
     ///
-    /// - Parameter reserved: The bytes of quota that are already reserved for this file.
+    /// - Parameters:
+    ///   - reserved: The bytes of quota that are already reserved for this file.
+    ///   - sharedBytes: The bytes of the replaced file whose chunks the new one has too.
     func refusal(
-        ofSize size: UInt64, at place: FoundPath, reserved: UInt64 = 0
+        ofSize size: UInt64, at place: FoundPath, reserved: UInt64 = 0, sharedBytes: UInt64 = 0
     ) throws(StoreError) -> DriveRefusal? {
         guard let quota = self.drive.quotaBytes, let root = place.folders.first else { return nil }
         let replaced = place.item?.bytes ?? 0
@@ -327,14 +330,8 @@ final class DriveTree {
             .adding(Int64(clamping: self.drive.reservedBytes)).adding(-Int64(clamping: reserved))
         if size > replaced, sum > quota { return .quotaExceeded }
         // The replaced content becomes an old version, which must fit too.
-        return try self.allowance.admits(replaced) ? nil : .trashFull
-    }
-
-    func delete(_ version: FileVersion, _ key: [UInt8]) throws(StoreError) {
-        let size = version.file.head.size
-        self.drive.versionBytes = self.drive.versionBytes.adding(-Int64(clamping: size))
-        try self.entry.manifests.releaseManifest(of: version.file.head, in: self.name)
-        try self.entry.slotRows.set(FileVersionRows.self, key, to: nil)
+        let charge = HistoryAllowance.charge(for: replaced, sharedBytes: sharedBytes)
+        return try self.allowance.admits(charge) ? nil : .trashFull
     }
 
     /// Permanently deletes an item. What exceeds one command's budget is left to the expiry queue.
@@ -367,7 +364,7 @@ final class DriveTree {
         while let row = try versions.next() {
             guard left > 0, self.entry.hasSpareRows else { return false }
             left -= 1
-            try self.delete(CatalogView.decode(row.value, of: rows, row.key), row.key)
+            try self.allowance.deleteVersion(at: row.key)
         }
         let grants = view.scan(
             rows, KeyRange(prefix: CatalogKeys.grants(on: item.number, in: self.name)))

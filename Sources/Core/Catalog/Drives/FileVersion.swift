@@ -10,6 +10,14 @@ package struct FileVersion: Equatable, Sendable {
     /// is hidden from everyone else. Empty if the version wasn't imported.
     package internal(set) var readers: [UserName] = []
 
+    /// A lower bound for the bytes whose chunks the next newer version has too.
+    var sharedBytes: UInt64 = 0
+
+    /// The bytes that count against the drive's `HistoryAllowance`.
+    package var chargedBytes: UInt64 {
+        HistoryAllowance.charge(for: self.file.head.size, sharedBytes: self.sharedBytes)
+    }
+
     /// The maximum number of `readers`. Any others lose access to the version in a move.
     static let maxReaders = 32
 
@@ -32,25 +40,29 @@ package struct FileVersion: Equatable, Sendable {
 }
 
 extension FileVersion: WireMessage {
-    /// Version 2 appends `readers`. A row without readers is written as version 1.
-    private static let versionWithReaders: UInt8 = 2
+    /// Version 2 appends `readers`, and version 3 `sharedBytes`. A row has the lowest version that
+    /// can hold it.
+    private static let latestVersion: UInt8 = 3
 
     package func encode(into writer: inout ByteWriter) {
-        writer.write(self.readers.isEmpty ? 1 : Self.versionWithReaders)
+        let version: UInt8 = self.sharedBytes > 0 ? 3 : self.readers.isEmpty ? 1 : 2
+        writer.write(version)
         writer.write(self.file.head)
         writer.write(self.file.details)
         writer.write(self.updatedBy)
         writer.write(self.replaced)
-        if !self.readers.isEmpty { writer.writeMessages(self.readers) }
+        if version >= 2 { writer.writeMessages(self.readers) }
+        if version >= 3 { writer.write(self.sharedBytes) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        let version = try reader.readVersion(upTo: Self.versionWithReaders)
+        let version = try reader.readVersion(upTo: Self.latestVersion)
         let head = try ObjectHead(from: &reader)
         self.init(
             file: StoredFile(head: head, details: try FileDetails(from: &reader)),
             updatedBy: try UserName(from: &reader), replaced: try reader.readTimestamp())
-        guard version == Self.versionWithReaders else { return }
+        guard version >= 2 else { return }
         self.readers = try reader.readMessages(field: "readers", limit: Self.maxReaders)
+        if version >= 3 { self.sharedBytes = try reader.read() }
     }
 }

@@ -6,6 +6,8 @@ internal import Wire
 ///
 /// Short-lived versions are evicted first, oldest first. Trash and all other versions follow, but
 /// only after `minRetention`, so that a flood of saves can't push out a good copy.
+///
+/// A version is charged only for what the next newer one doesn't share with it.
 struct HistoryAllowance {
     /// A version that was current for less than this is short-lived.
     static let shortLife: Duration = .seconds(86_400)
@@ -16,6 +18,12 @@ struct HistoryAllowance {
     static let maxRowsPerEntry = 2_048
 
     let tree: DriveTree
+
+    /// Returns what a version of `sizeBytes` is charged. Even one that shares all its chunks costs
+    /// 1 KiB for each block, which stands for its rows.
+    static func charge(for sizeBytes: UInt64, sharedBytes: UInt64) -> UInt64 {
+        max(sizeBytes - min(sizeBytes, sharedBytes), sizeBytes / (CatalogLimits.blockBytes >> 10))
+    }
 
     /// Returns whether another `bytes` fit into the allowance, after evictions if necessary.
     ///
@@ -34,7 +42,7 @@ struct HistoryAllowance {
     func evict(toFit bytes: UInt64) throws(StoreError) {
         guard let plan = try self.plan(adding: bytes) else { return }
         self.tree.evictionRowsLeft = plan.rowsLeft
-        for (key, version) in plan.versions { try self.tree.delete(version, key) }
+        for key in plan.versions { try self.deleteVersion(at: key) }
         for item in plan.trash { self.tree.markPurged(item) }
     }
 
@@ -42,7 +50,7 @@ struct HistoryAllowance {
     func add(_ version: FileVersion, of item: ItemNumber) throws(StoreError) {
         let (tree, head) = (self.tree, version.file.head)
         let key = CatalogKeys.fileVersion(head.version, of: item, in: tree.name)
-        tree.drive.versionBytes = tree.drive.versionBytes.adding(Int64(clamping: head.size))
+        self.recharge(from: 0, to: version.chargedBytes)
         try tree.entry.slotRows.add(FileVersionRows.self, key, version.encoded)
         let row = SlotRowName(section: SlotSection(of: FileVersionRows.self), key: key)
         let indexKey = CatalogKeys.history(row, since: version.replaced, in: tree.name)
@@ -51,20 +59,48 @@ struct HistoryAllowance {
         }
     }
 
+    /// Deletes an old version and releases its content.
+    ///
+    /// The next older version may have shared chunks with it that no newer one has, so it inherits
+    /// the charge. That changes its row, which is why callers pass a key and not a row they read.
+    func deleteVersion(at key: [UInt8]) throws(StoreError) {
+        let (entry, rows) = (self.tree.entry, CatalogFamilies.rows)
+        guard let version = try entry.view.row(rows, key, as: FileVersion.self) else { return }
+        let head = version.file.head
+        self.recharge(from: version.chargedBytes, to: 0)
+        try entry.manifests.releaseManifest(of: head, in: self.tree.name)
+        try entry.slotRows.set(FileVersionRows.self, key, to: nil)
+        guard !head.isInline,
+            let row = try entry.view.scan(rows, CatalogKeys.fileVersions(after: key)).next()
+        else { return }
+        var older: FileVersion = try CatalogView.decode(row.value, of: rows, row.key)
+        guard older.sharedBytes > 0 else { return }
+        let before = older.chargedBytes
+        older.sharedBytes -= min(older.sharedBytes, head.size - min(head.size, version.sharedBytes))
+        self.recharge(from: before, to: older.chargedBytes)
+        entry.put(rows, row.key, older.encoded)
+    }
+
+    private func recharge(from old: UInt64, to new: UInt64) {
+        let growth = Int64(clamping: new) - Int64(clamping: old)
+        self.tree.drive.versionBytes = self.tree.drive.versionBytes.adding(growth)
+    }
+
     private struct Plan {
         /// The bytes that still have to be freed after this plan's evictions.
         var missingBytes: UInt64
         var freedBytes: UInt64 = 0
         /// The entry's remaining row budget after the plan is carried out.
         var rowsLeft: Int
-        var versions: [(key: [UInt8], version: FileVersion)] = []
+        /// The keys of the versions to delete.
+        var versions: [[UInt8]] = []
         var trash: [Item] = []
 
         var isOpen: Bool { self.missingBytes > 0 && self.rowsLeft > 0 }
 
         mutating func add(_ version: FileVersion, at key: [UInt8]) {
-            self.versions.append((key, version))
-            self.free(version.file.head.size, rows: version.rowsToDelete)
+            self.versions.append(key)
+            self.free(version.chargedBytes, rows: version.rowsToDelete)
         }
 
         mutating func add(_ item: Item) {

@@ -193,8 +193,8 @@ package struct FileDetails: Equatable, Sendable {
     package var isExecutable = false
     /// Whether the file is a symbolic link. Its content is then the link's target.
     package var isSymbolicLink = false
-    /// The SHA-256 of the SHA-256s of each 4 MiB block, if the file was written in such blocks
-    /// (Dropbox, "Content hash").
+    /// The SHA-256 of the SHA-256s of each 4 MiB block (Dropbox, "Content hash"), as an edge
+    /// computed it. It is `nil` if that would have meant reading a large file back.
     package var contentHash: [UInt8]?
 
     package init() {}

@@ -210,14 +210,16 @@ extension DriveTree {
     ///
     /// - Parameters:
     ///   - number: A previously allocated number for a new file, or `nil` to allocate one.
+    ///   - sharedBytes: The bytes of the replaced file whose chunks the new one has too.
     ///   - mayBeAtomicSave: Whether a new file may instead become a version of one that has just
     ///     been renamed to a backup name. See `AtomicSave`.
     func store(
         _ file: StoredFile, at found: FoundPath, _ missingFolders: MissingFolders,
-        by subject: Subject, number: ItemNumber? = nil, mayBeAtomicSave: Bool = true
+        by subject: Subject, number: ItemNumber? = nil, sharedBytes: UInt64 = 0,
+        mayBeAtomicSave: Bool = true
     ) throws(StoreError) -> DriveOutcome {
         if let before = found.item {
-            try self.keepVersion(of: before)
+            try self.keepVersion(of: before, sharedBytes: sharedBytes)
             var item = before
             item.content = .file(file)
             item.markUpdated(by: subject.user, self.entry)

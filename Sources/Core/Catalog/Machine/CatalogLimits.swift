@@ -127,6 +127,8 @@ package enum CatalogLimits {
     package static let downloadLifetime: Duration = .seconds(86_400)
     /// The maximum number of concurrent chunked file uploads per drive.
     package static let fileUploadsPerDrive = 1_000
+    /// The size of the blocks whose hashes make up a file's content hash.
+    package static let blockBytes: UInt64 = 4 << 20
     /// The maximum number of descendants and file versions that one command permanently deletes.
     package static let itemsPurgedPerCommand = 128
     /// The maximum number of shared locks on one item.

@@ -92,6 +92,7 @@ enum CommandTable {
         CreateDrive.self,
         TransferDrive.self,
         OpenFileUpload.self,
+        KeepParts.self,
         CompleteFileUpload.self,
         RecordAudit.self,
         StoreThumbnail.self,

@@ -86,7 +86,7 @@ package enum RowSchema {
         case .configuration, .bucketSetting, .versionExpiry, .sessionAge, .bucketOfOwner,
             .revokedLink, .chunkQueue, .deletion, .pendingCopy, .uploadOfKey, .uploadAge,
             .completedUploadAge, .unreferencedManifestAge, .expiry, .itemChange, .trashByAge,
-            .sessionOfUser, .linkOfItem, .historyByAge:
+            .sessionOfUser, .linkOfItem, .historyByAge, .fileByContent:
             nil
         }
     }

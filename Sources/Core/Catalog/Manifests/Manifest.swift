@@ -41,6 +41,8 @@ package struct ChunkReference: Equatable, Sendable {
     /// The nodes that held a copy when the chunk was written. The chunk's row lists the current
     /// holders; readers fetch it only if neither these nodes nor the homes have a copy.
     package let holders: [NodeID]
+    /// The hashes of the block that ends with this chunk, if they were recorded.
+    package var block: BlockDigest?
 
     package init(
         name: ChunkName, plainLength: UInt32, sealedLength: UInt32, holders: [NodeID] = []
@@ -88,17 +90,22 @@ extension Manifest: WireMessage {
 }
 
 extension ChunkReference: WireMessage {
+    /// Set in the encoded `plainLength`, whose values never have this bit, if `block` follows.
+    private static let hasBlock: UInt32 = 1 << 31
+
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.name)
-        writer.write(self.plainLength)
+        writer.write(self.block == nil ? self.plainLength : self.plainLength | Self.hasBlock)
         writer.write(self.sealedLength)
         writer.writeNodes(self.holders)
+        if let block { writer.write(block) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         let name = try ChunkName(from: &reader)
         let at = reader.offset
-        let plainLength = try reader.read(UInt32.self)
+        let flagged = try reader.read(UInt32.self)
+        let plainLength = flagged & ~Self.hasBlock
         let sealedLength = try reader.read(UInt32.self)
         guard (1...CatalogLimits.chunkBytes).contains(plainLength),
             (1...CatalogLimits.chunkBytes + CatalogLimits.chunkSealBytes).contains(sealedLength)
@@ -107,6 +114,7 @@ extension ChunkReference: WireMessage {
             name: name, plainLength: plainLength, sealedLength: sealedLength,
             holders: try reader.readNodes(
                 field: "holders", limit: CatalogLimits.holdersPerReference))
+        if flagged != plainLength { self.block = try BlockDigest(from: &reader) }
     }
 }
 

@@ -19,6 +19,20 @@ package struct CompleteFileUpload: DriveCommand {
     package let checksums: [ObjectChecksum]
     /// A destination that overrides the original one, which may have been deleted.
     package let path: ItemPath?
+    /// The bytes of a version whose chunks the upload has too. They count only if that version is
+    /// the one that the upload replaces.
+    package var shared: SharedBytes?
+
+    /// See `FileVersion.sharedBytes`.
+    package struct SharedBytes: Equatable, Sendable {
+        package let count: UInt64
+        package let version: VersionID
+
+        package init(_ count: UInt64, of version: VersionID) {
+            self.count = count
+            self.version = version
+        }
+    }
 
     package init(
         _ id: UploadID, _ parts: PartTable, revision: UInt64, etag: ObjectETag,
@@ -55,17 +69,25 @@ package struct CompleteFileUpload: DriveCommand {
         guard upload.isComplete, self.parts.sizeBytes == upload.plan.sizeBytes,
             try entry.view.progress(of: name)?.revision == self.revision
         else { return .driveRefused(.changed) }
+        if let declared = upload.plan.details.contentHash, declared != self.contentHash ?? declared
+        {
+            try entry.uploads.abort(name)
+            return .driveRefused(.contentMismatch)
+        }
         let place: FoundPath
-        switch try self.place(for: upload, in: tree) {
+        switch try upload.place(at: self.path, for: self.subject, in: tree) {
         case .success(let found): place = found
         case .failure(let reason): return .driveRefused(reason.refusal)
         }
         let size = upload.plan.sizeBytes
-        if let refusal = try tree.refusal(ofSize: size, at: place, reserved: size) {
+        let replaced = place.item?.file?.head.version
+        let sharedBytes = self.shared.flatMap { $0.version == replaced ? $0.count : nil } ?? 0
+        if let refusal = try tree.refusal(
+            ofSize: size, at: place, reserved: size, sharedBytes: sharedBytes)
+        {
             return .driveRefused(refusal)
         }
 
-        try entry.uploads.deleteRows(of: name)
         entry.put(
             CatalogFamilies.manifests, CatalogKeys.manifest(self.id.manifest, in: self.drive),
             Manifest.parts(self.parts).row)
@@ -78,56 +100,57 @@ package struct CompleteFileUpload: DriveCommand {
                 etag: self.etag, sha256: nil, checksums: self.checksums,
                 attributes: upload.plan.attributes),
             details: details)
-        let outcome = try tree.store(
-            file, at: place, .refused, by: self.subject,
-            number: upload.isNewItem ? upload.item : nil)
-        if case .itemChanged(let stored) = outcome {
-            upload.finished = .init(item: stored.item.number, time: entry.now)
-            try entry.uploads.set(upload, name)
-        }
-        return outcome
+        return try entry.uploads.finish(
+            &upload, as: file, at: place, in: tree, by: self.subject, sharedBytes: sharedBytes)
     }
+}
 
-    private struct Reason: Error { let refusal: DriveRefusal }
+extension FileUpload {
+    struct Reason: Error { let refusal: DriveRefusal }
 
     /// Resolves the file's destination. Since the upload began, its folder may have been renamed or
     /// deleted, and its name may have been taken.
-    private func place(
-        for upload: FileUpload, in tree: DriveTree
+    ///
+    /// - Parameter override: A destination that replaces the original one.
+    func place(
+        at override: ItemPath?, for subject: Subject, in tree: DriveTree
     ) throws(StoreError) -> Result<FoundPath, Reason> {
-        var found = try tree.view.find(self.path ?? ItemPath(from: upload.item))
-        if self.path == nil, found.item == nil || !found.isPresent {
-            let path = ItemPath(from: upload.folder, upload.deferredFolders + [upload.name])
+        var found = try tree.view.find(override ?? ItemPath(from: self.item))
+        if override == nil, found.item == nil || !found.isPresent {
+            let path = ItemPath(from: self.folder, self.deferredFolders + [self.name])
             found = try tree.view.find(path)
-            if !upload.deferredFolders.isEmpty,
+            if !self.deferredFolders.isEmpty,
                 let free = try tree.uploaderDestination(
-                    for: path, found, createsParents: true, sentBy: self.subject)
+                    for: path, found, createsParents: true, sentBy: subject)
             {
                 tree.skipNumbers(for: path, to: free)
                 return .success(free)
             }
         }
         guard found.folders.allSatisfy(\.isPresent), found.folders.last?.isFolder ?? false,
-            found.missing.count <= 1 + upload.deferredFolders.count
+            found.missing.count <= 1 + self.deferredFolders.count
         else { return .failure(Reason(refusal: .folderGone)) }
-        if try tree.isUploader(self.subject, in: found.folders) {
+        if try tree.isUploader(subject, in: found.folders) {
             return .success(
                 try found.item.map { (item) throws(StoreError) in
                     try tree.place(beside: found, item.name)
                 } ?? found)
         }
-        if let refusal = try tree.refusal(of: self.subject, as: .editor, on: found.items) {
+        if let refusal = try tree.refusal(of: subject, as: .editor, on: found.items) {
             return .failure(Reason(refusal: refusal))
         }
+        if override == nil, self.plan.forbids(replacing: found.item) {
+            return .failure(Reason(refusal: .changed))
+        }
         guard let item = found.item else { return .success(found) }
-        let isExpected = self.path != nil || item.number == upload.item
-        if !item.isFolder, isExpected, upload.plan.precondition.holds(for: item) {
+        let isExpected = override != nil || item.number == self.item
+        if !item.isFolder, isExpected, self.plan.precondition.holds(for: item) {
             return .success(found)
         }
         // If another file has taken the name, keep both, unless the client's precondition forbids
         // it.
-        let isBeside = !isExpected && upload.plan.precondition.holds(for: item)
-        guard upload.plan.keepsBoth || isBeside else {
+        let isBeside = !isExpected && self.plan.precondition.holds(for: item)
+        guard self.plan.keepsBoth || isBeside else {
             return .failure(Reason(refusal: item.isFolder ? .wrongKind : .changed))
         }
         return .success(try tree.place(beside: found, item.name))
@@ -145,6 +168,9 @@ extension CompleteFileUpload: WireMessage {
         writer.writeOptional(self.contentHash) { $0.writeBytes($1) }
         writer.writeMessages(self.checksums)
         writer.writeOptionalMessage(self.path)
+        guard let shared else { return }
+        writer.write(shared.count)
+        writer.write(shared.version.rawValue)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -158,5 +184,7 @@ extension CompleteFileUpload: WireMessage {
         self.checksums = try reader.readMessages(
             field: "checksums", limit: CatalogLimits.checksumsPerObject)
         self.path = try reader.readOptionalMessage()
+        guard reader.remaining > 0 else { return }
+        self.shared = SharedBytes(try reader.read(), of: VersionID(rawValue: try reader.read()))
     }
 }

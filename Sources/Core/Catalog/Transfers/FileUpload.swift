@@ -11,14 +11,15 @@ package struct FileUpload: Equatable, Sendable {
     package let id: UploadID
     package let user: UserName
     /// The file to overwrite, or the number that a new file gets on completion.
-    package let item: ItemNumber
-    package let isNewItem: Bool
+    package internal(set) var item: ItemNumber
+    package internal(set) var isNewItem: Bool
     package let folder: ItemNumber
     /// The folders between `folder` and the file, which are resolved or created on completion. Only
     /// used for the uploader role.
     var deferredFolders: [ItemName] = []
     package let name: ItemName
     package internal(set) var plan: Plan
+    package internal(set) var base: Base?
     package let opened: Timestamp
     /// The chunks that are durably stored, numbered from 1.
     package internal(set) var received = PartSet()
@@ -32,12 +33,25 @@ package struct FileUpload: Equatable, Sendable {
         package let time: Timestamp
     }
 
+    /// The version of a file in the same drive from which the client takes unchanged data. Naming
+    /// it grants nothing: each use checks that the user may read it.
+    package struct Base: Equatable, Sendable {
+        package let item: ItemNumber
+        package let version: VersionID
+
+        package init(_ item: ItemNumber, version: VersionID) {
+            self.item = item
+            self.version = version
+        }
+    }
+
     /// The client's description of the upload.
     package struct Plan: Equatable, Sendable {
         package let sizeBytes: UInt64
         /// The size of every chunk except the last.
-        package let chunkBytes: UInt64
+        package private(set) var chunkBytes: UInt64
         package var attributes = ObjectAttributes()
+        /// Its `contentHash` is the client's claim, which is verified on completion.
         package var details = FileDetails()
         /// A condition on the file to be overwritten, checked on completion.
         package var precondition = ItemPrecondition.none
@@ -53,6 +67,20 @@ package struct FileUpload: Equatable, Sendable {
             self.chunkBytes = chunkBytes
         }
 
+        /// Returns whether the precondition rules out replacing `item`, or creating the file if it
+        /// is `nil`, at every step. Only an upload that declares its content hash is that strict.
+        func forbids(replacing item: Item?) -> Bool {
+            self.details.contentHash != nil && !self.keepsBoth
+                && !self.precondition.holds(for: item)
+        }
+
+        /// Returns the same plan with another chunk size.
+        func with(chunkBytes: UInt64) -> Plan {
+            var plan = self
+            plan.chunkBytes = chunkBytes
+            return plan
+        }
+
         /// The number of chunks. An empty file has one.
         package var chunkCount: Int {
             max(1, Int(clamping: (self.sizeBytes + self.chunkBytes - 1) / self.chunkBytes))
@@ -66,7 +94,9 @@ package struct FileUpload: Equatable, Sendable {
         }
     }
 
-    package var isComplete: Bool { self.received.count == self.plan.chunkCount }
+    package var isComplete: Bool {
+        self.finished != nil || self.received.count == self.plan.chunkCount
+    }
 
     /// Returns whether a request to open an upload matches this unfinished one.
     func isSame(as plan: Plan, to name: ItemName, in folder: ItemNumber, by user: UserName)
@@ -75,7 +105,8 @@ package struct FileUpload: Equatable, Sendable {
         self.finished == nil && self.user == user && self.folder == folder
             && self.name == name && self.plan.fingerprint != nil
             && self.plan.fingerprint == plan.fingerprint
-            && self.plan.sizeBytes == plan.sizeBytes && self.plan.chunkBytes == plan.chunkBytes
+            && self.plan.sizeBytes == plan.sizeBytes
+            && (self.plan.chunkBytes == plan.chunkBytes || plan.details.contentHash != nil)
     }
 }
 
@@ -105,6 +136,24 @@ extension Uploads {
         try self.set(upload, name)
     }
 
+    /// Stores the content of a `FileUpload` as a file, and marks the upload as finished. The caller
+    /// has checked permission and quota, and holds a reference to the head's manifest.
+    func finish(
+        _ upload: inout FileUpload, as file: StoredFile, at place: FoundPath, in tree: DriveTree,
+        by subject: Subject, sharedBytes: UInt64
+    ) throws(StoreError) -> DriveOutcome {
+        let name = UploadName(bucket: tree.name, id: upload.id)
+        try self.deleteRows(of: name)
+        let outcome = try tree.store(
+            file, at: place, .refused, by: subject, number: upload.isNewItem ? upload.item : nil,
+            sharedBytes: sharedBytes)
+        if case .itemChanged(let stored) = outcome {
+            upload.finished = .init(item: stored.item.number, time: self.entry.now)
+            try self.set(upload, name)
+        }
+        return outcome
+    }
+
     /// Deletes the row of an unfinished `FileUpload`.
     func discardFileUpload(_ name: UploadName) throws(StoreError) {
         guard let upload = try self.entry.view.fileUpload(name), upload.finished == nil else {
@@ -115,11 +164,13 @@ extension Uploads {
 }
 
 extension FileUpload: WireMessage {
-    /// Version 2 appends `deferredFolders`. An upload without any is written as version 1.
-    private static let versionWithFolders: UInt8 = 2
+    /// Version 2 appends `deferredFolders`, and version 3 `base`. An upload has the lowest version
+    /// that can hold it.
+    private static let latestVersion: UInt8 = 3
 
     package func encode(into writer: inout ByteWriter) {
-        writer.write(self.deferredFolders.isEmpty ? 1 : Self.versionWithFolders)
+        let version: UInt8 = self.base != nil ? 3 : self.deferredFolders.isEmpty ? 1 : 2
+        writer.write(version)
         writer.write(self.id.rawValue)
         writer.write(self.user)
         writer.write(self.item.rawValue)
@@ -133,11 +184,12 @@ extension FileUpload: WireMessage {
             $0.write($1.item.rawValue)
             $0.write($1.time)
         }
-        if !self.deferredFolders.isEmpty { writer.writeMessages(self.deferredFolders) }
+        if version >= 2 { writer.writeMessages(self.deferredFolders) }
+        if let base { writer.write(base) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
-        let version = try reader.readVersion(upTo: Self.versionWithFolders)
+        let version = try reader.readVersion(upTo: Self.latestVersion)
         self.id = UploadID(rawValue: try reader.read())
         self.user = try UserName(from: &reader)
         self.item = ItemNumber(rawValue: try reader.read())
@@ -151,9 +203,22 @@ extension FileUpload: WireMessage {
             let item = ItemNumber(rawValue: try reader.read())
             return Finish(item: item, time: try reader.readTimestamp())
         }
-        guard version >= Self.versionWithFolders else { return }
+        guard version >= 2 else { return }
         self.deferredFolders = try reader.readMessages(
             field: "folders", limit: CatalogLimits.itemDepth)
+        if version >= 3 { self.base = try Base(from: &reader) }
+    }
+}
+
+extension FileUpload.Base: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.item.rawValue)
+        writer.write(self.version.rawValue)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.item = ItemNumber(rawValue: try reader.read())
+        self.version = VersionID(rawValue: try reader.read())
     }
 }
 

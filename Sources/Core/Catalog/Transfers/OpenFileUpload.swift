@@ -3,18 +3,18 @@ package import Primitives
 internal import Wire
 
 /// Starts a resumable `FileUpload`, or returns an unfinished one with the same destination and
-/// fingerprint.
+/// fingerprint. If the `ContentIndex` has the content, the upload is finished at once.
 package struct OpenFileUpload: SubjectCommand {
     package static let rules = CommandRules(
         tag: 80, scope: .dataGroups, proposer: .anyNode, grows: true)
 
     package let drive: BucketName
-    /// The file to create or overwrite.
     package let subject: Subject
     /// A folder and a name in it, or a file.
     package let path: ItemPath
     package let createsParents: Bool
     package let plan: FileUpload.Plan
+    package var base: FileUpload.Base?
 
     package init(
         _ plan: FileUpload.Plan, to path: ItemPath, in drive: BucketName,
@@ -56,9 +56,14 @@ package struct OpenFileUpload: SubjectCommand {
     func outcome(refusedFor reason: DriveRefusal) -> Outcome { .driveRefused(reason) }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        guard let tree = try entry.tree(of: self.drive),
-            let bucket = try entry.anyBucket(self.drive)
-        else { return .driveRefused(.noSuchDrive) }
+        guard let tree = try entry.tree(of: self.drive) else { return .driveRefused(.noSuchDrive) }
+        let outcome = try self.open(in: tree)
+        guard case .fileUploadOpened(var upload) = outcome else { return outcome }
+        try self.finishIfKnown(&upload, in: tree)
+        return .fileUploadOpened(upload)
+    }
+
+    private func open(in tree: DriveTree) throws(StoreError) -> Outcome {
         var found = try tree.view.find(self.path)
         var later: [ItemName] = []
         let free = try tree.uploaderDestination(
@@ -74,46 +79,86 @@ package struct OpenFileUpload: SubjectCommand {
         } else if let refusal = try self.refusal(for: found, in: tree) {
             return .driveRefused(refusal)
         }
-        let folders =
-            self.createsParents && found.item == nil && found.missing.count > 1
-            ? try tree.createFolders(
-                found.missing.dropLast(), in: found.folders, by: self.subject.user)
-            : found.folders
-        guard let folder = folders.last, let name = found.item?.name ?? found.missing.last else {
-            return .driveRefused(.isRoot)
+        guard let parent = found.folders.last, let name = found.item?.name ?? found.missing.last
+        else { return .driveRefused(.isRoot) }
+        let all = try tree.entry.view.fileUploads(in: self.drive) { _ in true }
+        let known = all.first {
+            $0.isSame(as: self.plan, to: name, in: parent.number, by: self.subject.user)
+                && $0.deferredFolders == later && found.missing.count <= 1
         }
-        let known = try entry.view.fileUploads(in: self.drive) {
-            $0.isSame(as: self.plan, to: name, in: folder.number, by: self.subject.user)
-                && $0.deferredFolders == later
-        }
-        if var known = known.first {
-            // The client may have changed its options, such as `keepsBoth`.
-            if known.plan != self.plan {
-                known.plan = self.plan
-                try entry.uploads.set(known, UploadName(bucket: self.drive, id: known.id))
-            }
-            return .fileUploadOpened(known)
-        }
-
-        if free != nil, let refusal = try self.refusal(ofUploaderAt: found, in: tree) {
+        // A resumed upload has its quota already.
+        if let known { return .fileUploadOpened(try self.resume(known, at: found, in: tree)) }
+        // How much the upload shares with its base is known only on completion.
+        if let refusal = try tree.refusal(
+            ofSize: self.plan.sizeBytes, at: found, sharedBytes: self.base == nil ? 0 : .max)
+        {
             return .driveRefused(refusal)
         }
-        let id = UploadID(rawValue: entry.version.rawValue)
-        var upload = FileUpload(
-            id: id, user: self.subject.user, item: found.item?.number ?? tree.allocateNumber(),
-            isNewItem: found.item == nil, folder: folder.number, name: name, plan: self.plan,
-            opened: entry.now)
-        upload.deferredFolders = later
-        let uploadName = UploadName(bucket: self.drive, id: id)
+        guard all.count < CatalogLimits.fileUploadsPerDrive,
+            free == nil || all.count(where: { $0.user == self.subject.user }) < Self.maxPerUploader
+        else { return .driveRefused(.limitReached) }
+
+        let entry = tree.entry
+        guard let bucket = try entry.anyBucket(self.drive) else {
+            return .driveRefused(.noSuchDrive)
+        }
+        let folders = try tree.createFolders(
+            found.missing.dropLast(), in: found.folders, by: self.subject.user)
+        let upload = FileUpload(
+            id: UploadID(rawValue: entry.version.rawValue), user: self.subject.user,
+            item: found.item?.number ?? tree.allocateNumber(), isNewItem: found.item == nil,
+            folder: (folders.last ?? parent).number, deferredFolders: later, name: name,
+            plan: self.plan, base: self.base, opened: entry.now)
         try entry.uploads.open(
             Upload(
-                id: id, key: Self.key, sealedFor: bucket.version, opened: entry.now,
+                id: upload.id, key: Self.key, sealedFor: bucket.version, opened: entry.now,
                 attributes: self.plan.attributes, checksum: nil, isImplicit: false),
             // An uploader may be anonymous, so only the chunks that they send count against the
             // quota.
             in: self.drive, reservedBytes: free == nil ? self.plan.sizeBytes : 0)
-        try entry.uploads.set(upload, uploadName)
+        try entry.uploads.set(upload, UploadName(bucket: self.drive, id: upload.id))
         return .fileUploadOpened(upload)
+    }
+
+    /// Updates an unfinished upload with the client's current options, such as `keepsBoth`.
+    private func resume(
+        _ known: FileUpload, at found: FoundPath, in tree: DriveTree
+    ) throws(StoreError) -> FileUpload {
+        var upload = known
+        upload.plan = self.plan.with(chunkBytes: known.plan.chunkBytes)
+        upload.base = self.base
+        // The precondition has just been checked against the file that has the name now.
+        if self.plan.details.contentHash != nil, found.item != nil || !known.isNewItem {
+            upload.item = found.item?.number ?? tree.allocateNumber()
+            upload.isNewItem = found.item == nil
+        }
+        if upload != known {
+            try tree.entry.uploads.set(upload, UploadName(bucket: self.drive, id: upload.id))
+        }
+        return upload
+    }
+
+    /// Finishes the upload with the content of a file that the subject may read, if there is one.
+    /// Attributes and details are the upload's own.
+    private func finishIfKnown(_ upload: inout FileUpload, in tree: DriveTree) throws(StoreError) {
+        let (entry, size) = (tree.entry, self.plan.sizeBytes)
+        guard let hash = self.plan.details.contentHash,
+            let known = try ContentIndex.file(
+                withHash: hash, sizeBytes: size, for: self.subject, in: tree),
+            case .success(let place) = try upload.place(at: nil, for: self.subject, in: tree)
+        else { return }
+        let sharedBytes = place.item?.file?.head.manifest == known.head.manifest ? size : 0
+        let held = try entry.view.heldBytes(of: UploadName(bucket: self.drive, id: upload.id))
+        guard
+            try tree.refusal(ofSize: size, at: place, reserved: held, sharedBytes: sharedBytes)
+                == nil
+        else { return }
+        entry.manifests.queueForSweep(upload.received, of: upload.id.manifest, in: self.drive)
+        try entry.manifests.retain(known.head.manifest, in: self.drive)
+        let head = known.head.copied(as: entry.version, at: entry.now, self.plan.attributes)
+        _ = try entry.uploads.finish(
+            &upload, as: StoredFile(head: head, details: self.plan.details), at: place, in: tree,
+            by: self.subject, sharedBytes: sharedBytes)
     }
 
     /// The placeholder key of the underlying multipart upload. Files in drives have no keys.
@@ -126,16 +171,6 @@ package struct OpenFileUpload: SubjectCommand {
 
     /// The maximum number of unfinished uploads per uploader and drive.
     private static let maxPerUploader = 100
-
-    private func refusal(
-        ofUploaderAt place: FoundPath, in tree: DriveTree
-    ) throws(StoreError) -> DriveRefusal? {
-        if let refusal = try tree.refusal(ofSize: self.plan.sizeBytes, at: place) { return refusal }
-        let all = try tree.entry.view.fileUploads(in: self.drive) { _ in true }
-        let own = all.count { $0.user == self.subject.user }
-        return own < Self.maxPerUploader && all.count < CatalogLimits.fileUploadsPerDrive
-            ? nil : .limitReached
-    }
 
     private func refusal(
         for found: FoundPath, in tree: DriveTree
@@ -152,11 +187,7 @@ package struct OpenFileUpload: SubjectCommand {
         } else if let refusal = found.refusalToCreate(createsParents: self.createsParents) {
             return refusal
         }
-        if let refusal = try tree.refusal(ofSize: self.plan.sizeBytes, at: found) {
-            return refusal
-        }
-        let others = try tree.entry.view.fileUploads(in: self.drive) { _ in true }
-        return others.count < CatalogLimits.fileUploadsPerDrive ? nil : .limitReached
+        return self.plan.forbids(replacing: found.item) ? .changed : nil
     }
 }
 
@@ -167,6 +198,7 @@ extension OpenFileUpload: WireMessage {
         writer.write(self.path)
         writer.write(self.createsParents)
         writer.write(self.plan)
+        if let base { writer.write(base) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -177,5 +209,6 @@ extension OpenFileUpload: WireMessage {
         self.init(
             try FileUpload.Plan(from: &reader), to: path, in: drive, by: subject,
             createsParents: createsParents)
+        if reader.remaining > 0 { self.base = try FileUpload.Base(from: &reader) }
     }
 }

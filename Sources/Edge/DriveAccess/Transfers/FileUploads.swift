@@ -9,8 +9,6 @@ import Primitives
 /// Methods throw `DriveError.refused` if the drive rejects the operation, and `.access` if the
 /// cluster fails it.
 package struct FileUploads: Sendable {
-    /// The block size of the content hash. Chunk sizes are multiples of it.
-    package static let blockBytes: UInt64 = 4 << 20
     /// The maximum size of a file, and of a chunk.
     package static let maxBytes: UInt64 = 40 << 40
 
@@ -21,18 +19,20 @@ package struct FileUploads: Sendable {
     /// Returns the smallest chunk size with which a file fits into one upload.
     package static func chunkBytes(for sizeBytes: UInt64) -> UInt64 {
         // Divide before adding, since the client-supplied size could overflow.
-        let longest = Self.blockBytes * UInt64(CatalogLimits.partsPerUpload)
+        let longest = CatalogLimits.blockBytes * UInt64(CatalogLimits.partsPerUpload)
         let (whole, rest) = sizeBytes.quotientAndRemainder(dividingBy: longest)
-        return Self.blockBytes * max(1, rest == 0 ? whole : whole + 1)
+        return CatalogLimits.blockBytes * max(1, rest == 0 ? whole : whole + 1)
     }
 
-    /// Starts an upload, or returns the user's unfinished upload with the same fingerprint.
+    /// Starts an upload, or returns the user's unfinished upload with the same fingerprint. The
+    /// upload is finished already if the drive has the content that the plan declares.
     package func open(
         _ plan: FileUpload.Plan, to path: ItemPath, in drive: BucketName, by subject: Subject,
-        createsParents: Bool, deadline: Instant
+        createsParents: Bool, base: FileUpload.Base? = nil, deadline: Instant
     ) async throws(DriveError) -> FileUpload {
-        let open = OpenFileUpload(
+        var open = OpenFileUpload(
             plan, to: path, in: drive, by: subject, createsParents: createsParents)
+        open.base = base
         switch try await self.drives.submit(open, deadline: deadline) {
         case .fileUploadOpened(let upload): return upload
         case .driveRefused(let refusal): throw .refused(refusal)
@@ -80,19 +80,19 @@ package struct FileUploads: Sendable {
 
     /// Stores a chunk. The last missing chunk completes the upload.
     ///
-    /// - Returns: The chunk's MD5, and the file if it is complete. `nil` if the upload was already
+    /// - Parameter upload: What `upload(_:of:deadline:)` has just returned for this subject.
+    /// - Returns: The chunk's ETag, and the file if it is complete. `nil` if the upload was already
     ///   completed with different content for this chunk.
     package func store(
-        _ chunk: PartNumber, of name: UploadName, _ source: any BodySource, stated: DeclaredBody,
-        by subject: Subject, on loop: any EventLoop, deadline: Instant
+        _ chunk: PartNumber, of upload: FileUpload, _ name: UploadName, _ source: any BodySource,
+        stated: DeclaredBody, by subject: Subject, on loop: any EventLoop, deadline: Instant
     ) async throws(DriveError) -> (etag: ObjectETag, file: LocatedItem?)? {
         let sender = LiveSubject(subject, self.drives)
-        let upload = try await self.upload(name, of: subject, deadline: deadline)
         guard let size = upload.plan.size(of: chunk), size == stated.sizeBytes ?? size else {
             throw .access(.bodyIncomplete)
         }
         guard upload.finished == nil else {
-            return try await self.repeated(chunk, source, upload, name, by: subject, deadline)
+            return try await self.repeated(chunk, source, upload, name, by: subject, loop, deadline)
         }
         if name.bucket != subject.user.drive {
             self.drives.require(.writePermission, of: subject) { drives, subject, deadline in
@@ -112,13 +112,13 @@ package struct FileUploads: Sendable {
             // Another edge may have completed the upload in the meantime.
             let now = try await self.upload(name, of: subject, deadline: deadline)
             guard now.finished != nil else { throw .refused(.noSuchUpload) }
-            return try await self.repeated(chunk, source, now, name, by: subject, deadline)
+            return try await self.repeated(chunk, source, now, name, by: subject, loop, deadline)
         }
         let deadline = max(deadline, loop.now + Self.completionTimeout)
         let now = try await self.drives.query(FileUploadQuery(name), deadline: deadline)
         guard now.isComplete else { return (stored.etag, nil) }
         let subject = try await sender.current(deadline: deadline)
-        let file = try await self.complete(now, name, by: subject, deadline: deadline)
+        let file = try await self.complete(now, name, by: subject, on: loop, deadline: deadline)
         return (stored.etag, file)
     }
 
@@ -126,25 +126,25 @@ package struct FileUploads: Sendable {
     /// differs.
     private func repeated(
         _ chunk: PartNumber, _ source: any BodySource, _ upload: FileUpload, _ name: UploadName,
-        by subject: Subject, _ deadline: Instant
+        by subject: Subject, _ loop: any EventLoop, _ deadline: Instant
     ) async throws(DriveError) -> (etag: ObjectETag, file: LocatedItem?)? {
         // The part rows last as long as the file version that they became.
         let query = ManifestPartsQuery(upload.id.manifest, in: name.bucket, from: chunk, limit: 1)
         guard let part = try await self.drives.query(query, deadline: deadline).first,
             part.number == chunk
         else { return nil }
-        var md5 = MD5Digest()
+        var digest = SHA256Digest()
         var receivedBytes: UInt64 = 0
         do throws(BodyError) {
             while receivedBytes <= part.size {
                 let bytes = try await source.next(upTo: 256 << 10)
                 if bytes.isEmpty { break }
-                md5.update(bytes)
+                digest.update(bytes)
                 receivedBytes += UInt64(bytes.count)
             }
         } catch { throw .access(.source(error)) }
-        guard Hex.encode(md5.finish()) == part.etag.text else { return nil }
-        let file = try await self.complete(upload, name, by: subject, deadline: deadline)
+        guard digest.finish() == part.sha256 else { return nil }
+        let file = try await self.complete(upload, name, by: subject, on: loop, deadline: deadline)
         return (part.etag, file)
     }
 
@@ -156,18 +156,17 @@ package struct FileUploads: Sendable {
     ///
     /// - Parameter path: A new destination, or `nil` for the original one.
     /// - Throws: `.refused(.changed)` if chunks are missing, or the file to be replaced has
-    ///   changed.
+    ///   changed; `.refused(.contentMismatch)` if the chunks don't have the declared hash.
     package func complete(
         _ upload: FileUpload, _ name: UploadName, to path: ItemPath? = nil, by subject: Subject,
-        deadline: Instant
+        on loop: any EventLoop, deadline: Instant
     ) async throws(DriveError) -> LocatedItem {
         guard upload.isComplete else { throw .refused(.changed) }
         for _ in 0..<Self.maxCompletions {
-            let sum = try await self.sum(of: name, upload, deadline: deadline)
-            let complete = CompleteFileUpload(
-                name.id, sum.parts, revision: sum.revision, etag: sum.etag,
-                contentHash: sum.contentHash, checksums: sum.checksums, to: path, in: name.bucket,
-                by: subject)
+            let complete = try await self.completion(
+                of: upload, name, to: path, by: subject, on: loop, deadline: deadline)
+            // Hashing a large file takes its own time.
+            let deadline = max(deadline, self.drives.objects.callDeadline)
             do throws(DriveError) {
                 return try await self.drives.change(complete, deadline: deadline)
                     .maskingName(as: path?.names.last ?? upload.name)
@@ -175,7 +174,7 @@ package struct FileUploads: Sendable {
                 guard error == .refused(.changed) else { throw error }
                 // If no chunk was replaced, then the target file has changed.
                 let revision = try await self.revision(name, deadline)
-                guard revision != sum.revision else { throw error }
+                guard revision != complete.revision else { throw error }
             }
         }
         throw .access(.unavailable("chunks of the upload keep being replaced"))
@@ -211,15 +210,6 @@ package struct FileUploads: Sendable {
     }
 
     // MARK: Combining parts
-
-    /// The combined properties of an upload's parts.
-    private struct Sum {
-        var parts = PartTable()
-        var revision: UInt64
-        var etag: ObjectETag
-        var contentHash: [UInt8]?
-        var checksums: [ObjectChecksum]
-    }
 
     private func revision(
         _ name: UploadName, _ deadline: Instant
@@ -261,17 +251,20 @@ package struct FileUploads: Sendable {
         return hashes
     }
 
-    /// Returns all parts, or `nil` if the upload isn't open.
+    /// Returns all parts and the revision before they were listed, or `nil` if the upload isn't
+    /// open.
     private func parts(
         of name: UploadName, deadline: Instant
     ) async throws(DriveError) -> (parts: [ListedPart], revision: UInt64)? {
         var parts: [ListedPart] = []
+        var revision = UInt64.max
         do throws(AccessError) {
             while true {
                 let page = try await self.drives.objects.listParts(
                     of: name.id, in: name.bucket, after: parts.last?.number, deadline: deadline)
                 parts += page.parts
-                if !page.isTruncated { return (parts, page.revision) }
+                revision = min(revision, page.revision)
+                if !page.isTruncated { return (parts, revision) }
             }
         } catch {
             if case .noSuchUpload = error { return nil }
@@ -279,28 +272,41 @@ package struct FileUploads: Sendable {
         }
     }
 
-    private func sum(
-        of name: UploadName, _ upload: FileUpload, deadline: Instant
-    ) async throws(DriveError) -> Sum {
+    /// Returns the command that completes an upload with the parts that it has now.
+    private func completion(
+        of upload: FileUpload, _ name: UploadName, to path: ItemPath?, by subject: Subject,
+        on loop: any EventLoop, deadline: Instant
+    ) async throws(DriveError) -> CompleteFileUpload {
         // If another edge has already completed the upload, the group returns the file anyway.
         let (parts, revision) = try await self.parts(of: name, deadline: deadline) ?? ([], 0)
         var table = PartTable()
         var tags = MD5Digest()
-        var blocks: [UInt8]? = upload.plan.chunkBytes == Self.blockBytes ? [] : nil
         for part in parts {
             guard table.append(part.number, sizeBytes: part.size) else {
                 throw .access(.broken("the chunks of \(name) are out of order"))
             }
             tags.update(Hex.decode(part.etag.text) ?? [])
-            blocks = part.sha256.flatMap { hash in blocks.map { $0 + hash } }
         }
         let tag = "\(Hex.encode(tags.finish()))-\(parts.count)"
         guard let etag = ObjectETag(tag) else {
             throw .access(.broken("\(tag) is not a valid ETag"))
         }
-        return Sum(
-            parts: table, revision: revision, etag: etag,
-            contentHash: blocks.map { SHA256.hash($0) },
-            checksums: ObjectChecksum.crc32(ofParts: parts).map { [$0] } ?? [])
+        let blocks: FileBlocks
+        let contentHash: [UInt8]?
+        do throws(AccessError) {
+            blocks = FileBlocks(
+                try await self.drives.objects.read(table, of: name, on: loop, deadline: deadline))
+            contentHash = try await blocks.contentHash()
+        } catch { throw .access(error) }
+        var complete = CompleteFileUpload(
+            name.id, table, revision: revision, etag: etag, contentHash: contentHash,
+            checksums: ObjectChecksum.crc32(ofParts: parts).map { [$0] } ?? [], to: path,
+            in: name.bucket, by: subject)
+        if !parts.isEmpty, upload.base?.item == upload.item {
+            complete.shared = try await UploadBase(
+                of: upload, name, for: subject, self.drives, on: loop
+            )?.bytesShared(with: blocks)
+        }
+        return complete
     }
 }

@@ -1,5 +1,4 @@
 import Catalog
-import Cryptography
 import DriveAccess
 import Formats
 import Gateway
@@ -10,69 +9,42 @@ import Primitives
 
 /// Resumable uploads, whose chunks a client may send to any edge, in parallel and in any order.
 enum UploadOperations {
-    /// Enough for 10,000 hashes and the other members.
-    private static let documentLimitBytes = 1 << 20
+    /// Enough for `FileBlocks.maxBlocks` hashes in Base64, and the other members.
+    private static let documentLimitBytes = 3 << 20
 
     // MARK: Starting
 
     static func create(_ request: FilesRequest) async throws(Refusal) {
-        let document = try await request.document(limitBytes: Self.documentLimitBytes)
-        let target = try FileReference(uploadTarget: document)
-        let hashes = try self.hashes(in: document)
-        var plan = try self.plan(document, chunkCount: hashes?.count)
-        plan.precondition = try request.precondition()
-        plan.fingerprint = hashes.map { SHA256.hash($0.flatMap { $0 }) }
-        let (wanted, createsParents) = (plan, try document.flag("parents"))
-        let subject = try request.subject
-        let upload = try await request.perform(as: .editor, on: target) { () throws(DriveError) in
-            try await FileUploads(request.drives).open(
-                wanted, to: target.path, in: target.drive, by: subject,
-                createsParents: createsParents,
+        let wanted = try UploadRequest(
+            try await request.document(limitBytes: Self.documentLimitBytes), request)
+        let (target, subject) = (wanted.target, try request.subject)
+        try await request.checkLife(wanted.life, of: target.drive)
+        let (uploads, loop) = (FileUploads(request.drives), request.exchange.loop)
+        var upload = try await request.perform(as: .editor, on: target) { () throws(DriveError) in
+            try await uploads.open(
+                wanted.plan, to: target.path, in: target.drive, by: subject,
+                createsParents: wanted.createsParents, base: wanted.base,
                 deadline: request.deadline)
         }
         let name = UploadName(bucket: target.drive, id: upload.id)
-        let response = try await self.describe(upload, name, hashes: hashes, request)
-        await request.respond(.created, response)
-    }
-
-    private static func hashes(in document: JSONBody) throws(Refusal) -> [[UInt8]]? {
-        let limit = Int(CatalogLimits.partsPerUpload)
-        guard let values = try document.list("chunks", limit: limit) else { return nil }
-        var hashes: [[UInt8]] = []
-        for value in values {
-            guard let hash = value.text.flatMap({ Hex.decode($0) }), hash.count == 32 else {
-                throw .invalid("chunks", "chunks must be the SHA-256 of each chunk, in hexadecimal")
+        let file = try await mappingErrors { () throws(DriveError) -> LocatedItem? in
+            if !upload.isComplete, let blocks = wanted.blockHashes,
+                let base = try await UploadBase(
+                    of: upload, name, for: subject, request.drives, on: loop)
+            {
+                upload = try await base.keepBlocks(blocks)
             }
-            hashes.append(hash)
+            guard upload.isComplete, wanted.plan.details.contentHash != nil else { return nil }
+            return try await uploads.complete(
+                upload, name, by: subject, on: loop, deadline: request.drives.objects.callDeadline)
         }
-        return hashes
-    }
-
-    private static func plan(
-        _ document: JSONBody, chunkCount: Int?
-    ) throws(Refusal) -> FileUpload.Plan {
-        let size = try self.size(document, field: "size")
-        let chunkBytes =
-            try document.number("chunk_size") ?? FileUploads.chunkBytes(for: size)
-        guard (1...FileUploads.maxBytes).contains(chunkBytes),
-            chunkBytes.isMultiple(of: FileUploads.blockBytes)
-        else {
-            throw .invalid(
-                "chunk_size",
-                "chunk_size must be a multiple of 4 MiB, at most \(FileUploads.maxBytes)")
+        if file != nil { upload = try await self.upload(name, request) }
+        var members = self.progress(of: upload, name, file: file)
+        if wanted.includesURLs {
+            members.append(
+                try await self.chunkList(of: upload, name, hashes: wanted.chunkHashes, request))
         }
-        var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: chunkBytes)
-        guard plan.chunkCount <= Int(CatalogLimits.partsPerUpload) else {
-            throw .invalid("chunk_size", "chunk_size must result in at most 10,000 chunks")
-        }
-        guard chunkCount ?? plan.chunkCount == plan.chunkCount else {
-            throw .invalid("chunks", "A file of this size has \(plan.chunkCount) chunks")
-        }
-        plan.attributes.contentType = try document.mediaType("mime_type")
-        plan.details.isExecutable = try document.flag("executable")
-        plan.details.modifiedNanoseconds = try document.time("modified_at")
-        plan.keepsBoth = try document.flag("keep_both")
-        return plan
+        await request.respond(.created, .object(members))
     }
 
     /// Returns the file size that a client declares in `size`.
@@ -174,7 +146,8 @@ enum UploadOperations {
     static func get(_ request: FilesRequest) async throws(Refusal) {
         let name = try self.name(request)
         let upload = try await self.upload(name, request)
-        await request.respond(.ok, try await self.describe(upload, name, hashes: nil, request))
+        let chunks = try await self.chunkList(of: upload, name, hashes: nil, request)
+        await request.respond(.ok, .object(self.progress(of: upload, name, file: nil) + [chunks]))
     }
 
     static func cancel(_ request: FilesRequest) async throws(Refusal) {
@@ -191,32 +164,37 @@ enum UploadOperations {
         guard let number = Int(request.captures[1]).flatMap({ PartNumber($0) }) else {
             throw .invalid("chunk", "The chunk number must be from 1 to 10,000")
         }
-        let head = request.exchange.head
         _ = try request.precondition()
-        var stated = try PutOptions(head).stated
+        let upload = try await self.upload(name, request)
+        guard let size = upload.plan.size(of: number) else {
+            throw .invalid("chunk", "The upload has no chunk \(number)")
+        }
+        let head = request.exchange.head
+        let isPatch = head.headers.text("content-type") == PatchedBody.mediaType
+        // The headers of a patch describe the patch, not the chunk.
+        var stated = isPatch ? DeclaredBody() : try PutOptions(head).stated
         if let hash = request.parameter("sha256") {
             guard let bytes = Hex.decode(hash), bytes.count == 32 else {
                 throw .invalid("sha256", "sha256 must be a SHA-256 in hexadecimal")
             }
             stated.sha256 = bytes
         }
-        if let size = stated.sizeBytes {
-            let expected = try await self.upload(name, request).plan.size(of: number)
-            guard size == expected else {
-                throw .invalid(
-                    "chunk",
-                    expected.map { "Chunk \(number) must be \($0) bytes long, but is \(size)" }
-                        ?? "The upload has no chunk \(number)")
-            }
+        if let sent = stated.sizeBytes, sent != size {
+            throw .invalid("chunk", "Chunk \(number) must be \(size) bytes long, but is \(sent)")
         }
         let body = ExchangeBody(request.exchange, limitBytes: stated.sizeBytes ?? .max)
+        var patched: PatchedBody?
+        if isPatch {
+            let base = try await self.base(of: upload, name, request)
+            patched = PatchedBody(body, base: base, outputBytes: size)
+        }
         let stored: (etag: ObjectETag, file: LocatedItem?)?
         do throws(DriveError) {
             stored = try await FileUploads(request.drives).store(
-                number, of: name, body, stated: stated, by: subject, on: request.exchange.loop,
-                deadline: request.deadline)
+                number, of: upload, name, patched ?? body, stated: stated, by: subject,
+                on: request.exchange.loop, deadline: request.deadline)
         } catch {
-            throw body.refusal ?? Refusal(of: error)
+            throw body.refusal ?? patched?.refusal ?? Refusal(of: error)
         }
         guard let stored else {
             throw Refusal(
@@ -230,6 +208,26 @@ enum UploadOperations {
             Member("status", .text("uploaded")), Member("file", file ?? .null),
         ])
         await request.respond(.ok, response) { $0.add(etag: stored.etag) }
+    }
+
+    /// Opens the file that a patch copies from.
+    private static func base(
+        of upload: FileUpload, _ name: UploadName, _ request: FilesRequest
+    ) async throws(Refusal) -> ObjectReader {
+        // With patches and `sha256`, whoever has the URL could guess the base byte by byte.
+        guard request.signer == nil else { throw .notSignedIn }
+        let subject = try request.subject
+        let base = try await mappingErrors { () throws(DriveError) in
+            try await UploadBase(
+                of: upload, name, for: subject, request.drives, on: request.exchange.loop)
+        }
+        guard let base, let item = upload.base?.item else {
+            throw Refusal(
+                .conflict, code: "base-gone",
+                "The upload has no base that you can read. Send the chunk instead of a patch")
+        }
+        request.drives.requireReadPermission(to: DriveItem(item, in: name.bucket), for: subject)
+        return base.reader
     }
 
     /// Completes an upload whose chunks have all arrived. This is needed only if its folder was
@@ -257,7 +255,8 @@ enum UploadOperations {
         let place = path
         let file = try await mappingErrors { () throws(DriveError) in
             try await FileUploads(request.drives).complete(
-                upload, name, to: place, by: subject, deadline: request.deadline)
+                upload, name, to: place, by: subject, on: request.exchange.loop,
+                deadline: request.deadline)
         }
         await FileOperations.respond(.ok, file, in: name.bucket, request)
     }
@@ -297,7 +296,9 @@ enum UploadOperations {
             Member("size", .size(upload.plan.sizeBytes)),
             Member("chunk_size", .size(upload.plan.chunkBytes)),
             Member("chunk_count", .integer(upload.plan.chunkCount)),
-            Member("received", .integer(upload.received.count)),
+            Member(
+                "received",
+                .integer(upload.isComplete ? upload.plan.chunkCount : upload.received.count)),
             Member("status", .text(upload.finished == nil ? "uploading" : "uploaded")),
             Member("created_at", .text(ISOTime.text(upload.opened))),
             Member(
@@ -308,11 +309,30 @@ enum UploadOperations {
         ]
     }
 
-    /// Describes an upload, with a signed URL for each missing chunk and the hash of each stored
+    /// Describes an upload with the ranges of its missing chunks.
+    private static func progress(
+        of upload: FileUpload, _ name: UploadName, file: LocatedItem?
+    ) -> [Member] {
+        var missing: [JSONValue] = []
+        var first = 1
+        let stored = upload.received.ranges.map {
+            (Int($0.lowerBound.rawValue), Int($0.upperBound.rawValue))
+        }
+        for (start, last) in stored + [(upload.plan.chunkCount + 1, 0)] where !upload.isComplete {
+            if first < start { missing.append(.array([.integer(first), .integer(start - 1)])) }
+            first = last + 1
+        }
+        return self.members(of: upload, name) + [
+            Member("missing", .array(missing)),
+            Member("file", file.map { FileDocument.make($0, in: name.bucket) } ?? .null),
+        ]
+    }
+
+    /// Lists an upload's chunks, with a signed URL for each missing one and the hash of each stored
     /// one.
-    private static func describe(
-        _ upload: FileUpload, _ name: UploadName, hashes: [[UInt8]]?, _ request: FilesRequest
-    ) async throws(Refusal) -> JSONValue {
+    private static func chunkList(
+        of upload: FileUpload, _ name: UploadName, hashes: [[UInt8]]?, _ request: FilesRequest
+    ) async throws(Refusal) -> Member {
         var stored: [Int: [UInt8]] = [:]
         if upload.received.count > 0 {
             stored = try await mappingErrors { () throws(DriveError) in
@@ -330,7 +350,7 @@ enum UploadOperations {
                     Member("sha256", stored[chunk.number].map { .text(Hex.encode($0)) } ?? .null),
                 ]))
         }
-        return .object(self.members(of: upload, name) + [Member("chunks", .array(chunks))])
+        return Member("chunks", .array(chunks))
     }
 
     struct Chunk {
@@ -363,17 +383,5 @@ enum UploadOperations {
             chunks.append(Chunk(number: place, size: size, url: request.exchange.url(of: target)))
         }
         return chunks
-    }
-}
-
-extension FileReference {
-    /// Reads an upload's destination: a path, a folder and name, or the ID of a file that gets a
-    /// new version.
-    fileprivate init(uploadTarget document: JSONBody) throws(Refusal) {
-        if let id = try document.text("file_id") {
-            try self.init(id: id, field: "file_id")
-        } else {
-            try self.init(target: document)
-        }
     }
 }

@@ -81,7 +81,7 @@ enum PartOperations {
         let wanted = try self.parts(document)
         let result = try await mappingErrors { () throws(AccessError) in
             try await request.drives.objects.completeUpload(
-                id, of: key, in: user.drive, deadline: request.deadline
+                id, of: key, in: user.drive, on: request.exchange.loop, deadline: request.deadline
             ) { contents in Self.choose(wanted, from: contents) }
         }
         switch result {

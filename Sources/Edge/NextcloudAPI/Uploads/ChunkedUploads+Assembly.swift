@@ -39,8 +39,13 @@ extension ChunkedUploads {
             return try await self.copy(table, of: folder, to: target, if: precondition, sums)
         }
         if let sha1 = sums.sha1 { try await self.check(table, of: folder, against: sha1) }
+        let blocks = FileBlocks(try await self.reader(of: table, in: folder))
+        let hash = try await mappingErrors { () throws(AccessError) in
+            try await blocks.contentHash()
+        }
         let file = try self.file(
-            of: parts.filter { chosen.contains($0.number) }, table, sha1: sums.sha1, at: target)
+            of: parts.filter { chosen.contains($0.number) }, table, sha1: sums.sha1,
+            contentHash: hash, at: target)
         let put = PutFile(
             file, .upload(folder.id, revision: revision, table, leftOut: leftOut),
             to: target.path, in: self.drive, by: self.request.subject,
@@ -58,7 +63,7 @@ extension ChunkedUploads {
     private func check(
         _ parts: PartTable, of folder: Folder, against sha1: [UInt8]
     ) async throws(DAVProblem) {
-        let source = try await self.body(of: parts, in: folder)
+        let source = ObjectBody(try await self.reader(of: parts, in: folder))
         let body = SHA1Body(source, expected: sha1)
         do throws(BodyError) {
             while try await !body.next(upTo: Self.readBytes).isEmpty {}
@@ -70,27 +75,14 @@ extension ChunkedUploads {
 
     private static let readBytes = 8 << 20
 
-    private func body(
+    private func reader(
         of parts: PartTable, in folder: Folder
-    ) async throws(DAVProblem) -> ObjectBody {
-        let found = try await mappingErrors { () throws(DriveError) in
-            try await self.request.drives.query(
-                UploadQuery(UploadName(bucket: self.drive, id: folder.id)),
-                deadline: self.request.deadline)
-        }
-        guard case .open(let upload, _) = found else { throw Self.noFolder }
-        let sealedFor = upload.sealedFor
-        let head = ObjectHead(
-            version: sealedFor, manifest: folder.id.manifest, isInline: false,
-            sealedFor: sealedFor, size: parts.sizeBytes, modified: upload.opened,
-            etag: try self.etag("0"), sha256: nil, checksums: [],
-            attributes: ObjectAttributes())
-        let reader = try await mappingErrors { () throws(AccessError) in
+    ) async throws(DAVProblem) -> ObjectReader {
+        try await mappingErrors { () throws(AccessError) in
             try await self.request.drives.objects.read(
-                FoundObject(head, .parts(parts)), in: self.drive, on: self.request.exchange.loop,
-                deadline: self.request.deadline)
+                parts, of: UploadName(bucket: self.drive, id: folder.id),
+                on: self.request.exchange.loop, deadline: self.request.stepDeadline)
         }
-        return ObjectBody(reader)
     }
 
     /// Copies the content into another drive, which encrypts it with a different key.
@@ -102,7 +94,7 @@ extension ChunkedUploads {
         copy.stated.sizeBytes = parts.sizeBytes
         copy.details.modifiedNanoseconds = try FileMethods.modified(self.request.head.headers)
         copy.precondition = precondition
-        let body = try await self.body(of: parts, in: folder)
+        let body = ObjectBody(try await self.reader(of: parts, in: folder))
         let checked = SHA1Body(body, expected: sums.sha1)
         let place: LocatedItem
         do throws(DAVProblem) {
@@ -116,11 +108,13 @@ extension ChunkedUploads {
     }
 
     private func file(
-        of parts: [ListedPart], _ table: PartTable, sha1: [UInt8]?, at target: DAVTarget
+        of parts: [ListedPart], _ table: PartTable, sha1: [UInt8]?, contentHash: [UInt8]?,
+        at target: DAVTarget
     ) throws(DAVProblem) -> NewFile {
         var digest = MD5Digest()
         for part in parts { digest.update(Hex.decode(part.etag.text) ?? []) }
         var details = FileDetails()
+        details.contentHash = contentHash
         details.modifiedNanoseconds = try FileMethods.modified(self.request.head.headers)
         let checksums = [
             ObjectChecksum.crc32(ofParts: parts),

@@ -204,7 +204,8 @@ struct DrivePaths {
         case .noSuchUpload: .noSuchUpload
         case .quotaExceeded, .trashFull, .wrongKind, .nameTaken, .tooDeep:
             .unusablePath(refusal.description)
-        case .insideItself, .isRoot, .notDeleted, .isOwner, .limitReached, .noSuchLock:
+        case .insideItself, .isRoot, .notDeleted, .isOwner, .limitReached, .noSuchLock,
+            .contentMismatch:
             .broken("unexpected refusal from the drive: \(refusal)")
         }
     }

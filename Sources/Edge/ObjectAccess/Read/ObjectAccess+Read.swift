@@ -72,6 +72,20 @@ extension ObjectAccess {
         return try await self.read(object, in: bucket, on: loop, deadline: deadline)
     }
 
+    /// Opens parts of an upload in a drive for reading, as the file that they would make.
+    package func read(
+        _ parts: PartTable, of upload: UploadName, on loop: any EventLoop, deadline: Instant
+    ) async throws(AccessError) -> ObjectReader {
+        let bucket = try await self.buckets.cachedBucket(upload.bucket, deadline: deadline)
+        let head = ObjectHead(
+            version: bucket.version, manifest: upload.id.manifest, isInline: false,
+            sealedFor: bucket.version, size: parts.sizeBytes, modified: bucket.created,
+            etag: try Self.emptyETag, sha256: nil, checksums: [], attributes: ObjectAttributes())
+        return try await self.read(
+            .present(head, .manifest(.parts(parts))), in: upload.bucket, on: loop,
+            deadline: deadline)
+    }
+
     private func read(
         _ object: CurrentObject, in bucket: BucketName, on loop: any EventLoop, deadline: Instant
     ) async throws(AccessError) -> ObjectReader {

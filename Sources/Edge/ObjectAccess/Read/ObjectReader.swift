@@ -17,10 +17,10 @@ package final class ObjectReader {
     package let head: ObjectHead
     /// The layout of the version's parts, or `nil` if it was not written in parts.
     package private(set) var parts: PartTable?
-    private let access: ObjectAccess
+    let access: ObjectAccess
     private let bucket: OpenBucketKey
     private let loop: any EventLoop
-    private let source: any ChunkSource
+    let source: any ChunkSource
     private var inline: [UInt8]?
     /// The range to read and its unread remainder, as offsets in the object.
     private var range: Range<UInt64>

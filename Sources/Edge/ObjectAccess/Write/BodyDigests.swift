@@ -30,29 +30,91 @@ struct BodyDigests: Sendable {
     private var crc32c: UInt32 = 0
     private let wantsCRC32: Bool
     private let wantsCRC32C: Bool
+    private let hashesBlocks: Bool
     private(set) var sizeBytes: UInt64 = 0
+    /// `nil` during the first block, whose hashes are those of the whole body so far.
+    private var laterBlock: LaterBlock?
 
-    /// - Parameter wantsCRC32: Whether to compute a CRC-32 even if none was stated. ZIP archives of
-    ///   a drive's files need it.
-    init(for stated: DeclaredBody, wantsCRC32: Bool = false) {
-        self.wantsCRC32 = wantsCRC32 || stated.crc32 != nil
+    /// A block other than the first, while it arrives.
+    private struct LaterBlock: Sendable {
+        let start: UInt64
+        /// The CRC-32 of the body up to `start`.
+        let crc32Before: UInt32
+        /// The digest of the SHA-256s of all earlier blocks.
+        let earlierHashes: SHA256Digest
+        var digest = SHA256Digest()
+    }
+
+    /// - Parameter isFile: Whether the body is for a drive. It then gets block hashes, and a CRC-32
+    ///   for ZIP archives.
+    init(for stated: DeclaredBody, isFile: Bool = false) {
+        self.wantsCRC32 = isFile || stated.crc32 != nil
         self.wantsCRC32C = stated.crc32c != nil
+        self.hashesBlocks = isFile
     }
 
     mutating func update(_ bytes: [UInt8]) { bytes.withUnsafeBytes { self.update($0) } }
 
     mutating func update(_ bytes: UnsafeRawBufferPointer) {
-        self.whole.update(bytes)
-        if self.wantsCRC32 { self.crc32 = CRC32.of(bytes, after: self.crc32) }
-        if self.wantsCRC32C { self.crc32c = CRC32C.of(bytes, after: self.crc32c) }
-        self.sizeBytes += UInt64(bytes.count)
+        var rest = bytes[...]
+        while !rest.isEmpty {
+            if self.hashesBlocks, self.isAtEndOfBlock {
+                self.laterBlock = LaterBlock(
+                    start: self.sizeBytes, crc32Before: self.crc32, earlierHashes: self.blockHashes)
+            }
+            let part = UnsafeRawBufferPointer(rebasing: rest.prefix(self.bytesToEndOfBlock))
+            self.whole.update(part)
+            self.laterBlock?.digest.update(part)
+            if self.wantsCRC32 { self.crc32 = CRC32.of(part, after: self.crc32) }
+            if self.wantsCRC32C { self.crc32c = CRC32C.of(part, after: self.crc32c) }
+            self.sizeBytes += UInt64(part.count)
+            rest = rest.dropFirst(part.count)
+        }
     }
+
+    // MARK: Blocks
+
+    /// How many more bytes end a block. A body that isn't a file has no such limit.
+    var bytesToEndOfBlock: Int {
+        let blockBytes = CatalogLimits.blockBytes
+        return self.hashesBlocks ? Int(blockBytes - self.sizeBytes % blockBytes) : .max
+    }
+
+    var isAtEndOfBlock: Bool {
+        self.sizeBytes > 0 && self.sizeBytes.isMultiple(of: CatalogLimits.blockBytes)
+    }
+
+    /// The hashes of the last block as far as it has arrived, or `nil` if the body has no blocks.
+    var lastBlock: BlockDigest? {
+        guard self.hashesBlocks, self.sizeBytes > 0 else { return nil }
+        guard let block = self.laterBlock else {
+            return BlockDigest(
+                sizeBytes: UInt32(self.sizeBytes), sha256: self.whole.finish().sha256,
+                crc32: self.crc32)
+        }
+        let size = self.sizeBytes - block.start
+        // Joining is an exclusive or, so doing it again takes the earlier blocks out.
+        let crc32 = CRCArithmetic.crc32.joining(
+            UInt64(block.crc32Before), UInt64(self.crc32), ofBytes: size)
+        return BlockDigest(
+            sizeBytes: UInt32(size), sha256: block.digest.finish(), crc32: UInt32(crc32))
+    }
+
+    /// The digest of the SHA-256s of all blocks so far.
+    private var blockHashes: SHA256Digest {
+        var hashes = self.laterBlock?.earlierHashes ?? SHA256Digest()
+        if let block = self.lastBlock { hashes.update(block.sha256) }
+        return hashes
+    }
+
+    // MARK: Results
 
     struct Finished: Sendable {
         let sha256: [UInt8]
         /// The MD5 in hexadecimal, which S3 clients expect as the ETag of a single-part upload.
         let etag: ObjectETag
         let checksums: [ObjectChecksum]
+        let contentHash: [UInt8]?
         let sizeBytes: UInt64
     }
 
@@ -76,7 +138,9 @@ struct BodyDigests: Sendable {
             throw .broken("a hexadecimal digest is not a valid ETag")
         }
         return Finished(
-            sha256: sha256, etag: tag, checksums: checksums, sizeBytes: self.sizeBytes)
+            sha256: sha256, etag: tag, checksums: checksums,
+            contentHash: self.hashesBlocks ? self.blockHashes.finish() : nil,
+            sizeBytes: self.sizeBytes)
     }
 
     private static func bigEndian(_ value: UInt32) -> [UInt8] {

@@ -30,7 +30,7 @@ struct BodyUpload {
         self.loop = loop
         self.intake = BodyIntake(writer, stated, on: loop)
         self.digests = BodyDigests(
-            for: stated, wantsCRC32: destination.bucket.bucket.isDrive)
+            for: stated, isFile: destination.bucket.bucket.isDrive)
     }
 
     private var bucket: OpenBucket { self.destination.bucket }
@@ -71,7 +71,9 @@ struct BodyUpload {
     private mutating func nextChunk(
         from source: any BodySource, waitingUntil deadline: Instant
     ) async throws(AccessError) -> BodyIntake.Arrived {
-        if let remaining = self.statedChunks?.remainingBytes { self.intake.chunkBytes = remaining }
+        self.intake.chunkBytes =
+            self.statedChunks?.remainingBytes
+            ?? min(self.writer.settings.chunkBytes, self.digests.bytesToEndOfBlock)
         return try await self.intake.nextChunk(from: source, waitingUntil: deadline)
     }
 
@@ -106,7 +108,10 @@ struct BodyUpload {
                     let (writer, loop) = (self.writer, self.loop)
                     let slot = self.bucket.bucket.name.slot
                     let current = position
-                    switch try await self.digest(arrived) {
+                    let digested = try await self.digest(arrived)
+                    let endsBlock = arrived.isLast || self.digests.isAtEndOfBlock
+                    let block = endsBlock ? self.digests.lastBlock : nil
+                    switch digested {
                     case .sealed(let sealed, let fingerprint):
                         group.addTask {
                             defer { writer.budget.release(arrived.ticket) }
@@ -114,13 +119,13 @@ struct BodyUpload {
                                 let chunk = try await writer.store(
                                     sealed, fingerprint, in: slot, on: loop,
                                     deadline: writer.callDeadline)
-                                return .success((current, chunk))
+                                return .success((current, chunk.ending(block)))
                             } catch { return .failure(error) }
                         }
                         inFlight += 1
                     case .known(let chunk):
                         self.writer.budget.release(arrived.ticket)
-                        self.chunks.stored(chunk, at: current)
+                        self.chunks.stored(chunk.ending(block), at: current)
                     }
                     position += 1
                     if arrived.isLast { break }

@@ -71,6 +71,7 @@ package struct BodyWriter: Sendable {
             content: content, sizeBytes: digests.sizeBytes, sha256: digests.sha256,
             etag: digests.etag,
             checksums: digests.checksums + source.verifiedChecksums,
+            contentHash: digests.contentHash,
             commitDeadline: max(deadline, self.callDeadline))
     }
 
@@ -116,8 +117,10 @@ package struct BodyWriter: Sendable {
                 })
             else { return outcome }
             self.counters.sharedChunksMarked.add()
+            let marked = chunks[place]
             chunks[place] = try await self.storeAgain(
-                chunks[place], of: bucket, on: loop, deadline: deadline)
+                marked, of: bucket, on: loop, deadline: deadline
+            ).ending(marked.reference.block)
         }
     }
 

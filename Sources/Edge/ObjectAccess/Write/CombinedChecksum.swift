@@ -44,11 +44,18 @@ struct CRCArithmetic {
     /// The reflected generator polynomial, without its leading term.
     private let polynomial: UInt64
 
+    static let crc32 = CRCArithmetic(width: 32, polynomial: 0xedb8_8320)
+
+    private init(width: UInt64, polynomial: UInt64) {
+        self.width = width
+        self.polynomial = polynomial
+    }
+
     init?(_ algorithm: ChecksumAlgorithm) {
         switch algorithm {
-        case .crc32: (self.width, self.polynomial) = (32, 0xedb8_8320)
-        case .crc32c: (self.width, self.polynomial) = (32, 0x82f6_3b78)
-        case .crc64nvme: (self.width, self.polynomial) = (64, 0x9a6c_9329_ac4b_c9b5)
+        case .crc32: self = .crc32
+        case .crc32c: self.init(width: 32, polynomial: 0x82f6_3b78)
+        case .crc64nvme: self.init(width: 64, polynomial: 0x9a6c_9329_ac4b_c9b5)
         case .sha1, .sha256: return nil
         }
     }

@@ -111,9 +111,7 @@ extension ObjectAccess {
         _ body: WrittenBody, _ options: PutOptions, to key: ObjectKey, _ paths: DrivePaths,
         in bucket: OpenBucket, on loop: any EventLoop
     ) async throws(AccessError) -> StoredVersion {
-        let file = NewFile(
-            size: body.sizeBytes, etag: body.etag, sha256: body.sha256,
-            checksums: body.checksums, attributes: options.attributes)
+        let file = NewFile(body, attributes: options.attributes)
         let path = try paths.place(for: key)
         let place: LocatedItem
         switch body.content {

@@ -190,8 +190,8 @@ extension ObjectAccess {
     /// - Throws: `.noSuchUpload` or `.quotaExceeded`; `.preconditionFailed` or `.noSuchKey` if the
     ///   precondition fails.
     package func completeUpload<Refusal: Error>(
-        _ id: UploadID, of key: ObjectKey, in bucket: BucketName, deadline: Instant,
-        choose: (UploadContents) -> Result<UploadCompletion, Refusal>
+        _ id: UploadID, of key: ObjectKey, in bucket: BucketName, on loop: any EventLoop,
+        deadline: Instant, choose: (UploadContents) -> Result<UploadCompletion, Refusal>
     ) async throws(AccessError) -> Result<CompletedObject, Refusal> {
         let open = try await self.buckets.open(bucket, deadline: deadline)
         for _ in 0..<Self.maxCompleteAttempts {
@@ -211,7 +211,7 @@ extension ObjectAccess {
             if let paths = try await self.paths(in: open.bucket, deadline: deadline) {
                 return .success(
                     try await self.complete(
-                        complete, of: contents, to: key, paths, deadline: deadline))
+                        complete, of: contents, to: key, paths, on: loop, deadline: deadline))
             }
             let outcome = try await self.metadata.submit(complete, deadline: deadline)
             switch outcome {
@@ -234,16 +234,22 @@ extension ObjectAccess {
     /// Completes an upload as a file in a drive.
     private func complete(
         _ complete: CompleteUpload, of contents: UploadContents, to key: ObjectKey,
-        _ paths: DrivePaths, deadline: Instant
+        _ paths: DrivePaths, on loop: any EventLoop, deadline: Instant
     ) async throws(AccessError) -> CompletedObject {
         var checksums = complete.checksums
         if !checksums.contains(where: { $0.algorithm == .crc32 }) {
             let parts = contents.parts.filter { !complete.leftOut.contains($0.number) }
             if let sum = ObjectChecksum.crc32(ofParts: parts) { checksums.append(sum) }
         }
+        let reader = try await self.read(
+            complete.parts, of: complete.upload, on: loop, deadline: deadline)
+        var details = FileDetails()
+        details.contentHash = try await FileBlocks(reader).contentHash()
+        // Hashing a large file takes its own time.
+        let deadline = max(deadline, self.callDeadline)
         let file = NewFile(
             size: complete.parts.sizeBytes, etag: complete.etag, checksums: checksums,
-            attributes: contents.upload.attributes)
+            attributes: contents.upload.attributes, details: details)
         let content = FileContent.upload(
             complete.upload.id, revision: complete.revision, complete.parts,
             leftOut: complete.leftOut)

@@ -12,12 +12,19 @@ package struct StoredChunk: Sendable {
         case shared
     }
 
-    let reference: ChunkReference
+    var reference: ChunkReference
     let origin: Origin
     /// The fingerprint, or `nil` if the client stated no hash.
     let fingerprint: ChunkFingerprint?
     /// When the chunk was sealed or found. It may stay uncommitted only for a limited time.
     let since: Instant
+
+    /// Returns the chunk with the hashes of the block that it ends, or without any.
+    func ending(_ block: BlockDigest?) -> StoredChunk {
+        var chunk = self
+        chunk.reference.block = block
+        return chunk
+    }
 }
 
 /// Reorders a body's chunks, which stores acknowledge in any order, and groups them into rows.

@@ -91,7 +91,8 @@ enum MultipartOperations {
         let document = try CompleteDocument(body)
         let outcome = try await mappingErrors { () throws(AccessError) in
             try await request.access.completeUpload(
-                upload, of: object.key, in: object.bucket, deadline: request.deadline
+                upload, of: object.key, in: object.bucket, on: request.exchange.loop,
+                deadline: request.deadline
             ) { (contents) -> Result<UploadCompletion, S3Refusal> in
                 do throws(S3Refusal) {
                     try stated.check(contents.upload.checksum)

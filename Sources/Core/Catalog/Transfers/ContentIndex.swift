@@ -1,0 +1,49 @@
+internal import OrderedStorage
+internal import Primitives
+
+/// A drive's index of its large files by content hash. An upload of such content needs no bytes.
+enum ContentIndex {
+    /// Smaller files are sent quickly enough, and are most of a drive's files.
+    static let minFileBytes: UInt64 = 1 << 20
+    /// The maximum number of files that one lookup examines.
+    private static let maxCandidates = 16
+
+    /// Returns the item's index key, if it has one.
+    static func keys(of item: Item, in drive: BucketName) -> [[UInt8]] {
+        guard item.bytes >= Self.minFileBytes, let hash = item.file?.details.contentHash else {
+            return []
+        }
+        // Newest first, because old copies are more often inside deleted folders.
+        var number = KeyWriter()
+        number.write(~item.number.rawValue)
+        return [Self.prefix(hash, in: drive) + number.key]
+    }
+
+    /// Returns a file with this content that isn't deleted and that the subject may read. Files
+    /// that they may not read are never used, or the result would reveal what others have stored.
+    static func file(
+        withHash hash: [UInt8], sizeBytes: UInt64, for subject: Subject, in tree: DriveTree
+    ) throws(StoreError) -> StoredFile? {
+        guard sizeBytes >= Self.minFileBytes else { return nil }
+        let cursor = tree.entry.view.scan(
+            CatalogFamilies.rows, KeyRange(prefix: Self.prefix(hash, in: tree.name)))
+        for _ in 0..<Self.maxCandidates {
+            guard let key = try cursor.next()?.key else { break }
+            let number = ItemNumber(rawValue: ~ItemNumber(atEndOf: key).rawValue)
+            let found = try tree.view.find(ItemPath(from: number))
+            if found.isPresent, let file = found.item?.file, file.details.contentHash == hash,
+                file.head.size == sizeBytes, try tree.access(of: subject, to: found.items) != nil
+            {
+                return file
+            }
+        }
+        return nil
+    }
+
+    private static func prefix(_ hash: [UInt8], in drive: BucketName) -> [UInt8] {
+        CatalogKeys.key(.fileByContent) {
+            $0.write(bucketPrefix: drive)
+            $0.writeRaw(hash)
+        }
+    }
+}

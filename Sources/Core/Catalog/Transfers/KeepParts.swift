@@ -1,0 +1,81 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// Gives a `FileUpload` parts that consist of chunks of its base, so that no data is sent or read.
+///
+/// The edge has taken the chunks from the base's manifest. A part that can't be stored is skipped,
+/// and the returned upload lists it as missing.
+package struct KeepParts: Command {
+    package static let rules = CommandRules(
+        tag: 226, scope: .dataGroups, proposer: .anyNode, grows: true)
+
+    /// The maximum number of chunks in all parts of one command.
+    package static let maxChunks = 256
+
+    package let upload: UploadName
+    package let subject: Subject
+    package let base: FileUpload.Base
+    /// Parts of `upload`, all of whose chunks are marked as shared.
+    package let parts: [PutPart]
+
+    package init(
+        _ parts: [PutPart], of upload: UploadName, from base: FileUpload.Base,
+        by subject: some SubjectConvertible
+    ) {
+        self.upload = upload
+        self.subject = subject.subject
+        self.base = base
+        self.parts = parts
+    }
+
+    package typealias Outcome = OpenFileUpload.Outcome
+
+    package var slot: Slot? { self.upload.bucket.slot }
+
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        guard let tree = try entry.tree(of: self.upload.bucket),
+            let upload = try entry.view.fileUpload(self.upload), upload.user == self.subject.user
+        else { return .driveRefused(.noSuchUpload) }
+        let found = try tree.view.find(ItemPath(from: self.base.item))
+        guard let item = found.item, found.isPresent,
+            let access = try tree.access(of: self.subject, to: found.items),
+            try tree.view.file(
+                of: item, version: self.base.version, for: self.subject, with: access) != nil
+        else { return .driveRefused(.noSuchItem) }
+        for part in self.parts
+        where !upload.received.contains(part.number)
+            && part.size == upload.plan.size(of: part.number)
+        {
+            _ = try part.apply(to: entry)
+        }
+        return .fileUploadOpened(try entry.view.fileUpload(self.upload) ?? upload)
+    }
+}
+
+extension KeepParts: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.upload)
+        writer.write(self.subject)
+        writer.write(self.base)
+        writer.writeMessages(self.parts)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.upload = try UploadName(from: &reader)
+        self.subject = try Subject(from: &reader)
+        self.base = try FileUpload.Base(from: &reader)
+        let at = reader.offset
+        self.parts = try reader.readMessages(field: "parts", limit: Self.maxChunks)
+        var chunkCount = 0
+        for part in self.parts {
+            guard part.upload == self.upload, case .content(let content) = part.source else {
+                throw .invalid(field: "kept part", offset: at)
+            }
+            chunkCount += content.manifest.chunks?.count ?? 0
+        }
+        guard chunkCount <= Self.maxChunks else {
+            throw .tooLarge(field: "chunks", size: chunkCount, limit: Self.maxChunks)
+        }
+    }
+}

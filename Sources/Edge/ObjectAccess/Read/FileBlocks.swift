@@ -1,0 +1,184 @@
+import Catalog
+import Cryptography
+import IORuntime
+import Primitives
+
+/// The 4 MiB blocks of a file, and their hashes.
+///
+/// Every write to a drive records a `BlockDigest` with the chunk that ends each block, so hashes
+/// come from the manifest. Blocks without one are read: those of parts that don't begin at a
+/// multiple of 4 MiB, of inline files, and of files from earlier releases.
+///
+/// Methods throw an `AccessError` if the manifest or the content can't be read.
+package final class FileBlocks {
+    /// The maximum number of blocks whose digests one request examines, which is 256 GiB.
+    package static let maxBlocks = 1 << 16
+    /// The maximum number of blocks that one request reads.
+    package static let maxReadBlocks = 16
+
+    private let reader: ObjectReader
+    private var cursor: BlockCursor?
+
+    /// A block whose hashes were recorded.
+    package struct Block: Sendable {
+        package let digest: BlockDigest
+        /// The chunks that hold exactly this block. There is one, unless the edge was short of
+        /// memory.
+        package let chunks: [ChunkReference]
+    }
+
+    package init(_ reader: ObjectReader) { self.reader = reader }
+
+    /// The number of blocks. An empty file has none.
+    package var count: Int {
+        Int((self.reader.head.size + CatalogLimits.blockBytes - 1) / CatalogLimits.blockBytes)
+    }
+
+    private func range(ofBlock index: Int) -> Range<UInt64> {
+        let start = UInt64(index) * CatalogLimits.blockBytes
+        return start..<min(start + CatalogLimits.blockBytes, self.reader.head.size)
+    }
+
+    // MARK: Recorded hashes
+
+    /// Returns a block, or `nil` if it has no digest or more chunks than fit into a row. Ask in
+    /// ascending order, since the manifest is read in pages.
+    package func recorded(_ index: Int) async throws(AccessError) -> Block? {
+        let range = self.range(ofBlock: index)
+        var chunks: [ChunkReference] = []
+        var position = range.lowerBound
+        while position < range.upperBound {
+            guard chunks.count < CatalogLimits.chunksPerRow,
+                let chunk = try await self.chunk(startingAt: position)
+            else { return nil }
+            chunks.append(chunk)
+            position += UInt64(chunk.plainLength)
+        }
+        guard position == range.upperBound, let digest = chunks.last?.block,
+            Int(digest.sizeBytes) == range.count
+        else { return nil }
+        return Block(digest: digest, chunks: chunks)
+    }
+
+    /// Calls `visit` with each of the first `maxBlocks` blocks that `recorded` returns.
+    package func forEachRecorded(_ visit: (Block) -> Void) async throws(AccessError) {
+        for index in 0..<min(self.count, Self.maxBlocks) {
+            if let block = try await self.recorded(index) { visit(block) }
+        }
+    }
+
+    private func chunk(startingAt position: UInt64) async throws(AccessError) -> ChunkReference? {
+        var location = self.cursor?.location(at: position)
+        if location == nil {
+            let deadline = self.reader.access.callDeadline
+            self.cursor = BlockCursor(
+                try await self.reader.source.run(at: position, deadline: deadline))
+            location = self.cursor?.location(at: position)
+        }
+        guard let location, location.block == 0, location.range.lowerBound == position else {
+            return nil
+        }
+        return location.chunk
+    }
+
+    // MARK: All hashes
+
+    /// Returns the file's content hash, or `nil` if that takes more than `maxBlocks` blocks or
+    /// `maxReadBlocks` reads.
+    package func contentHash() async throws(AccessError) -> [UInt8]? {
+        guard self.count <= Self.maxBlocks else { return nil }
+        let page = try await self.page(of: 0..<self.count)
+        guard page.count == self.count else { return nil }
+        return SHA256.hash(try await self.completing(page, from: 0))
+    }
+
+    /// Returns the concatenated SHA-256s of the blocks from `first` on: at least one if there is
+    /// any, and at most `limit`.
+    package func hashes(from first: Int, limit: Int) async throws(AccessError) -> [UInt8] {
+        let indices = (first..<first + limit).clamped(to: 0..<self.count)
+        return try await self.completing(try await self.page(of: indices), from: first)
+    }
+
+    /// Returns the recorded hash of each block or `nil`, and ends before too many are `nil`.
+    private func page(of indices: Range<Int>) async throws(AccessError) -> [[UInt8]?] {
+        var page: [[UInt8]?] = []
+        var readsLeft = Self.maxReadBlocks
+        for index in indices {
+            let hash = try await self.recorded(index)?.digest.sha256
+            if hash == nil { readsLeft -= 1 }
+            if readsLeft < 0 { break }
+            page.append(hash)
+        }
+        return page
+    }
+
+    private func completing(
+        _ page: [[UInt8]?], from first: Int
+    ) async throws(AccessError) -> [UInt8] {
+        var hashes: [UInt8] = []
+        for (index, hash) in zip(first..., page) {
+            if let hash {
+                hashes += hash
+                continue
+            }
+            let range = self.range(ofBlock: index)
+            try await self.hashPieces(of: range, pieceBytes: range.count) { hashes += $0.sha256 }
+        }
+        return hashes
+    }
+
+    // MARK: Reading
+
+    /// The hashes of a piece of a file.
+    package struct Piece: Sendable {
+        package let crc32c: UInt32
+        package let sha256: [UInt8]
+    }
+
+    /// Reads a range and calls `take` for each `pieceBytes` of it. The last piece may be short.
+    /// The content is hashed as it arrives, so memory doesn't grow with the pieces' size.
+    package func hashPieces(
+        of range: Range<UInt64>, pieceBytes: Int, _ take: (Piece) -> Void
+    ) async throws(AccessError) {
+        self.reader.restrict(to: range)
+        var hasher = PieceHasher(pieceBytes: pieceBytes)
+        while let bytes = try await self.reader.next() {
+            let (before, isLast) = (hasher, self.reader.remainingBytes == 0)
+            let (after, pieces) = await self.reader.access.environment.blocking(.compute) {
+                () -> (PieceHasher, [Piece]) in
+                var hasher = before
+                let pieces = hasher.update(bytes, isLast: isLast)
+                return (hasher, pieces)
+            }
+            hasher = after
+            pieces.forEach(take)
+        }
+    }
+}
+
+/// Hashes consecutive pieces of equal size.
+private struct PieceHasher: Sendable {
+    let pieceBytes: Int
+    private var doneBytes = 0
+    private var crc32c: UInt32 = 0
+    private var digest = SHA256Digest()
+
+    init(pieceBytes: Int) { self.pieceBytes = pieceBytes }
+
+    /// Returns the pieces that end within `bytes`.
+    mutating func update(_ bytes: ArraySlice<UInt8>, isLast: Bool) -> [FileBlocks.Piece] {
+        var pieces: [FileBlocks.Piece] = []
+        var rest = bytes
+        while !rest.isEmpty {
+            let part = rest.prefix(self.pieceBytes - self.doneBytes)
+            rest = rest.dropFirst(part.count)
+            self.crc32c = CRC32C.of(part, after: self.crc32c)
+            self.digest.update(part)
+            self.doneBytes += part.count
+            guard self.doneBytes == self.pieceBytes || (isLast && rest.isEmpty) else { continue }
+            pieces.append(.init(crc32c: self.crc32c, sha256: self.digest.finish()))
+            self = PieceHasher(pieceBytes: self.pieceBytes)
+        }
+        return pieces
+    }
+}
