@@ -93,7 +93,7 @@ let all: [Target] = [
     module("Sources/Core/HTTPSyntax", "Primitives"),
     module("Sources/Core/Placement", "Primitives Wire"),
     module("Sources/Core/Signing", "Formats Primitives"),
-    module("Sources/Core/SyncPlan", ""),
+    module("Sources/Core/SyncPlan", "Primitives"),
 
     module("Sources/Runtime/Cryptography", "COpenSSL COpenSSLShim IORuntime Primitives Signing"),
     module("Sources/Runtime/HTTPTransport", "Cryptography HTTPSyntax IORuntime Primitives Signing"),
@@ -189,6 +189,7 @@ let all: [Target] = [
         "Sources/Client/FileClient",
         "Cryptography Formats HTTPSyntax HTTPTransport IORuntime Primitives Signing Telemetry"),
     module("Sources/Client/Settings", "FileClient IORuntime Primitives Telemetry"),
+    module("Sources/Client/SyncAgent", "FileClient IORuntime OrderedStorage Primitives"),
 
     module(
         "Sources/Programs/Node",

@@ -1,0 +1,39 @@
+import FileClient
+import IORuntime
+import OrderedStorage
+
+/// An error that stops the sync of a whole folder until it is fixed.
+package enum SyncError: Error, Equatable, Sendable {
+    /// The folder or its `.holdfast` folder is missing, as on a disk that is not mounted.
+    case notMounted(folder: String)
+    /// The local folder is already synced with another remote folder.
+    case syncedElsewhere(remotePath: String)
+    /// The remote folder was deleted, or can't be accessed for now.
+    case remoteFolderMissing(remotePath: String)
+    /// The share or the team membership has ended.
+    case revoked(remotePath: String)
+    /// The agent's copy of the remote tree is wrong. It merges both sides again.
+    case outdatedState(reason: String)
+    case remote(FileClientError)
+    case file(FileError)
+    case state(StoreError)
+}
+
+extension SyncError: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .notMounted(let folder):
+            "\(folder)/.holdfast is missing; sync resumes when the folder is mounted again"
+        case .syncedElsewhere(let path):
+            "the folder is already synced with \(path); run 'holdfast sync remove' on it first"
+        case .remoteFolderMissing(let path):
+            "\(path) was not found on the server; sync resumes if it is restored from the trash"
+        case .revoked(let path):
+            "you no longer have access to \(path); any unsent edits are in the folder Unsynced"
+        case .outdatedState(let reason): "\(reason); comparing all files again"
+        case .remote(let error): "\(error)"
+        case .file(let error): "\(error)"
+        case .state(let error): "can't save the sync state: \(error)"
+        }
+    }
+}

@@ -1,0 +1,100 @@
+import Primitives
+
+/// What an agent knows about its folder. Paths are relative to the folder.
+package struct SyncStatus: Equatable, Sendable {
+    /// The maximum number of problems and of conflict copies that a status lists.
+    package static let maxListed = 100
+
+    /// What the agent is doing.
+    package enum State: Equatable, Sendable {
+        /// It is comparing the folder with its state, after a start or on request.
+        case scanning
+        case syncing
+        /// Both sides are equal.
+        case upToDate
+        /// It is idle, but `problems` or `heldDeletions` keep the sides from being equal.
+        case incomplete
+        /// It can't sync at all, and retries.
+        case stopped(SyncError)
+    }
+
+    /// A large file in transit.
+    package struct Transfer: Equatable, Sendable {
+        package var path: String
+        package var isUpload: Bool
+        package var doneBytes: UInt64
+        package var totalBytes: UInt64
+
+        package init(path: String, isUpload: Bool, doneBytes: UInt64, totalBytes: UInt64) {
+            self.path = path
+            self.isUpload = isUpload
+            self.doneBytes = doneBytes
+            self.totalBytes = totalBytes
+        }
+    }
+
+    /// A file or folder that is not synced, and why.
+    package struct Problem: Equatable, Sendable {
+        package var path: String
+        /// A stable identifier, such as `name-collision`, `disk-full` or the server's `locked`.
+        package var code: String
+        package var message: String
+
+        package init(path: String, code: String, message: String) {
+            self.path = path
+            self.code = code
+            self.message = message
+        }
+    }
+
+    package var state = State.scanning
+    /// When both sides became equal, or were last found equal by `SyncAgent.verify`. Unless the
+    /// state is `upToDate`, they may have differed since.
+    package var verified: Timestamp?
+    /// The totals of the remote folder.
+    package var files: UInt64 = 0
+    package var folders: UInt64 = 0
+    package var bytes: UInt64 = 0
+    /// The number of files and folders that differ between the sides.
+    package var pendingItems = 0
+    /// The size of the files that have yet to be transferred.
+    package var pendingBytes: UInt64 = 0
+    /// The size of the files that have been transferred since both sides were last equal.
+    package var transferredBytes: UInt64 = 0
+    package var transfers: [Transfer] = []
+    /// The first `maxListed` of `problemCount` problems.
+    package var problems: [Problem] = []
+    package var problemCount = 0
+    /// The paths of conflict copies.
+    package var conflicts: [String] = []
+    /// The number of local deletions that wait for `confirmDeletions` or `restoreDeletions`.
+    package var heldDeletions = 0
+    /// Whether all folders are watched. If not, the system has run out of watches, and the agent
+    /// scans periodically.
+    package var isWatching = true
+
+    package init() {}
+}
+
+/// Something that an agent has done. Paths are relative to the synced folder.
+package enum SyncEvent: Equatable, Sendable, CustomStringConvertible {
+    case uploaded(String)
+    case downloaded(String)
+    /// `isLocal` tells whether the agent changed the local folder, or else the drive.
+    case moved(String, to: String, isLocal: Bool)
+    case deleted(String, isLocal: Bool)
+    case conflict(String, copy: String)
+    case notice(String)
+
+    package var description: String {
+        func place(_ isLocal: Bool) -> String { isLocal ? "on this device" : "on the server" }
+        return switch self {
+        case .uploaded(let path): "uploaded \(path)"
+        case .downloaded(let path): "downloaded \(path)"
+        case .moved(let from, let to, let isLocal): "moved \(from) to \(to) \(place(isLocal))"
+        case .deleted(let path, let isLocal): "deleted \(path) \(place(isLocal))"
+        case .conflict(let path, let copy): "conflict in \(path): kept the other edit as \(copy)"
+        case .notice(let text): text
+        }
+    }
+}

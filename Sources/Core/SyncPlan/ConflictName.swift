@@ -1,0 +1,51 @@
+import Primitives
+
+/// The names of conflict copies, such as `plan (conflict, bob, 2026-12-26 1402).odt`.
+package enum ConflictName {
+    static let maxNameBytes = 255
+    private static let maxExtensionBytes = 16
+    private static let marker = Array(" (conflict, ".utf8)
+
+    /// Returns the name for a copy of `name`.
+    ///
+    /// - Parameters:
+    ///   - time: When `user` made the edit. The name shows it in UTC.
+    ///   - number: Tells apart copies from the same minute, starting at 1.
+    package static func make(
+        _ name: String, isFolder: Bool, user: String, time: Timestamp, number: Int
+    ) -> String {
+        func padded(_ value: Int) -> String { value < 10 ? "0\(value)" : "\(value)" }
+        let date = CalendarTime(time)
+        let label =
+            "conflict, \(user), \(date.year)-\(padded(date.month))-\(padded(date.day)) "
+            + padded(date.hour) + padded(date.minute) + (number > 1 ? ", \(number)" : "")
+        return self.adding(label, to: name, isFolder: isFolder)
+    }
+
+    /// Inserts `label` in parentheses before the extension, shortening the name if necessary.
+    static func adding(_ label: String, to name: String, isFolder: Bool) -> String {
+        var (stem, suffix) = (name, "")
+        if !isFolder, let dot = name.lastByteIndex(of: "."), dot != name.startIndex,
+            name.utf8[dot...].count <= Self.maxExtensionBytes
+        {
+            stem = String(decoding: name.utf8[..<dot], as: UTF8.self)
+            suffix = String(decoding: name.utf8[dot...], as: UTF8.self)
+        }
+        suffix = " (\(label))\(suffix)"
+        while !stem.isEmpty, stem.utf8.count + suffix.utf8.count > Self.maxNameBytes {
+            stem.unicodeScalars.removeLast()
+        }
+        return stem + suffix
+    }
+
+    /// Returns the name of the file that `name` is a conflict copy of, or `nil` if it isn't one.
+    package static func original(of name: String) -> String? {
+        guard name.containsByte("(") else { return nil }
+        let bytes = Array(name.utf8)
+        guard let start = bytes.indices.last(where: { bytes[$0...].starts(with: Self.marker) }),
+            let end = bytes[start...].firstIndex(of: UInt8(ascii: ")")),
+            (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(bytes[end - 1]), start > 0
+        else { return nil }
+        return String(decoding: bytes[..<start] + bytes[(end + 1)...], as: UTF8.self)
+    }
+}
