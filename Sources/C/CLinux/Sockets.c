@@ -1,12 +1,15 @@
 #define _GNU_SOURCE
 #include "CLinux.h"
 #include <errno.h>
+#include <fcntl.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 static struct sockaddr_storage unpacked(const holdfast_address *address) {
@@ -115,6 +118,28 @@ int holdfast_connect(const holdfast_address *address) {
         && errno != EINPROGRESS && errno != EINTR)
         return failed(descriptor);
     return descriptor;
+}
+
+static bool listen_unix(int descriptor, const struct sockaddr_un *address) {
+    unlink(address->sun_path);
+    // Nobody can connect before listen(2), so there is no race with chmod(2).
+    return bind(descriptor, (const struct sockaddr *)address, sizeof *address) == 0
+        && chmod(address->sun_path, 0600) == 0 && listen(descriptor, SOMAXCONN) == 0;
+}
+
+int holdfast_unix_socket(const char *directory, const char *name, bool listens) {
+    // An address has only 108 bytes, so it names the directory by a descriptor.
+    int parent = open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (parent < 0) return -errno;
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d/%s", parent, name);
+    int descriptor = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    bool is_ready = descriptor >= 0
+        && (listens ? listen_unix(descriptor, &address)
+                    : connect(descriptor, (struct sockaddr *)&address, sizeof address) == 0);
+    int result = is_ready ? descriptor : failed(descriptor);
+    close(parent);
+    return result;
 }
 
 int holdfast_connected(int socket) {

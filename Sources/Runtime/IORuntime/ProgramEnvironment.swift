@@ -32,8 +32,11 @@ package enum ProgramEnvironment {
     }
 
     /// The path of this process's executable.
-    package static var executablePath: String? {
-        realpath("/proc/self/exe", nil).map { path in
+    package static var executablePath: String? { Self.realPath("/proc/self/exe") }
+
+    /// Returns an absolute path without symbolic links, or `nil` if nothing is there. Blocks.
+    package static func realPath(_ path: String) -> String? {
+        realpath(path, nil).map { path in
             defer { free(path) }
             return String(cString: path)
         }

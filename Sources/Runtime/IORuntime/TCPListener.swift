@@ -52,6 +52,14 @@ final class TCPListener: Listener {
         self.state = Mutex(.listening(number))
     }
 
+    /// Takes ownership of a listening socket that shares its address with no other.
+    init(adopting number: Int32, address: SocketAddress, loop: EpollLoop) {
+        self.loop = loop
+        self.registry = ListenerRegistry()
+        self.address = address
+        self.state = Mutex(.listening(number))
+    }
+
     deinit { self.close() }
 
     func accept() async throws(StreamError) -> any ByteStream {

@@ -70,6 +70,9 @@ int holdfast_listen(const holdfast_address *_Nonnull address, int backlog, bool 
 int holdfast_accept(int listener, holdfast_address *_Nonnull peer);
 /// Starts a non-blocking connect with TCP_NODELAY. `holdfast_connected` reports the result.
 int holdfast_connect(const holdfast_address *_Nonnull address);
+/// Returns a Unix domain socket that is connected to a socket file. With `listens`, it instead
+/// replaces the file with one that only this user can connect to, and listens on it.
+int holdfast_unix_socket(const char *_Nonnull directory, const char *_Nonnull name, bool listens);
 /// Returns 0 if the connection is established. A socket that has connected to itself, which can
 /// happen with an unused ephemeral port, reports ECONNREFUSED.
 int holdfast_connected(int socket);

@@ -1,0 +1,47 @@
+import CLinux
+
+/// A Unix domain socket, through which the processes of one user talk to each other (unix(7)).
+package struct UnixSocket: Sendable {
+    private static let name = "socket"
+
+    private let directory: String
+    private let environment: RealEnvironment
+    private var address: SocketAddress { SocketAddress(host: self.directory, port: 0) }
+
+    /// Refers to the file `socket` in a directory, whose path may have any length. Its streams run
+    /// on the environment's first loop.
+    package init(in directory: String, _ environment: RealEnvironment) {
+        self.directory = directory
+        self.environment = environment
+    }
+
+    /// Replaces the file and listens on it. The caller ensures that no other process does.
+    package func listen() async throws(StreamError) -> any Listener {
+        let number = try await self.open(listens: true)
+        let loop = self.environment.ours(self.environment.loops[0])
+        return TCPListener(adopting: number, address: self.address, loop: loop)
+    }
+
+    /// Connects without waiting.
+    ///
+    /// - Throws: `StreamError` if no process listens.
+    package func connect() async throws(StreamError) -> any ByteStream {
+        let number = try await self.open(listens: false)
+        let loop = self.environment.ours(self.environment.loops[0])
+        return try await loop.run { () async throws(StreamError) -> TCPStream in
+            TCPStream(
+                try Descriptor(adopting: number, on: loop, isWritable: true), to: self.address)
+        }
+    }
+
+    private func open(listens: Bool) async throws(StreamError) -> Int32 {
+        let number = await self.environment.blocking(.metadata) {
+            holdfast_unix_socket(self.directory, Self.name, listens)
+        }
+        guard number >= 0 else {
+            throw StreamError(
+                call: listens ? "bind" : "connect", errno: -number, peer: self.address)
+        }
+        return number
+    }
+}
