@@ -74,6 +74,21 @@ import Testing
         #expect(try !self.isSignedIn(2, world) && self.isSignedIn(3, world))
     }
 
+    @Test func `a session's lifetime counts from its last use`() throws {
+        let world = try DriveWorld()
+        try world.group.apply(operation: Self.signIn(1))
+        let touch = TouchUserSession(Self.token(1), of: ada)
+        for _ in 1...3 {
+            world.group.pass(.seconds(3_000))
+            #expect(try world.send(touch) == .sessionTouched)
+            try world.expireRows()
+            #expect(try self.isSignedIn(1, world))
+        }
+        world.group.pass(.seconds(3_600))
+        #expect(try world.send(touch) == .noSuchSession)
+        #expect(try !self.isSignedIn(1, world))
+    }
+
     @Test func `reauthentication renews a session's sign-in, and revives no revoked one`() throws {
         let world = try DriveWorld()
         try world.group.apply(operation: Self.signIn(1))

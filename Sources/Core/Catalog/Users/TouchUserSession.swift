@@ -2,7 +2,8 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Records the use of a session. Edges send it at most once per `CatalogLimits.sessionUseInterval`.
+/// Records the use of a session, and starts its lifetime anew, so that a device stays signed in
+/// while it syncs. Edges send it at most once per `CatalogLimits.sessionUseInterval`.
 package struct TouchUserSession: Command {
     package static let rules = CommandRules(
         tag: 56, scope: .dataGroups, proposer: .anyNode, isIdempotent: true)
@@ -26,8 +27,9 @@ package struct TouchUserSession: Command {
         let key = CatalogKeys.userSession(self.token, of: self.user.slot)
         guard
             var session = try entry.view.row(CatalogFamilies.rows, key, as: UserSession.self),
-            session.user == self.user
+            session.user == self.user, entry.now < session.expires
         else { return .noSuchSession }
+        session.expires = entry.now + (session.expires - (session.lastUsed ?? session.created))
         session.lastUsed = entry.now
         try entry.slotRows.set(UserSessionRows.self, key, to: session.encoded)
         return .sessionTouched

@@ -10,7 +10,7 @@ package struct UserSession: Equatable, Sendable {
     /// A name that the user recognizes, such as "laptop".
     package let label: String
     package let created: Timestamp
-    package let expires: Timestamp
+    package internal(set) var expires: Timestamp
     /// The scope, or `nil` if the session has all of its user's permissions. A session with any
     /// scope, even `AccessScope.allFiles`, can't manage the account or the cluster.
     package var scope: AccessScope?

@@ -25,7 +25,7 @@ package final class UserAuthenticator: Sendable {
     private static let maxNegativeEntries = 1_000
     /// The `Retry-After` when too many passwords are waiting to be hashed.
     private static let busyRetrySeconds: UInt64 = 3
-    /// The default lifetime of a session. Using a session doesn't extend it.
+    /// How long a session lasts after its last use, by default.
     package static let lifetimeSeconds: UInt32 = 180 * 86_400
 
     package init(environment: any Environment, cluster: ClusterClient, passwords: PasswordHashing) {
@@ -215,7 +215,7 @@ package final class UserAuthenticator: Sendable {
         package var code: String?
         /// The session's scope, or `nil` for everything that the user may do.
         package var scope: AccessScope?
-        /// The session's lifetime. Using a session doesn't extend it.
+        /// How long the session lasts after its last use.
         package var lifetimeSeconds = UserAuthenticator.lifetimeSeconds
         /// The token of a session to reauthenticate, or `nil` to create a session.
         package var existingToken: String?
