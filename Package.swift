@@ -95,6 +95,7 @@ let all: [Target] = [
     module("Sources/Core/Signing", "Formats Primitives"),
     module("Sources/Core/SyncPlan", "Primitives"),
 
+    module("Sources/Runtime/Compression", "CZlib CZstd CZstdShim Primitives"),
     module("Sources/Runtime/Cryptography", "COpenSSL COpenSSLShim IORuntime Primitives Signing"),
     module("Sources/Runtime/HTTPTransport", "Cryptography HTTPSyntax IORuntime Primitives Signing"),
     module("Sources/Runtime/IORuntime", "CLinux Primitives"),
@@ -139,13 +140,13 @@ let all: [Target] = [
     module(
         "Sources/Edge/FilesAPI",
         """
-        Catalog ChunkProtocol ClusterClient Cryptography Delta DriveAccess Formats Gateway
-        HTTPSyntax HTTPTransport IORuntime ObjectAccess Primitives Wire
+        Catalog ChunkProtocol ClusterClient Compression Cryptography Delta DriveAccess Formats
+        Gateway HTTPSyntax HTTPTransport IORuntime ObjectAccess Primitives Wire
         """),
     module(
         "Sources/Edge/Gateway",
         """
-        CZlib Catalog ClusterClient Cryptography DriveAccess Formats HTTPSyntax HTTPTransport
+        Catalog ClusterClient Compression Cryptography DriveAccess Formats HTTPSyntax HTTPTransport
         IORuntime ObjectAccess Primitives Signing
         """),
     module(
@@ -157,7 +158,7 @@ let all: [Target] = [
     module(
         "Sources/Edge/ObjectAccess",
         """
-        CZstdShim CachePolicy Catalog ChunkProtocol ClusterClient Cryptography IORuntime
+        CachePolicy Catalog ChunkProtocol ClusterClient Compression Cryptography IORuntime
         PeerTransport Placement Primitives Telemetry Wire
         """),
     module(
@@ -181,13 +182,16 @@ let all: [Target] = [
     module(
         "Sources/Edge/WebUI",
         """
-        Catalog Cryptography DriveAccess Formats Gateway HTTPSyntax HTTPTransport IORuntime
-        ObjectAccess Primitives WebApp
+        Catalog Compression Cryptography DriveAccess Formats Gateway HTTPSyntax HTTPTransport
+        IORuntime ObjectAccess Primitives WebApp
         """),
 
     module(
         "Sources/Client/FileClient",
-        "Cryptography Formats HTTPSyntax HTTPTransport IORuntime Primitives Signing Telemetry"),
+        """
+        Compression Cryptography Formats HTTPSyntax HTTPTransport IORuntime Primitives Signing
+        Telemetry
+        """),
     module("Sources/Client/Settings", "FileClient IORuntime Primitives Telemetry"),
     module("Sources/Client/SyncAgent", "FileClient IORuntime OrderedStorage Primitives"),
 
@@ -307,9 +311,9 @@ let all: [Target] = [
     tests(
         "Tests/Edge/ObjectAccessTests",
         """
-        CachePolicy Catalog CatalogNames ChunkProtocol ClusterClient Cryptography IORuntime
-        ObjectAccess OrderedStorage PeerTransport Placement Primitives SimulatedRuntime Telemetry
-        Wire
+        CachePolicy Catalog CatalogNames ChunkProtocol ClusterClient Compression Cryptography
+        IORuntime ObjectAccess OrderedStorage PeerTransport Placement Primitives SimulatedRuntime
+        Telemetry Wire
         """),
     tests(
         "Tests/Edge/S3APITests",

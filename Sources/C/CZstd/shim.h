@@ -1,2 +1,2 @@
-// Imports the system's zstd, for compression of stored data.
+// Imports the system's zstd, for compression of stored data and HTTP bodies.
 #include <zstd.h>

@@ -59,6 +59,12 @@ package final class FileClient: Sendable {
         if case .accessKey(let key, _) = self.options.credentials { key } else { nil }
     }
 
+    /// How to divide transfers into requests, according to the line's recent speed.
+    package var pace: Pace { self.edges.line.estimate { $0.pace(at: $1) } }
+
+    /// The sizes of all bodies so far, as they were on the wire.
+    package var traffic: (sentBytes: UInt64, receivedBytes: UInt64) { self.edges.line.traffic }
+
     /// Returns the path with its `home` resolved.
     package func located(_ path: RemotePath) async throws(FileClientError) -> RemotePath {
         guard let drives, path.home == .bucket, !path.bucket.isEmpty else { return path }

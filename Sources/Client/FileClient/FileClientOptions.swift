@@ -15,6 +15,10 @@ package struct FileClientOptions: Sendable {
     package var partBytes: UInt64?
     /// The directory for records of interrupted uploads, or `nil` if they can't be resumed.
     package var stateDirectory: String?
+    /// The bandwidth limits for the bodies of all requests together, or `nil` for none. A limit
+    /// below `minBandwidthLimit` is raised to that.
+    package var maxUploadBytesPerSecond: UInt64?
+    package var maxDownloadBytesPerSecond: UInt64?
     package var attempts = EdgeAttempts.Limits()
     /// Called before the pause that follows a round in which every edge failed, and when an edge
     /// is abandoned after a timeout.
@@ -26,6 +30,9 @@ package struct FileClientOptions: Sendable {
     package var askForSecret: @Sendable (_ prompt: String) async -> String? = { _ in nil }
 
     package static let jobsRange = 1...64
+    /// The lowest bandwidth limit in bytes per second: twice the rate at which a transfer times
+    /// out.
+    package static let minBandwidthLimit = UInt64(2 * TransferLimits.minBytesPerSecond)
     package static let maxEdges = 64
 
     /// The credentials with which requests are authenticated.

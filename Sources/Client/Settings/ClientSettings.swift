@@ -14,11 +14,13 @@ package struct ClientSettings: Sendable {
 
     /// The options that all client commands share.
     package static let optionNames = [
-        "config", "edges", "key", "secret-file", "ca", "jobs", "part-mib",
+        "config", "edges", "key", "secret-file", "ca", "jobs", "part-mib", "upload-limit",
+        "download-limit",
     ]
     /// The names that are allowed in a settings file.
     package static let fileNames = [
         "edges", "key", "secret", "secret-file", "token", "user", "ca", "admin", "jobs", "part-mib",
+        "upload-limit", "download-limit",
         "person",  // legacy name of "user" in saved sessions
     ]
 
@@ -41,6 +43,9 @@ package struct ClientSettings: Sendable {
         if let mebibytes = try sources.number("part-mib", in: Self.partMebibytesRange) {
             checked.partBytes = UInt64(mebibytes) << 20
         }
+        let minLimit = FileClientOptions.minBandwidthLimit
+        checked.maxUploadBytesPerSecond = try sources.rate("upload-limit", atLeast: minLimit)
+        checked.maxDownloadBytesPerSecond = try sources.rate("download-limit", atLeast: minLimit)
         checked.stateDirectory = Self.stateDirectory(variables)
         self.options = checked
         self.authorities = try sources.find("ca").map { found throws(SettingsError) in

@@ -104,6 +104,26 @@ package struct SettingSources: Sendable {
         return seconds
     }
 
+    /// Returns a rate such as `500K` or `1.5M` in bytes per second, or `nil` if it is unset or
+    /// `off`. As in curl, the suffixes are powers of 1,024.
+    ///
+    /// - Throws: `SettingsError.malformed` if it is malformed or below `minimum`.
+    package func rate(_ name: String, atLeast minimum: UInt64) throws(SettingsError) -> UInt64? {
+        guard let found = self.find(name), found.value != "off" else { return nil }
+        let digits = found.value.prefix { $0.isNumber || $0 == "." }
+        let units: [String: Double] = ["": 1, "K": 0x1p10, "M": 0x1p20, "G": 0x1p30]
+        guard let number = Double(digits),
+            let unit = units[found.value.dropFirst(digits.count).uppercased()],
+            let rate = UInt64(exactly: (number * unit).rounded()), rate >= minimum
+        else {
+            throw .malformed(
+                found.origin, value: found.value,
+                expected: "bytes per second, such as 500K or 2M, at least \(minimum >> 10)K; or off"
+            )
+        }
+        return rate
+    }
+
     /// Splits a comma-separated list and trims the items. The result has at least one item.
     package static func list(_ text: String) -> [String] {
         text.split(separator: ",", omittingEmptySubsequences: false).map { item in

@@ -10,7 +10,7 @@ package struct RequestHead: Sendable {
     package private(set) var headers: Headers
     /// The minor HTTP version, 0 or 1.
     package let minorVersion: UInt8
-    package let framing: BodyFraming
+    package private(set) var framing: BodyFraming
     /// Whether the client wants to keep the connection open after this request.
     package let keepsAlive: Bool
     /// Whether the client waits for `100 Continue` before sending the body (RFC 9110 §10.1.1).
@@ -54,6 +54,13 @@ package struct RequestHead: Sendable {
         guard let all = self.headers.adding(headers) else { return nil }
         var head = self
         head.headers = all
+        return head
+    }
+
+    /// Returns a copy that declares another length of the body, or an unknown one for `nil`.
+    package func with(contentLength: UInt64?) -> RequestHead {
+        var head = self
+        head.framing = contentLength.map { .length($0) } ?? .chunked
         return head
     }
 

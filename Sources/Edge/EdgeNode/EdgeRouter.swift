@@ -23,6 +23,7 @@ final class EdgeRouter: HTTPResponder {
     private let logger: Logger
     private let requestTimeout: Duration
     private let commonHeaders: HeaderBlock
+    private let compression: CompressionBudget
     private let requestCount = Atomic<UInt64>(0)
 
     init(
@@ -42,6 +43,7 @@ final class EdgeRouter: HTTPResponder {
         self.metrics = metrics
         self.logger = logger
         self.requestTimeout = requestTimeout
+        self.compression = CompressionBudget(environment)
         self.commonHeaders = APIExchange.commonHeaders(of: cluster.node)
     }
 
@@ -61,7 +63,8 @@ final class EdgeRouter: HTTPResponder {
         }
         let exchange = APIExchange(
             request, transport, id: id, deadline: began + self.requestTimeout,
-            commonHeaders: self.commonHeaders, bucket: bucket, publicURL: self.hosts.publicURL)
+            commonHeaders: self.commonHeaders, bucket: bucket, publicURL: self.hosts.publicURL,
+            compression: self.compression)
         if exchange.isSecure, EdgeHosts.allowsHSTS(exchange.host) {
             exchange.extendHeaders {
                 $0.addChecked("Strict-Transport-Security", "max-age=31536000")
@@ -84,9 +87,8 @@ final class EdgeRouter: HTTPResponder {
                 let path = exchange.path.dropFirst(offset)
                 if try await self.crossOrigin.apply(to: exchange, bucketPath: path) { return }
             } else if head.hasContentEncoding {
-                // Only buckets store a content coding with the bytes, and nothing decodes one.
-                exchange.extendHeaders { $0.addChecked("Accept-Encoding", "identity") }
-                throw .encodedContent
+                // Only buckets store a content coding with the bytes.
+                try exchange.decodeBody(isAllowed: type(of: api).acceptsCompressedBody(head))
             }
             if match == nil, case .unknown(let name) = host { throw Self.unknownHost(name) }
             await api.respond(to: exchange)

@@ -22,6 +22,12 @@ package struct FilesAPI: EdgeAPI {
         head.path.starts(with: Self.pathPrefix) || FilesRoute.isTextbook(head)
     }
 
+    package static func acceptsCompressedBody(_ head: RequestHead) -> Bool {
+        do throws(Refusal) {
+            return try Self.route(head, isSignedIn: true).0.acceptsCompressedBody
+        } catch { return false }
+    }
+
     private let drives: DriveAccess
     private let accounts: Accounts
     private let users: UserAuthenticator
@@ -66,6 +72,7 @@ package struct FilesAPI: EdgeAPI {
             var request = try FilesRequest(
                 exchange, self.drives, self.accounts, self.users, signedIn, signer, captures)
             request.receivedDocument = document
+            if route.acceptsCompressedBody { request.timedSince = exchange.loop.now }
             try await Self.check(request, isFrom: route.audience)
             try await route.operation(request)
         } catch {

@@ -1,4 +1,5 @@
 import Catalog
+import Compression
 import DriveAccess
 import Formats
 import Gateway
@@ -24,6 +25,8 @@ struct FilesRequest {
     let captures: [String]
     /// The JSON body, if it was read before the operation began.
     var receivedDocument: JSONBody?
+    /// When the operation began, if its response has a `Server-Timing` header.
+    var timedSince: Instant?
     private let query: [(name: String, value: String)]
 
     init(
@@ -266,22 +269,40 @@ struct FilesRequest {
         var headers = self.exchange.makeHeaders()
         headers.addChecked("Cache-Control", "no-store")
         add(&headers)
+        if let timedSince {
+            // What else the client measures is the network, so it can tell whether to compress.
+            let busy = max(self.exchange.loop.now - timedSince - self.exchange.bodyWait, .zero)
+            headers.addChecked("Server-Timing", "edge;dur=\(busy.wholeNanoseconds / 1_000_000)")
+        }
         guard let document else { return await self.exchange.respond(status, headers) }
         headers.addChecked("Content-Type", "application/json")
-        var body = document.line
-        if body.count >= Self.minCompressedBytes, Gzip.isAccepted(by: self.exchange.head) {
-            let plain = body
-            let compressed = await self.drives.environment.blocking(.compute) {
-                Gzip.compress(plain, level: .fastest)
-            }
-            if let compressed {
-                headers.addChecked("Content-Encoding", "gzip")
-                body = compressed
-            }
-        }
-        await self.exchange.respond(status, headers, body: body)
+        let body = document.line
+        let coding = body.count < Compressibility.minBodyBytes ? nil : self.coding
+        await self.exchange.respond(status, headers, body: body, as: coding)
     }
 
-    /// Smaller responses fit into a few packets, and aren't worth compressing.
-    private static let minCompressedBytes = 16 << 10
+    /// Sends a 200 response whose body is generated while it is sent, compressed if the client
+    /// accepts that. An error after the response has started aborts the connection.
+    ///
+    /// - Parameter next: Returns the next bytes, or `nil` at the end.
+    func respondStreaming(
+        contentType: String, _ next: () async throws(Refusal) -> ArraySlice<UInt8>?
+    ) async throws(Refusal) {
+        var headers = self.exchange.makeHeaders()
+        headers.addChecked("Cache-Control", "no-store")
+        headers.addChecked("Content-Type", contentType)
+        try await self.exchange.stream(.ok, headers, lengthBytes: nil, as: self.coding, next)
+    }
+
+    /// The coding for a generated response, or `nil` for none.
+    ///
+    /// Such a response may contain both secrets and text that an attacker chose. If another site
+    /// could make a browser request it compressed, its size would reveal the secrets (BREACH).
+    private var coding: ContentCoding? {
+        let head = self.exchange.head
+        let isForgeable =
+            UserAuthenticator.isFromCookie(head) && !head.headers.contains("x-requested-with")
+            && head.headers.text("sec-fetch-site") != "same-origin"
+        return isForgeable ? nil : self.exchange.responseCoding
+    }
 }

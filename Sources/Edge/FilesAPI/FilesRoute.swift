@@ -13,6 +13,8 @@ package struct FilesRoute: Sendable {
     let audience: Audience
     /// Which drive signs the route's URLs, or `nil` if it doesn't accept signed URLs.
     private let signingDrive: SigningDrive?
+    /// Whether the body may have `Content-Encoding: zstd`.
+    let acceptsCompressedBody: Bool
     let operation: Operation
 
     /// Which drive an operation addresses, and so whose key must have signed its URL.
@@ -37,13 +39,14 @@ package struct FilesRoute: Sendable {
 
     init(
         _ method: Method, _ pattern: String, for audience: Audience = .sessions,
-        signedBy signingDrive: SigningDrive? = nil,
+        signedBy signingDrive: SigningDrive? = nil, compressed acceptsCompressedBody: Bool = false,
         _ operation: @escaping Operation
     ) {
         self.method = method
         self.pattern = pattern.splitBytes(separator: "/")
         self.audience = audience
         self.signingDrive = signingDrive
+        self.acceptsCompressedBody = acceptsCompressedBody
         self.operation = operation
     }
 

@@ -1,3 +1,4 @@
+import Compression
 import Cryptography
 import HTTPSyntax
 import HTTPTransport
@@ -23,6 +24,12 @@ package final class APIExchange {
     package let loop: any EventLoop
     /// The request's authorization. Bodies stop in both directions once it is revoked.
     package let lease: AccessLease
+
+    let compression: CompressionBudget
+    /// The decoder of the request body, or `nil` if it isn't compressed.
+    private(set) var compressedBody: CompressedBody?
+    /// How long the request has waited for its body to arrive.
+    package private(set) var bodyWait = Duration.zero
 
     /// The response status, or `nil` before the response has started.
     package private(set) var status: Status?
@@ -57,7 +64,8 @@ package final class APIExchange {
     /// - Parameter bucket: The bucket that the host names, or `nil` for a path-style request.
     package init(
         _ request: HTTPRequest, _ exchange: HTTPExchange, id: RequestID, deadline: Instant,
-        commonHeaders: HeaderBlock, bucket: String?, publicURL: PublicURL?
+        commonHeaders: HeaderBlock, bucket: String?, publicURL: PublicURL?,
+        compression: CompressionBudget
     ) {
         self.request = request
         self.head = request.head
@@ -66,6 +74,7 @@ package final class APIExchange {
         self.publicURL = bucket == nil ? publicURL : nil
         self.exchange = exchange
         self.id = id
+        self.compression = compression
         self.deadline = deadline
         self.commonHeaders = commonHeaders
         self.loop = exchange.loop
@@ -136,27 +145,49 @@ package final class APIExchange {
 
     // MARK: Request body
 
+    /// Makes `ExchangeBody` decode a body that has a `Content-Encoding`. From then on,
+    /// `head.contentLength` is its decoded length, if the client has stated one.
+    ///
+    /// - Throws: 415 with the codings to use instead (RFC 9110 §12.5.3), or 400 or 413 for a bad
+    ///   length.
+    package func decodeBody(isAllowed: Bool) throws(Refusal) {
+        let isZstd = self.head.headers.combined("content-encoding").map {
+            String(decoding: $0, as: UTF8.self).lowercased() == ContentCoding.zstd.rawValue
+        }
+        guard isAllowed, isZstd == true, let body = try CompressedBody(self.head, self.compression)
+        else {
+            let usable = isAllowed && isZstd != true ? ContentCoding.zstd.rawValue : "identity"
+            self.extendHeaders { $0.addChecked("Accept-Encoding", usable) }
+            throw .encodedContent
+        }
+        self.compressedBody = body
+        self.head = self.head.with(contentLength: body.lengthBytes)
+    }
+
     func readBody(upTo limit: Int) async throws(BodyError) -> [UInt8] {
+        let began = self.loop.now
         let bytes: [UInt8]
         do throws(HTTPExchangeError) { bytes = try await self.exchange.readBody(upTo: limit) } catch
         {
             throw BodyError(error)
         }
-        try await self.received(bytes.count)
+        try await self.received(bytes.count, since: began)
         return bytes
     }
 
     func readBody(into bytes: inout [UInt8], at part: Range<Int>) async throws(BodyError) -> Int {
+        let began = self.loop.now
         let count: Int
         do throws(HTTPExchangeError) {
             count = try await self.exchange.readBody(into: &bytes, at: part)
         } catch { throw BodyError(error) }
-        try await self.received(count)
+        try await self.received(count, since: began)
         return count
     }
 
     /// Validates the lease after the read, since a client may hold back its body for a long time.
-    private func received(_ count: Int) async throws(BodyError) {
+    private func received(_ count: Int, since began: Instant) async throws(BodyError) {
+        self.bodyWait += self.loop.now - began
         self.receivedBytes += UInt64(count)
         await self.moved(count)
         self.lease.noteReceived()
@@ -350,7 +381,8 @@ package final class APIExchange {
         }
     }
 
-    private func moved(_ count: Int) async {
+    /// Counts bytes against the client's bandwidth limit.
+    func moved(_ count: Int) async {
         guard let pause = self.pace?(count) else { return }
         do { try await self.loop.sleep(for: pause) } catch {
             // The connection is closing anyway.
@@ -362,8 +394,8 @@ package final class APIExchange {
         self.exchange.abort()
     }
 
-    /// Responds to HEAD. `length` is that of the body that GET would return.
-    package func respondToHead(_ status: Status, _ headers: HeaderBlock, length: UInt64) async {
+    /// Responds to HEAD. `length` is that of the body that GET would return, if it is known.
+    package func respondToHead(_ status: Status, _ headers: HeaderBlock, length: UInt64?) async {
         guard await self.mayRespond(status) else { return }
         self.status = status
         do throws(HTTPExchangeError) {

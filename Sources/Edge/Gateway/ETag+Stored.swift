@@ -1,5 +1,13 @@
 import Catalog
+import Compression
 import HTTPSyntax
+
+extension ObjectETag {
+    /// Returns the ETag of the content in a coding, or this one for `nil`.
+    func with(_ coding: ContentCoding?) -> ObjectETag {
+        coding.flatMap { ObjectETag(self.text + $0.etagSuffix) } ?? self
+    }
+}
 
 extension HeaderBlock {
     /// Adds the `ETag` header of a stored object or part.

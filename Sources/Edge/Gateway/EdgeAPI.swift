@@ -22,6 +22,10 @@ package protocol EdgeAPI: Sendable {
     /// Returns whether a request belongs to this API. It runs for every request, so keep it cheap.
     static func handles(_ head: RequestHead) -> Bool
 
+    /// Returns whether a request may have a zstd body, which `ExchangeBody` then decodes. By
+    /// default, none may.
+    static func acceptsCompressedBody(_ head: RequestHead) -> Bool
+
     /// Serves a request that `handles(_:)` accepted, and sends its own error responses.
     func respond(to exchange: APIExchange) async
 
@@ -31,6 +35,8 @@ package protocol EdgeAPI: Sendable {
 
 extension EdgeAPI {
     package static var bucketNameOffset: Int? { nil }
+
+    package static func acceptsCompressedBody(_ head: RequestHead) -> Bool { false }
 
     /// Returns whether a request belongs to this API, taking its host into account.
     ///

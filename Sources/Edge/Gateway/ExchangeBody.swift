@@ -1,7 +1,7 @@
 import HTTPTransport
 import ObjectAccess
 
-/// The body of a request, without its HTTP framing.
+/// The body of a request, without its HTTP framing and content coding.
 package final class ExchangeBody: BodySource {
     private let exchange: APIExchange
     private var remainingBytes: UInt64
@@ -16,7 +16,13 @@ package final class ExchangeBody: BodySource {
     package private(set) var refusal: Refusal?
 
     package func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
-        let bytes = try await self.exchange.readBody(upTo: limit)
+        let bytes: [UInt8]
+        if let compressed = self.exchange.compressedBody {
+            defer { self.refusal = compressed.refusal }
+            bytes = try await compressed.next(upTo: limit, from: self.exchange)
+        } else {
+            bytes = try await self.exchange.readBody(upTo: limit)
+        }
         try self.take(bytes.count)
         return bytes
     }
@@ -24,6 +30,11 @@ package final class ExchangeBody: BodySource {
     package func read(
         into bytes: inout [UInt8], at part: Range<Int>
     ) async throws(BodyError) -> Int {
+        guard self.exchange.compressedBody == nil else {
+            let next = try await self.next(upTo: part.count)
+            bytes.replaceSubrange(part.prefix(next.count), with: next)
+            return next.count
+        }
         let count = try await self.exchange.readBody(into: &bytes, at: part)
         try self.take(count)
         return count

@@ -6,16 +6,21 @@ import Primitives
 
 /// Serves the content of a file in a drive, in a way that is safe to open in a browser.
 package enum FileResponse {
+    /// Larger attachments aren't compressed, because browsers could then neither show their
+    /// progress nor resume them.
+    private static let maxCompressedAttachmentBytes: UInt64 = 64 << 20
+
     /// Responds to GET or HEAD, and records the read in the audit log.
     ///
     /// - Parameters:
     ///   - isDownload: Whether to send the file as an attachment.
+    ///   - mayCompress: Whether to honor `Accept-Encoding`.
     ///   - stated: The `Last-Modified` to send, or `nil` for the file's own.
     ///   - etag: The ETag to send, or `nil` for `Item.etag`.
     /// - Throws: 404 if the item has no content, and whatever `ObjectResponse` throws.
     package static func serve(
         _ found: FoundItem, in drive: BucketName, for subject: Subject, of drives: DriveAccess,
-        to exchange: APIExchange, isDownload: Bool = false,
+        to exchange: APIExchange, isDownload: Bool = false, mayCompress: Bool = false,
         modified stated: Timestamp? = nil, etag: String? = nil
     ) async throws(Refusal) {
         drives.reads.note(found.item, in: drive, by: subject, on: exchange.loop)
@@ -26,6 +31,8 @@ package enum FileResponse {
         response.ranges = .several
         response.policy = .noScripts
         response.overrides = [("cache-control", "private, no-cache")]
+        response.mayCompress =
+            mayCompress && (!isDownload || object.head.size <= Self.maxCompressedAttachmentBytes)
         if isDownload {
             let name = String(decoding: PercentCoding.encode(found.item.name.utf8), as: UTF8.self)
             response.overrides.append(

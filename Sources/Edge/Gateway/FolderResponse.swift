@@ -86,12 +86,14 @@ package enum FolderResponse {
         drives.reads.note(folder.item, in: drive, by: subject, on: exchange.loop)
         drives.requireReadPermission(to: DriveItem(folder.item.number, in: drive), for: subject)
         let name = self.name(of: folder, in: drive)
-        let headers = self.headers("application/x-tar", "\(name).tar", exchange)
+        var headers = self.headers("application/x-tar", "\(name).tar", exchange)
+        headers.addChecked("Vary", "Accept-Encoding")
         guard exchange.head.method != .head else { return await exchange.respond(.ok, headers) }
         let archive = TarDownload(
             of: folder, named: name, in: drive, for: subject, drives, on: exchange.loop,
             includesHashes: includesHashes)
-        try await exchange.stream(.ok, headers, lengthBytes: nil) { () throws(Refusal) in
+        try await exchange.stream(.ok, headers, lengthBytes: nil, as: exchange.responseCoding) {
+            () throws(Refusal) in
             do throws(DriveError) { return try await archive.next() } catch {
                 throw Refusal(of: error)
             }

@@ -1,4 +1,5 @@
 import Catalog
+import Compression
 import HTTPSyntax
 import ObjectAccess
 import Primitives
@@ -28,6 +29,9 @@ package struct ObjectResponse {
     package var policy = ContentPolicy.isolatedScripts
     /// The server's time of the last change, if a client can choose the date in `Last-Modified`.
     package var changed: Timestamp?
+
+    /// Whether to honor `Accept-Encoding` when a version that was looked up is sent whole.
+    var mayCompress = false
 
     package init() {}
 
@@ -76,7 +80,7 @@ package struct ObjectResponse {
         to exchange: APIExchange
     ) async throws(Refusal) {
         guard let pending = try await self.begin(version.head, exchange) else { return }
-        if exchange.head.method == .head {
+        if exchange.head.method == .head, pending.coding == nil {
             return await exchange.respondToHead(
                 pending.status, pending.headers, length: pending.lengthBytes)
         }
@@ -85,7 +89,32 @@ package struct ObjectResponse {
             reader = try await access.read(
                 version, in: bucket, on: exchange.loop, deadline: exchange.deadline)
         } catch { throw Refusal(of: error) }
+        guard pending.coding == nil else {
+            return try await self.sample(reader, version.head.etag, pending, exchange)
+        }
         try await exchange.stream(pending.status, pending.headers, pending.body, of: reader)
+    }
+
+    /// Sends a whole object, compressed unless its first bytes look random.
+    private func sample(
+        _ reader: ObjectReader, _ etag: ObjectETag, _ pending: PendingResponse,
+        _ exchange: APIExchange
+    ) async throws(Refusal) {
+        func read() async throws(Refusal) -> ArraySlice<UInt8>? {
+            do throws(AccessError) { return try await reader.next() } catch {
+                throw Refusal(of: error)
+            }
+        }
+        var first = try await read()
+        let coding =
+            first?.withUnsafeBytes(Compressibility.looksRandom) == true ? nil : pending.coding
+        var headers = pending.headers
+        headers.add(etag: etag.with(coding))
+        try await exchange.stream(.ok, headers, lengthBytes: pending.lengthBytes, as: coding) {
+            () throws(Refusal) in
+            if let first = first.take() { return first }
+            return try await read()
+        }
     }
 
     /// The position of a part within its object.
@@ -150,6 +179,8 @@ package struct ObjectResponse {
         let status: Status
         let headers: HeaderBlock
         let body: OutgoingRanges
+        /// The coding to use if the content is compressible. The headers then lack the ETag.
+        let coding: ContentCoding?
         var lengthBytes: UInt64 { self.body.lengthBytes }
     }
 
@@ -160,10 +191,11 @@ package struct ObjectResponse {
         if let only = self.onlyVersion, only != Array(head.version.description.utf8) {
             throw Refusal(.noSuchVersion)
         }
-        let plan = try ReadPlan(
-            exchange.head.method, exchange.head.headers, head, ranges: self.ranges,
-            part: part?.range, changed: self.changed)
         var headers = exchange.makeHeaders()
+        let (coding, etag) = self.negotiate(head, exchange, &headers)
+        let plan = try ReadPlan(
+            exchange.head.method, exchange.head.headers, head, etag: etag, ranges: self.ranges,
+            part: part?.range, changed: self.changed)
         let policy = exchange.bucketPrefix.isEmpty ? self.policy : .unrestricted
         let type = policy.contentType(for: self.contentType(of: head), request: exchange.head)
         func addSandbox(for type: String) {
@@ -187,13 +219,8 @@ package struct ObjectResponse {
             (body, bodyType) = (.several(parts), parts.contentType)
         case .notModified:
             addSandbox(for: type)
-            self.addValidators(of: head, to: &headers)
-            self.addVersion(of: head, to: &headers)
-            self.addStored(
-                head.attributes.headers.filter {
-                    $0.name == "cache-control" || $0.name == "expires"
-                },
-                to: &headers)
+            headers.add(etag: etag)
+            self.describeUnmodified(head, in: &headers)
             await exchange.respond(.notModified, headers)
             return nil
         case .preconditionFailed: throw Refusal(.preconditionFailed)
@@ -206,15 +233,46 @@ package struct ObjectResponse {
         let download = PlannedDownload(body, etag: head.etag.text, sizeBytes: head.size)
         if let refusal = await exchange.admitDownload?(download) { throw refusal }
         addSandbox(for: bodyType)
+        if coding == nil { headers.add(etag: head.etag) }
         self.describe(
             head, isWhole: plan == .whole && part == nil, in: &headers, contentType: bodyType)
         return PendingResponse(
-            status: plan == .whole ? .ok : .partialContent, headers: headers, body: body)
+            status: plan == .whole ? .ok : .partialContent, headers: headers, body: body,
+            coding: coding)
     }
 
-    private func addValidators(of head: ObjectHead, to headers: inout HeaderBlock) {
-        headers.add(etag: head.etag)
+    /// Returns the coding to try, and the ETag against which conditions are evaluated.
+    ///
+    /// Each coding has its own ETag, and a condition may name any of them. Ranges address only the
+    /// uncompressed content, so a compressed download can't be resumed with the wrong bytes.
+    private func negotiate(
+        _ head: ObjectHead, _ exchange: APIExchange, _ headers: inout HeaderBlock
+    ) -> (coding: ContentCoding?, etag: ObjectETag) {
+        // A link's download limit counts the bytes that are sent.
+        guard self.mayCompress, exchange.admitDownload == nil,
+            head.size >= Compressibility.minBodyBytes,
+            !Compressibility.isCompressed(type: self.contentType(of: head))
+        else { return (nil, head.etag) }
+        headers.addChecked("Vary", "Accept-Encoding")
+        let request = exchange.head.headers
+        guard !request.contains("range") else { return (nil, head.etag) }
+        let conditions = Conditions(request)
+        var named: ContentCoding?
+        if case .tags(let tags)? = conditions?.match ?? conditions?.noneMatch {
+            named = ContentCoding.allCases.first { coding in
+                tags.contains { $0.opaque == head.etag.with(coding).text }
+            }
+        }
+        return (exchange.responseCoding, head.etag.with(named))
+    }
+
+    /// Adds the headers of a 304 response, except the ETag.
+    private func describeUnmodified(_ head: ObjectHead, in headers: inout HeaderBlock) {
         headers.add("Last-Modified", date: head.modified)
+        self.addVersion(of: head, to: &headers)
+        self.addStored(
+            head.attributes.headers.filter { $0.name == "cache-control" || $0.name == "expires" },
+            to: &headers)
     }
 
     private func addVersion(of head: ObjectHead, to headers: inout HeaderBlock) {
@@ -238,11 +296,11 @@ package struct ObjectResponse {
         return override ?? head.attributes.contentType ?? Self.defaultContentType
     }
 
-    /// Adds the headers of a 200 or 206 response.
+    /// Adds the headers of a 200 or 206 response, except the ETag.
     private func describe(
         _ head: ObjectHead, isWhole: Bool, in headers: inout HeaderBlock, contentType: String
     ) {
-        self.addValidators(of: head, to: &headers)
+        headers.add("Last-Modified", date: head.modified)
         self.addVersion(of: head, to: &headers)
         headers.addChecked("Accept-Ranges", "bytes")
         headers.addChecked("Content-Type", contentType)

@@ -88,14 +88,6 @@ extension ObjectAttributes {
     }
 }
 
-extension RequestHead {
-    /// Whether the body has a content coding other than `identity`.
-    package var hasContentEncoding: Bool {
-        guard let value = self.headers.combined("content-encoding") else { return false }
-        return ObjectAttributes.isEncoding(String(decoding: value, as: UTF8.self))
-    }
-}
-
 extension Substring {
     fileprivate func trimming(_ blank: Character) -> Substring {
         var text = self

@@ -25,11 +25,13 @@ package enum ReadPlan: Equatable, Sendable {
     /// Evaluates a request's conditions and ranges. A malformed `Range` header is ignored.
     ///
     /// - Parameters:
+    ///   - etag: The ETag to compare, or `nil` for the object's own.
     ///   - part: The range of the requested part, or `nil` if none was requested.
     ///   - changed: See `ObjectResponse.changed`.
     /// - Throws: 400 for a malformed condition, since the client may depend on it.
     package init(
-        _ method: Method, _ headers: Headers, _ head: ObjectHead, ranges: RangeSupport = .single,
+        _ method: Method, _ headers: Headers, _ head: ObjectHead, etag: ObjectETag? = nil,
+        ranges: RangeSupport = .single,
         part: Range<UInt64>? = nil, changed: Timestamp? = nil
     ) throws(Refusal) {
         guard let conditions = Conditions(headers) else {
@@ -41,6 +43,7 @@ package enum ReadPlan: Equatable, Sendable {
             return
         }
         var current = try Validators(of: head)
+        if let etag = etag.flatMap({ ETag($0.text) }) { current.etag = etag }
         if let changed { current = Validators(etag: current.etag, changed: changed) }
         switch conditions.verdict(for: method, current: current) {
         case .notModified: self = .notModified

@@ -138,5 +138,5 @@ extension Refusal {
     /// 415, for an upload to a drive that has a `Content-Encoding` (RFC 9110 §15.5.16).
     package static let encodedContent = Refusal(
         .invalidRequest, status: .unsupportedMediaType,
-        "Drives don't accept Content-Encoding. Send the file uncompressed")
+        "This request can't have that Content-Encoding. Send the body uncompressed")
 }

@@ -1,6 +1,6 @@
+import Compression
 import Cryptography
 import Formats
-import Gateway
 import HTTPSyntax
 import Primitives
 import WebApp
@@ -18,11 +18,11 @@ enum StaticAssets {
     struct Content: Sendable {
         let bytes: [UInt8]
         let etag: ETag
-        var coding: String?
+        var coding: ContentCoding?
 
         /// Derives the ETag from the file's hash. Each coding needs its own (RFC 9110 §8.8.3).
-        init?(_ bytes: [UInt8], hash: String, coding: String? = nil) {
-            guard let etag = ETag(coding.map { "\(hash)-\($0)" } ?? hash) else { return nil }
+        init?(_ bytes: [UInt8], hash: String, coding: ContentCoding? = nil) {
+            guard let etag = ETag(hash + (coding?.etagSuffix ?? "")) else { return nil }
             (self.bytes, self.etag, self.coding) = (bytes, etag, coding)
         }
     }
@@ -54,12 +54,11 @@ enum StaticAssets {
             guard let plain = Content(bytes, hash: hash) else {
                 brokenInvariant("a hexadecimal hash must be a valid ETag")
             }
+            let gzip = StreamCompressor.compress(bytes, as: .gzip, level: 9)
             files[name] = File(
                 type: Self.type(of: name), plain: plain,
-                compressed: Gzip.compress(bytes, level: .best).flatMap {
-                    Content($0, hash: hash, coding: "gzip")
-                }
-            )
+                compressed: gzip.count < bytes.count
+                    ? Content(gzip, hash: hash, coding: .gzip) : nil)
         }
         return files
     }()

@@ -103,7 +103,7 @@ extension WebUI {
             return try await self.countingDownload(by: link, exchange) { () async throws(Refusal) in
                 try await FileResponse.serve(
                     found, in: drive, for: subject, of: self.drives, to: exchange,
-                    isDownload: query?.hasPrefix("show") != true)
+                    isDownload: query?.hasPrefix("show") != true, mayCompress: true)
             }
         }
         // Downloads in progress can still resume above, but no button on a page would work.

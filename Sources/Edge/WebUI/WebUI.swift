@@ -4,6 +4,7 @@
 // app's files, `WebUI+Links.swift` handles links, and `LinkPage` renders their HTML.
 
 import Catalog
+import Compression
 import DriveAccess
 import Formats
 import Gateway
@@ -91,7 +92,7 @@ package struct WebUI: EdgeAPI {
             throw Refusal(.noSuchKey, "The web app has no file named \(name)")
         }
         let content =
-            Gzip.isAccepted(by: exchange.head) ? file.compressed ?? file.plain : file.plain
+            exchange.head.accepts(.gzip) ? file.compressed ?? file.plain : file.plain
         // The policy of the document lists the other edges, and a 304 would leave a stale one in
         // effect. So the document gets no ETag.
         let isDocument = name == "index.html" && !others.isEmpty
@@ -106,7 +107,7 @@ package struct WebUI: EdgeAPI {
             return await exchange.respond(.notModified, headers)
         }
         headers.addChecked("Content-Type", file.type)
-        if let coding = content.coding { headers.addChecked("Content-Encoding", coding) }
+        if let coding = content.coding { headers.addChecked("Content-Encoding", coding.rawValue) }
         await exchange.respond(.ok, headers, body: content.bytes)
     }
 

@@ -1,3 +1,4 @@
+import Compression
 import Cryptography
 import ObjectAccess
 import Primitives
@@ -73,7 +74,7 @@ import Testing
                 var plain = [UInt8](repeating: 1, count: frame.count)
                 let isRestored = output[..<bytes].withUnsafeBytes { compressed in
                     plain.withUnsafeMutableBytes {
-                        FrameCompressor.decompress(compressed, into: $0)
+                        Zstd.decompress(compressed, into: $0)
                     }
                 }
                 #expect(isRestored && plain == Array(frame))
@@ -129,7 +130,7 @@ import Testing
         var buffer = [UInt8](repeating: 0xa5, count: plainBytes + 64)
         let isDone = buffer.withUnsafeMutableBytes { buffer in
             compressed.withUnsafeBytes {
-                FrameCompressor.decompress(
+                Zstd.decompress(
                     $0, into: UnsafeMutableRawBufferPointer(rebasing: buffer[..<plainBytes]))
             }
         }

@@ -37,6 +37,8 @@ struct BatchRequest: Sendable {
         for content in self.contents { body += content }
         var request = EdgeRequest(.post, filesAPI: ["batch"], subject: subject)
         request.headers = [("content-type", "application/octet-stream")]
+        request.compressesBody = true
+        request.acceptsCompression = true
         let response: EdgeResponse
         do throws(FileClientError) {
             response = try await edges.fetch(request, bodyBytes: UInt64(body.count)) {

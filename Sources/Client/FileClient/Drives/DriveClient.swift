@@ -23,6 +23,7 @@ package struct DriveClient: Sendable {
         var request = EdgeRequest(method, filesAPI: path, query: query, subject: subject)
         request.acceptedRefusals = accepted
         request.headers = headers
+        request.acceptsCompression = true
         if document != nil { request.headers.append(("content-type", "application/json")) }
         do throws(FileClientError) {
             return try await self.edges.fetch(request, body: document?.bytes ?? [])

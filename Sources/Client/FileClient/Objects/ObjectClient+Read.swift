@@ -172,7 +172,7 @@ extension ObjectClient {
     }
 
     private func read(
-        _ response: HTTPClientResponse, into partial: PartialDownload
+        _ response: StreamedResponse, into partial: PartialDownload
     ) async throws(FileClientError) -> Reading {
         let head = response.head
         switch head.status {

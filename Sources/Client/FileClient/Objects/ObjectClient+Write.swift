@@ -54,7 +54,7 @@ extension ObjectClient {
             }
         }
         var attempts = self.edges.attempts()
-        let response: HTTPClientResponse
+        let response: StreamedResponse
         do throws(FileClientError) {
             response = try await self.edges.send(
                 request, &attempts, bodyBytes: source.sizeBytes
@@ -78,7 +78,7 @@ extension ObjectClient {
             .put, path, query: details.query.map { ($0.name, $0.value) })
         request.subject = subject
         request.headers = ContentType.headers(for: target)
-        request.payload = .hash(hash)
+        request.compressesBody = true
         let response = try await self.edges.fetch(request, bodyBytes: sizeBytes, body: body)
         guard (1...ContentCheck.driveBlockBytes).contains(sizeBytes),
             let stored = JSONValue(response.body)?["content_hash"]?.text
@@ -92,7 +92,7 @@ extension ObjectClient {
     /// Compares the stored object's checksum with the file's: the SHA-256 if the edge returns one,
     /// and otherwise the MD5 in the ETag.
     private static func confirm(
-        _ response: HTTPClientResponse, hash: [UInt8]?, md5: [UInt8]?, _ object: RemotePath
+        _ response: StreamedResponse, hash: [UInt8]?, md5: [UInt8]?, _ object: RemotePath
     ) async throws(FileClientError) {
         let headers = response.head.headers
         let stored = headers.text("x-holdfast-sha256")?.lowercased()

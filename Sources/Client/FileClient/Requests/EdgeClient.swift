@@ -1,3 +1,4 @@
+import Compression
 import Cryptography
 import Formats
 import HTTPSyntax
@@ -28,6 +29,7 @@ final class EdgeClient: Sendable {
     private let limits: EdgeAttempts.Limits
     private let onRetry: @Sendable (FailedAttempt) -> Void
     let askForSecret: @Sendable (_ prompt: String) async -> String?
+    let line: Line
     private let signer: RequestSigner
     private let environment: any Environment
     private let loop: any EventLoop
@@ -39,7 +41,7 @@ final class EdgeClient: Sendable {
 
     /// The result of one attempt.
     private enum Attempt {
-        case answered(HTTPClientResponse)
+        case answered(StreamedResponse)
         case failed(EdgeFailure, EdgeRefusal?)
     }
 
@@ -56,6 +58,7 @@ final class EdgeClient: Sendable {
         self.signer = signer
         self.environment = environment
         self.loop = loop
+        self.line = Line(environment, loop: loop, options: options)
         var settings = HTTPClientSettings()
         settings.minBytesPerSecond = TransferLimits.minBytesPerSecond
         if options.edges.count > 1 {
@@ -98,7 +101,7 @@ final class EdgeClient: Sendable {
         limitBytes: Int = TransferLimits.maxResponseBytes
     ) async throws(FileClientError) -> EdgeResponse {
         var request = request
-        if !body.isEmpty { request.payload = .hash(SHA256.hash(body)) }
+        if !body.isEmpty, self.signer.signsPayload { request.payload = .hash(SHA256.hash(body)) }
         return try await self.fetch(
             request, bodyBytes: UInt64(body.count), limitBytes: limitBytes
         ) { body.isEmpty ? .none : .bytes(body) }
@@ -109,6 +112,28 @@ final class EdgeClient: Sendable {
     func fetch(
         _ request: EdgeRequest, bodyBytes: UInt64,
         limitBytes: Int = TransferLimits.maxResponseBytes, body: () -> RequestBody
+    ) async throws(FileClientError) -> EdgeResponse {
+        let type = request.headers.first { $0.name == "content-type" }?.value
+        if request.compressesBody,
+            let bytes = await self.line.compress(body, bodyBytes: bodyBytes, type: type)
+        {
+            var compressed = request
+            compressed.headers += [
+                ("content-encoding", ContentCoding.zstd.rawValue),
+                ("\(ContentCoding.decodedLengthHeader)", "\(bodyBytes)"),
+            ]
+            // An edge that is short of memory asks for the plain body (RFC 9110 §12.5.3).
+            compressed.acceptedRefusals.append(.unsupportedMediaType)
+            let response = try await self.collect(compressed, UInt64(bytes.count), limitBytes) {
+                .bytes(bytes)
+            }
+            if response.head.status != .unsupportedMediaType { return response }
+        }
+        return try await self.collect(request, bodyBytes, limitBytes, body)
+    }
+
+    private func collect(
+        _ request: EdgeRequest, _ bodyBytes: UInt64, _ limitBytes: Int, _ body: () -> RequestBody
     ) async throws(FileClientError) -> EdgeResponse {
         var attempts = self.attempts()
         while true {
@@ -133,7 +158,11 @@ final class EdgeClient: Sendable {
     func send(
         _ request: EdgeRequest, _ attempts: inout EdgeAttempts, bodyBytes: UInt64 = 0,
         body: () -> RequestBody = { .none }
-    ) async throws(FileClientError) -> HTTPClientResponse {
+    ) async throws(FileClientError) -> StreamedResponse {
+        var request = request
+        if request.acceptsCompression, self.line.favorsCompression(.download) {
+            request.headers.append(("accept-encoding", ContentCoding.zstd.rawValue))
+        }
         while true {
             let edge = self.edges[attempts.edge]
             let outgoing: OutgoingRequest
@@ -199,13 +228,17 @@ final class EdgeClient: Sendable {
     /// Sends a prepared request once, without retries.
     func exchange(
         _ request: OutgoingRequest, with edge: EdgeAddress, body: RequestBody = .none,
-        bodyBytes: UInt64 = 0
-    ) async throws(HTTPClientError) -> HTTPClientResponse {
-        try await self.http.send(
-            request, to: edge.endpoint, body: body,
-            // Let the edge refuse a large body before it is sent.
-            expectsContinue: bodyBytes > UInt64(TransferLimits.pieceBytes),
-            deadline: TransferLimits.deadline(from: self.loop.now, bodyBytes: bodyBytes))
+        bodyBytes: UInt64 = 0, acceptsCompression: Bool = false
+    ) async throws(HTTPClientError) -> StreamedResponse {
+        let response = try await self.line.send(body, bodyBytes: bodyBytes) {
+            (body) async throws(HTTPClientError) in
+            try await self.http.send(
+                request, to: edge.endpoint, body: body,
+                // Let the edge refuse a large body before it is sent.
+                expectsContinue: bodyBytes > UInt64(TransferLimits.pieceBytes),
+                deadline: TransferLimits.deadline(from: self.loop.now, bodyBytes: bodyBytes))
+        }
+        return StreamedResponse(response, on: self.line, acceptsCompression: acceptsCompression)
     }
 
     private func attempt(
@@ -214,7 +247,8 @@ final class EdgeClient: Sendable {
     ) async throws(FileClientError) -> Attempt {
         do throws(HTTPClientError) {
             let response = try await self.exchange(
-                outgoing, with: edge, body: body, bodyBytes: bodyBytes)
+                outgoing, with: edge, body: body, bodyBytes: bodyBytes,
+                acceptsCompression: request.acceptsCompression)
             guard let failure = EdgeFailure(response.head) else { return .answered(response) }
             // Drain the body, so that the connection can be reused.
             let text = try await response.collect(limit: TransferLimits.maxResponseBytes)
@@ -226,8 +260,8 @@ final class EdgeClient: Sendable {
 
     /// Returns the response if it is a success or an accepted refusal, and throws otherwise.
     private static func checkStatus(
-        _ response: HTTPClientResponse, _ request: EdgeRequest
-    ) async throws(FileClientError) -> HTTPClientResponse {
+        _ response: StreamedResponse, _ request: EdgeRequest
+    ) async throws(FileClientError) -> StreamedResponse {
         let status = response.head.status
         if status.isSuccess || request.acceptedRefusals.contains(status) { return response }
         var body: [UInt8] = []
@@ -240,7 +274,7 @@ final class EdgeClient: Sendable {
     }
 
     /// Discards the rest of a response, so that the connection can be reused.
-    static func drain(_ response: HTTPClientResponse) async {
+    static func drain(_ response: StreamedResponse) async {
         do throws(HTTPClientError) {
             _ = try await response.collect(limit: TransferLimits.maxResponseBytes)
         } catch {

@@ -15,6 +15,10 @@ struct EdgeRequest: Sendable {
     var subject: String
     /// The error statuses to return as responses instead of throwing.
     var acceptedRefusals: [Status] = []
+    /// Whether `EdgeClient.fetch` may send the body compressed. The endpoint must accept that.
+    var compressesBody = false
+    /// Whether the edge may compress the response, which `EdgeClient` then decodes.
+    var acceptsCompression = false
 
     /// The SHA-256 of an empty body.
     private static let emptyHash = Hex.decode(SigV4Payload.emptyHash) ?? []

@@ -26,6 +26,9 @@ struct RequestSigner: Sendable {
         }
     }
 
+    /// Whether requests need their payload's hash.
+    var signsPayload: Bool { self.signer != nil }
+
     /// Returns the authenticated request for `edge`. Throws if the target or a header is invalid.
     func sign(
         _ request: EdgeRequest, for edge: EdgeAddress, at now: Timestamp

@@ -82,7 +82,7 @@ private final class FetchResponse {
 
     private let edges: EdgeClient
     private let request: EdgeRequest
-    private let response: HTTPClientResponse
+    private let response: StreamedResponse
     private var buffer: ArraySlice<UInt8> = []
     private var error: HTTPClientError?
     /// A temporary failure to read the only file.
@@ -93,6 +93,7 @@ private final class FetchResponse {
     ) async throws(FileClientError) {
         var request = EdgeRequest(.post, filesAPI: ["fetch"], subject: folder.id(folder.number))
         request.headers = [("content-type", "application/json")]
+        request.acceptsCompression = true
         let document: JSONValue = ["life": .text(folder.life), "files": .array(files)]
         let body = document.bytes
         do throws(FileClientError) {

@@ -201,12 +201,12 @@ private final class ArchiveBody {
         case file(FileClientError)
     }
 
-    private let response: HTTPClientResponse
+    private let response: StreamedResponse
     private var buffer: [UInt8] = []
     private var start = 0
     private(set) var isBroken = false
 
-    init(_ response: HTTPClientResponse) { self.response = response }
+    init(_ response: StreamedResponse) { self.response = response }
 
     /// Returns between 1 and `limit` bytes.
     private func next(upTo limit: Int) async throws(Failure) -> ArraySlice<UInt8> {

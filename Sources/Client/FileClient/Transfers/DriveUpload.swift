@@ -141,7 +141,7 @@ package final class DriveUpload: Sendable {
         var request = EdgeRequest(
             .put, filesAPI: ["uploads", upload.id, "chunks", "\(index + 1)"],
             query: [("sha256", Hex.encode(hash))], subject: self.path)
-        request.payload = .hash(hash)
+        request.compressesBody = true
         let isComplete: Bool
         do throws(FileClientError) {
             let response = try await self.client.objects.edges.fetch(

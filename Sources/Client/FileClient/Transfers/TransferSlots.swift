@@ -16,7 +16,7 @@ final class TransferSlots: Sendable {
     }
 
     /// Runs `work` once a slot is free. `work` must not acquire another slot.
-    func holding<Value: Sendable, Failure: Error>(
+    func holding<Value, Failure: Error>(
         _ work: () async throws(Failure) -> Value
     ) async throws(Failure) -> Value {
         await self.acquire()

@@ -23,7 +23,7 @@ enum ContentOperations {
         let isDownload = try request.flag("download")
         try await FileResponse.serve(
             found, in: file.drive, for: subject, of: request.drives, to: request.exchange,
-            isDownload: isDownload)
+            isDownload: isDownload, mayCompress: true)
     }
 
     static func put(_ request: FilesRequest) async throws(Refusal) {

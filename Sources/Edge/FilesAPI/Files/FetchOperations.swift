@@ -21,11 +21,9 @@ enum FetchOperations {
         try await request.checkLife(try document.text("life"), of: drive)
         let fetch = FileFetch(
             files, in: drive, for: try request.subject, request.drives, on: request.exchange.loop)
-        var headers = request.exchange.makeHeaders()
-        headers.addChecked("Content-Type", "application/octet-stream")
-        headers.addChecked("Cache-Control", "no-store")
         var large: ArraySlice<UInt8>?
-        try await request.exchange.stream(.ok, headers, lengthBytes: nil) { () throws(Refusal) in
+        try await request.respondStreaming(contentType: "application/octet-stream") {
+            () throws(Refusal) in
             var piece: [UInt8] = []
             while large == nil, piece.count < Self.pieceBytes {
                 let part: FileFetch.Part?

@@ -1,4 +1,5 @@
 import Catalog
+import Compression
 import Gateway
 import HTTPSyntax
 import Primitives
@@ -78,9 +79,11 @@ struct FileReference {
 }
 
 enum FileETag {
-    /// Returns the change number in an ETag from `Item.etag`, or `nil` for any other ETag.
+    /// Returns the change number in an ETag from `Item.etag`, or `nil` for any other ETag. The
+    /// ETag of a compressed download names the same change.
     static func change(_ tag: ETag) -> VersionID? {
-        let words = tag.opaque.split(separator: "-")
+        var words = tag.opaque.split(separator: "-")
+        if words.count == 3, ContentCoding(rawValue: String(words[2])) != nil { words.removeLast() }
         guard !tag.isWeak, words.count == 2 else { return nil }
         return UInt64(words[1], radix: 16).map(VersionID.init)
     }

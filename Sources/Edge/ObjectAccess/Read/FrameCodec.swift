@@ -1,3 +1,4 @@
+import Compression
 import Cryptography
 import Primitives
 
@@ -77,7 +78,7 @@ package struct FrameCodec: Sendable {
             self.sealing.open(
                 sealed, number: number, isLast: isLast, plainBytes: plain.count, into: compressed)
                 == contentBytes
-                && FrameCompressor.decompress(UnsafeRawBufferPointer(compressed), into: plain)
+                && Zstd.decompress(UnsafeRawBufferPointer(compressed), into: plain)
         }
     }
 }

@@ -1,0 +1,122 @@
+import Compression
+import HTTPSyntax
+import HTTPTransport
+import IORuntime
+import Primitives
+
+/// A response whose body is read through the `Line`, and decoded if it was compressed on request.
+/// It must be used by a single task.
+///
+/// Reads throw `HTTPClientError` if the body is truncated, malformed or too slow.
+final class StreamedResponse {
+    private let response: HTTPClientResponse
+    private let line: Line
+    private let decoder: ZstdDecoder?
+    /// The running measurement, from the first read to the end of the body.
+    private var transfer: LineEstimator.Transfer?
+    private var isEnded = false
+    private var wireBytes: UInt64 = 0
+    private var waited = Duration.zero
+
+    /// - Parameter acceptsCompression: Whether the request did. Otherwise a `Content-Encoding` is
+    ///   part of a stored object.
+    init(_ response: HTTPClientResponse, on line: Line, acceptsCompression: Bool) {
+        self.response = response
+        self.line = line
+        let isCompressed =
+            acceptsCompression
+            && response.head.headers.text("content-encoding") == ContentCoding.zstd.rawValue
+        self.decoder = isCompressed ? ZstdDecoder() : nil
+    }
+
+    deinit { self.endMeasurement() }
+
+    var head: ResponseHead { self.response.head }
+
+    /// The ETag of the uncompressed content, which is what ranges address.
+    var etag: String? {
+        guard let etag = self.head.headers.text("etag") else { return nil }
+        let suffix = ContentCoding.zstd.etagSuffix + "\""
+        guard self.decoder != nil, etag.hasByteSuffix(suffix) else { return etag }
+        return "\(etag.dropLast(suffix.count))\""
+    }
+
+    /// Reads up to `limit` bytes of the body. The result is empty at its end.
+    func read(upTo limit: Int) async throws(HTTPClientError) -> [UInt8] {
+        guard let decoder else { return try await self.receive(upTo: limit) }
+        while true {
+            do throws(CompressionError) {
+                let bytes = try decoder.read(upTo: limit)
+                if !bytes.isEmpty { return bytes }
+            } catch { break }
+            let input = try await self.receive(upTo: TransferLimits.readBytes)
+            if input.isEmpty {
+                if decoder.isBetweenFrames { return [] }
+                break
+            }
+            decoder.supply(input)
+        }
+        // A damaged body is retried like a truncated one.
+        self.close()
+        throw .responseTruncated
+    }
+
+    /// Reads the whole body.
+    ///
+    /// - Throws: `.responseTooLarge` if it has more than `limit` bytes after decoding.
+    func collect(limit: Int) async throws(HTTPClientError) -> [UInt8] {
+        var collected: [UInt8] = []
+        while true {
+            let bytes = try await self.read(upTo: TransferLimits.readBytes)
+            if bytes.isEmpty { return collected }
+            guard collected.count + bytes.count <= limit else {
+                self.close()
+                throw .responseTooLarge(limit: limit)
+            }
+            collected += bytes
+        }
+    }
+
+    /// Abandons the rest of the response.
+    func close() {
+        self.endMeasurement()
+        self.response.close()
+    }
+
+    /// Reads from the connection. The pause for the bandwidth limit follows the read, so it doesn't
+    /// count against the edge's minimum rate.
+    private func receive(upTo limit: Int) async throws(HTTPClientError) -> [UInt8] {
+        if self.transfer == nil, !self.isEnded {
+            self.transfer = self.line.estimate { $0.began(.download, at: $1) }
+        }
+        let began = self.line.loop.now
+        let bytes: [UInt8]
+        do throws(HTTPClientError) {
+            bytes = try await self.response.read(
+                upTo: min(limit, self.line.turnBytes(.download) ?? limit))
+        } catch {
+            if let transfer = self.transfer.take() {
+                self.line.estimate { $0.failed(transfer, at: $1) }
+            }
+            throw error
+        }
+        // An edge writes each frame at once, so a wait within one is a wait for the network.
+        if self.decoder?.isBetweenFrames != true { self.waited += self.line.loop.now - began }
+        self.wireBytes += UInt64(bytes.count)
+        if bytes.isEmpty {
+            self.endMeasurement()
+        } else {
+            try await self.line.move(bytes.count, .download)
+        }
+        return bytes
+    }
+
+    private func endMeasurement() {
+        self.isEnded = true
+        guard let transfer = self.transfer.take() else { return }
+        let (bytes, waited, isExact) = (self.wireBytes, self.waited, self.decoder != nil)
+        self.line.estimate {
+            $0.ended(transfer, bytes: bytes, waited: waited, isExact: isExact, at: $1)
+        }
+    }
+}

@@ -1,0 +1,90 @@
+import Catalog
+import Compression
+import HTTPSyntax
+import ObjectAccess
+import Primitives
+
+extension APIExchange {
+    /// The amount of a streamed body that is compressed at a time.
+    private static let compressedPieceBytes = 1 << 20
+
+    /// The best coding that the client accepts, or `nil` if there is none or the edge is too busy.
+    package var responseCoding: ContentCoding? {
+        guard !self.compression.isOverloaded else { return nil }
+        return ContentCoding.allCases.first(where: self.head.accepts)
+    }
+
+    /// Sends a complete response, compressed unless `coding` is `nil`.
+    package func respond(
+        _ status: Status, _ headers: HeaderBlock, body: [UInt8], as coding: ContentCoding?
+    ) async {
+        guard let coding else { return await self.respond(status, headers, body: body) }
+        var headers = headers
+        var compressor = Self.compressor(for: coding, &headers)
+        let body = await self.compression.compress(body[...], isLast: true, with: &compressor)
+        await self.respond(status, headers, body: body)
+    }
+
+    /// Streams a body like `stream(_:_:lengthBytes:_:)`, compressed unless `coding` is `nil`. A
+    /// response to HEAD gets only the headers.
+    ///
+    /// - Parameter lengthBytes: The length of the uncompressed body, or `nil` if it is unknown.
+    package func stream(
+        _ status: Status, _ headers: HeaderBlock, lengthBytes: UInt64?, as coding: ContentCoding?,
+        _ next: () async throws(Refusal) -> ArraySlice<UInt8>?
+    ) async throws(Refusal) {
+        var headers = headers
+        let chosen = coding.map { Self.compressor(for: $0, &headers) }
+        guard self.head.method != .head else {
+            return await self.respondToHead(
+                status, headers, length: coding == nil ? lengthBytes : nil)
+        }
+        guard var compressor = chosen else {
+            return try await self.stream(status, headers, lengthBytes: lengthBytes, next)
+        }
+        var isAtEnd = false
+        try await self.stream(status, headers, lengthBytes: nil) { () throws(Refusal) in
+            guard !isAtEnd else { return nil }
+            var piece: ArraySlice<UInt8> = []
+            while !isAtEnd, piece.count < Self.compressedPieceBytes {
+                switch try await next() {
+                case nil: isAtEnd = true
+                case let bytes? where piece.isEmpty: piece = bytes
+                case let bytes?: piece += bytes
+                }
+            }
+            let output = await self.compression.compress(piece, isLast: isAtEnd, with: &compressor)
+            // The bandwidth limit counts uncompressed bytes, and writing counts the rest.
+            await self.moved(max(piece.count - output.count, 0))
+            return output[...]
+        }
+    }
+
+    /// Announces a coding, and returns its compressor. Both levels outrun a line of 500 Mbit/s.
+    private static func compressor(
+        for coding: ContentCoding, _ headers: inout HeaderBlock
+    ) -> StreamCompressor {
+        headers.addChecked("Content-Encoding", coding.rawValue)
+        return StreamCompressor(coding, level: coding == .zstd ? 3 : 1)
+    }
+}
+
+extension RequestHead {
+    /// Whether the body has a content coding other than `identity`.
+    package var hasContentEncoding: Bool {
+        guard let value = self.headers.combined("content-encoding") else { return false }
+        return ObjectAttributes.isEncoding(String(decoding: value, as: UTF8.self))
+    }
+
+    /// Returns whether `Accept-Encoding` names a coding with a weight above zero (RFC 9110
+    /// §12.5.3).
+    package func accepts(_ coding: ContentCoding) -> Bool {
+        guard let value = self.headers.joined("accept-encoding") else { return false }
+        let text = String(decoding: value.filter { $0 > 0x20 }, as: UTF8.self).lowercased()
+        return text.splitBytes(separator: ",").contains { entry in
+            let words = entry.splitBytes(separator: ";")
+            let weight = words.first { $0.hasBytePrefix("q=") }.flatMap { Double($0.dropFirst(2)) }
+            return words.first == coding.rawValue[...] && weight != 0
+        }
+    }
+}

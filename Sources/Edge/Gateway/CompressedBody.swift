@@ -1,0 +1,96 @@
+import Compression
+import HTTPSyntax
+import IORuntime
+import ObjectAccess
+
+/// Decodes a request body that has `Content-Encoding: zstd`, up to its stated length.
+final class CompressedBody {
+    /// The most that is read or decoded before other tasks of the loop get their turn.
+    private static let stepBytes = 256 << 10
+
+    /// The length after decoding, or `nil` if the client hasn't stated it.
+    let lengthBytes: UInt64?
+    /// Why the body was rejected, if it was.
+    private(set) var refusal: Refusal?
+    private let budget: CompressionBudget
+    private let decoder = ZstdDecoder()
+    private var decodedBytes: UInt64 = 0
+    /// The input that hasn't been matched by output yet. It was counted against the client's
+    /// bandwidth limit when it arrived.
+    private var paidBytes = 0
+
+    /// Returns `nil` if the edge is decoding too many bodies.
+    ///
+    /// - Throws: 400 or 413 if the stated length is malformed or too large.
+    init?(_ head: RequestHead, _ budget: CompressionBudget) throws(Refusal) {
+        let text = head.headers.text(ContentCoding.decodedLengthHeader)
+        let length = text.flatMap { UInt64($0) }
+        guard text == nil || length != nil else {
+            throw Refusal(.invalidArgument, "X-Decoded-Content-Length must be a number")
+        }
+        guard length ?? 0 <= ContentCoding.maxDecodedBytes else { throw Self.tooLarge }
+        guard budget.reserveDecoder() else { return nil }
+        self.lengthBytes = length
+        self.budget = budget
+    }
+
+    deinit { self.budget.releaseDecoder() }
+
+    private static let tooLarge = Refusal(
+        .bodyTooLarge,
+        "A compressed body may have at most \(ContentCoding.maxDecodedBytes >> 20) MiB of content")
+    private static let wrongLength = Refusal(
+        .invalidArgument, "The content's length differs from X-Decoded-Content-Length")
+
+    /// Returns at most `limit` more bytes, or an empty array at the end.
+    func next(upTo limit: Int, from exchange: APIExchange) async throws(BodyError) -> [UInt8] {
+        while true {
+            let bytes: [UInt8]
+            do throws(CompressionError) {
+                bytes = try self.decoder.read(upTo: min(limit, Self.stepBytes))
+            } catch {
+                throw self.reject(Refusal(.invalidArgument, "The body isn't valid zstd: \(error)"))
+            }
+            guard bytes.isEmpty else {
+                try await self.count(bytes.count, exchange)
+                return bytes
+            }
+            let input = try await exchange.readBody(upTo: Self.stepBytes)
+            guard !input.isEmpty else { break }
+            // Frames without content would otherwise allow an endless body.
+            guard exchange.receivedBytes <= 2 * ContentCoding.maxDecodedBytes else {
+                throw self.reject(Self.tooLarge)
+            }
+            self.paidBytes += input.count
+            self.decoder.supply(input)
+        }
+        guard self.decoder.isBetweenFrames, exchange.receivedBytes > 0 else {
+            throw self.reject(Refusal(.invalidArgument, "The body ends within a zstd frame"))
+        }
+        guard self.decodedBytes == self.lengthBytes ?? self.decodedBytes else {
+            throw self.reject(Self.wrongLength)
+        }
+        return []
+    }
+
+    /// Counts decoded bytes against the body's length and the client's bandwidth limit.
+    private func count(_ count: Int, _ exchange: APIExchange) async throws(BodyError) {
+        let before = self.decodedBytes
+        self.decodedBytes += UInt64(count)
+        guard self.decodedBytes <= self.lengthBytes ?? ContentCoding.maxDecodedBytes else {
+            throw self.reject(self.lengthBytes == nil ? Self.tooLarge : Self.wrongLength)
+        }
+        let paid = min(self.paidBytes, count)
+        self.paidBytes -= paid
+        await exchange.moved(count - paid)
+        guard before / UInt64(Self.stepBytes) < self.decodedBytes / UInt64(Self.stepBytes) else {
+            return
+        }
+        do { try await exchange.loop.sleep(for: .zero) } catch { throw .connection("closed") }
+    }
+
+    private func reject(_ refusal: Refusal) -> BodyError {
+        self.refusal = refusal
+        return .malformed(refusal.message)
+    }
+}
