@@ -1,7 +1,7 @@
 // IORuntime is the interface between Holdfast and the operating system. Start with the protocols
-// `Environment`, `EventLoop`, `ByteStream` and `FileSystem`, which the simulator also implements.
-// `RealEnvironment` implements them on Linux, with `EpollLoop` as the executor for tasks and
-// `BlockingPool` for disk I/O.
+// `Environment`, `EventLoop`, `ByteStream`, `FileSystem` and `FolderTree`, which the simulator also
+// implements. `RealEnvironment` implements them on Linux, with `EpollLoop` as the executor for
+// tasks and `BlockingPool` for disk I/O.
 
 import Primitives
 

@@ -17,7 +17,7 @@ package protocol FolderTree: AnyObject, Sendable {
     func createFolder(_ path: [UInt8]) throws(FileError)
     /// Removes an empty folder. Returns `false` if it isn't empty.
     func removeFolder(_ path: [UInt8]) throws(FileError) -> Bool
-    /// Removes anything but a folder.
+    /// Removes anything but a folder, which is `.notFound`.
     func remove(_ path: [UInt8]) throws(FileError)
     /// Renames an entry, or throws `.exists`. On a case-insensitive file system it can change only
     /// the case of a name.

@@ -5,14 +5,7 @@ import Primitives
 /// The real file system. New files get the permissions that the umask allows.
 final class PosixFileSystem: FileSystem {
     func open(_ path: String, _ mode: FileMode) throws(FileError) -> any File {
-        let flags =
-            switch mode {
-            case .read: O_RDONLY
-            case .update: O_RDWR
-            case .openOrCreate: O_RDWR | O_CREAT
-            case .create: O_RDWR | O_CREAT | O_EXCL
-            }
-        let number = holdfast_open(path, flags, 0o666)
+        let number = holdfast_open(path, mode.flags, 0o666)
         try Self.check(number, "open", path)
         return PosixFile(adopting: number, path: path)
     }
@@ -155,5 +148,17 @@ final class PosixFileSystem: FileSystem {
 
     private static func check(_ result: Int32, _ call: String, _ path: String) throws(FileError) {
         if result < 0 { throw FileError(call: call, path: path, errno: -result) }
+    }
+}
+
+extension FileMode {
+    /// The flags for open(2).
+    var flags: Int32 {
+        switch self {
+        case .read: O_RDONLY
+        case .update: O_RDWR
+        case .openOrCreate: O_RDWR | O_CREAT
+        case .create: O_RDWR | O_CREAT | O_EXCL
+        }
     }
 }

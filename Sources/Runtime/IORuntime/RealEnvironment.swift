@@ -61,7 +61,7 @@ package final class RealEnvironment: Environment {
     }
 
     package func openFolder(_ path: String) throws(FileError) -> any FolderTree {
-        throw .notFound(path: path)
+        try PosixFolderTree(path)
     }
 
     package func blocking<Value: Sendable>(

@@ -113,6 +113,41 @@ int holdfast_sync_file_system(const char *_Nonnull path);
 int holdfast_file_system_space(
     const char *_Nonnull path, uint64_t *_Nonnull total_bytes, uint64_t *_Nonnull free_bytes);
 
+// --- Users' folders: openat2(2), statx(2), inotify(7)
+
+/// Opens a path below `folder` without blocking. Fails with ELOOP if any component is a link.
+int holdfast_open_beneath(int folder, const char *_Nonnull path, int flags);
+
+/// Times are in nanoseconds since 1970. `created` is 0 if it is unknown.
+typedef struct {
+    uint32_t mode;
+    uint32_t link_count;
+    uint64_t device;
+    uint64_t inode;
+    uint64_t size_bytes;
+    int64_t created;
+    int64_t modified;
+    int64_t changed;
+} holdfast_entry;
+
+/// Describes an entry without following a link, or the descriptor itself if `name` is empty.
+int holdfast_entry_status(int folder, const char *_Nonnull name, holdfast_entry *_Nonnull entry);
+/// Swaps two entries if `exchanges` is set, and otherwise renames one without replacing another.
+int holdfast_rename(
+    int source, const char *_Nonnull from, int target, const char *_Nonnull to, bool exchanges);
+int holdfast_set_entry_modified(int folder, const char *_Nonnull name, int64_t nanoseconds);
+/// Returns whether a read lease shows that the file is open for writing in any process.
+bool holdfast_has_writers(int descriptor);
+/// Calls syncfs(2).
+int holdfast_sync_containing(int descriptor);
+
+int holdfast_inotify_create(void);
+/// Watches the entries of an open folder, and returns the watch's number.
+int holdfast_inotify_add(int inotify, int folder, bool is_root);
+void holdfast_inotify_remove(int inotify, int watch);
+/// Returns whether an event means that anything may have changed.
+bool holdfast_inotify_is_overflow(uint32_t mask);
+
 // --- Processes
 
 /// Installs a handler that writes the signal's number to `descriptor` as one byte.
