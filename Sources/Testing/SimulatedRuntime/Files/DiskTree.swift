@@ -1,17 +1,38 @@
+import IORuntime
 import Primitives
 
-/// An inode of the simulated disk.
-final class DiskFile {
+/// What files and directories have in common. Times are in nanoseconds since 1970, and a power cut
+/// doesn't revert them.
+class DiskInode {
+    /// The inode number, or 0 until it first has a name.
+    var number: UInt64 = 0
+    let created: Int64
+    var modified: Int64
+    var changed: Int64
+    /// Where it was last given a name.
+    fileprivate weak var parent: DiskDirectory?
+    fileprivate var name = ""
+
+    init(at now: Int64) { (self.created, self.modified, self.changed) = (now, now, now) }
+
+    /// Tells the watchers of its directory that it has changed.
+    func notifyWatchers() {
+        guard let parent, parent.names[self.name]?.inode === self else { return }
+        parent.notifyWatchers(of: self.name)
+    }
+}
+
+/// A regular file or a symbolic link.
+final class DiskFile: DiskInode {
     var content = PagedContent()
-    var modified: Timestamp
+    var linkTarget: [UInt8]?
     var isExecutable = false
     /// The open file that holds the lock, if any.
     var lockHolder: ObjectIdentifier?
     /// The number of visible names. The space is freed when this and `openCount` are both zero.
     fileprivate(set) var linkCount = 0
     var openCount = 0
-
-    init(modified: Timestamp) { self.modified = modified }
+    var writerCount = 0
 
     fileprivate var isHeld: Bool { self.linkCount > 0 || self.openCount > 0 }
     fileprivate var usedBytes: UInt64 {
@@ -19,21 +40,32 @@ final class DiskFile {
     }
 }
 
-final class DiskDirectory {
+final class DiskDirectory: DiskInode {
     /// The entries that processes see.
     var names: [String: DiskEntry] = [:]
     /// The entries that survive a power cut.
     fileprivate var durableNames: [String: DiskEntry] = [:]
     /// The ordered store in this directory, if any.
     var store: StoreMedium?
-    var modified: Timestamp
+    var watches: [(watcher: SimulatedFolderWatcher, number: Int32)] = []
 
-    init(modified: Timestamp) { self.modified = modified }
+    func notifyWatchers(of name: String) {
+        for (watcher, number) in self.watches {
+            watcher.report(.changed(watch: number, name: SimulatedFolderTree.bytes(of: name)))
+        }
+    }
 }
 
 enum DiskEntry {
     case file(DiskFile)
     case directory(DiskDirectory)
+
+    var inode: DiskInode {
+        switch self {
+        case .file(let file): file
+        case .directory(let directory): directory
+        }
+    }
 }
 
 /// The directory tree of a disk, in its visible and its durable version.
@@ -52,9 +84,12 @@ struct DiskTree {
         let entry: DiskEntry?
     }
 
-    private(set) var root = DiskDirectory(modified: Timestamp(milliseconds: 0))
+    private(set) var root = DiskDirectory(at: 0)
     private(set) var usedBytes: UInt64 = 0
     private var journal: [[NameChange]] = []
+    private var lastInodeNumber: UInt64 = 1
+    /// The numbers that a `SimulatedFolderTree` has freed, and reuses.
+    var freeInodeNumbers: [UInt64] = []
 
     /// Splits a path into names, skipping "." and empty ones and resolving "..".
     static func components(_ path: String) -> [String] {
@@ -120,6 +155,15 @@ extension DiskTree {
         ])
     }
 
+    mutating func exchange(
+        _ first: String, in source: DiskDirectory, with second: String, in target: DiskDirectory
+    ) {
+        self.change([
+            NameChange(directory: target, name: second, entry: source.names[first]),
+            NameChange(directory: source, name: first, entry: target.names[second]),
+        ])
+    }
+
     /// Removes an entry recursively, with one journal entry per name.
     mutating func removeTree(_ name: String, in directory: DiskDirectory) {
         guard let entry = directory.names[name] else { return }
@@ -131,16 +175,24 @@ extension DiskTree {
     }
 
     private mutating func change(_ changes: [NameChange]) {
-        if self.journal.count >= Self.journalLimit {
-            for old in self.journal.prefix(Self.journalLimit / 2) { Self.makeDurable(old) }
-            self.journal.removeFirst(Self.journalLimit / 2)
-        }
+        if self.journal.count >= Self.journalLimit { self.commit(Self.journalLimit / 2) }
         self.journal.append(changes)
         for change in changes {
             let old = change.directory.names[change.name]
             change.directory.names[change.name] = change.entry
             if case .file(let file)? = change.entry { self.linked(file, by: 1) }
             if case .file(let file)? = old { self.linked(file, by: -1) }
+            if let inode = change.entry?.inode {
+                (inode.parent, inode.name) = (change.directory, change.name)
+                if inode.number == 0 {
+                    self.lastInodeNumber += 1
+                    inode.number = self.lastInodeNumber
+                }
+            }
+            change.directory.notifyWatchers(of: change.name)
+            if case .directory(let moved)? = old {
+                for (watcher, _) in moved.watches { watcher.moved(moved) }
+            }
         }
     }
 
@@ -184,14 +236,28 @@ extension DiskTree {
         self.journal = kept
     }
 
+    /// Makes one name durable, or its absence, by committing the journal up to its last change.
+    mutating func sync(_ name: String, in directory: DiskDirectory) {
+        let last = self.journal.lastIndex { changes in
+            changes.contains { $0.directory === directory && $0.name == name }
+        }
+        self.commit(last.map { $0 + 1 } ?? 0)
+    }
+
+    private mutating func commit(_ count: Int) {
+        for changes in self.journal.prefix(count) { Self.makeDurable(changes) }
+        self.journal.removeFirst(count)
+    }
+
     private static func makeDurable(_ changes: [NameChange]) {
         for change in changes { change.directory.durableNames[change.name] = change.entry }
     }
 
     mutating func powerCut(_ generator: inout SeededGenerator) {
         let survivors = generator.chance(0.25) ? 0 : generator.below(self.journal.count + 1)
-        for changes in self.journal.prefix(survivors) { Self.makeDurable(changes) }
+        self.commit(survivors)
         self.journal = []
+        self.freeInodeNumbers = []
         self.usedBytes = 0
         self.recover(self.root, &generator)
     }
@@ -206,11 +272,13 @@ extension DiskTree {
             self.usedBytes += store.sizeBytes
         }
         for name in directory.names.keys.sorted() {
+            directory.names[name]?.inode.parent = directory
+            directory.names[name]?.inode.name = name
             switch directory.names[name] {
             case .directory(let inner): self.recover(inner, &generator)
             case .file(let file):
                 file.content.powerCut(&generator)
-                file.openCount = 0
+                (file.openCount, file.writerCount) = (0, 0)
                 file.linkCount = 1
                 self.usedBytes += file.usedBytes
             case nil: break
@@ -226,7 +294,7 @@ extension DiskTree {
         Self.walk(self.root, "") { _, entry in
             switch entry {
             case .file(let file):
-                file.openCount = 0
+                (file.openCount, file.writerCount) = (0, 0)
                 file.lockHolder = nil
                 usedBytes += file.usedBytes
             case .directory(let directory):

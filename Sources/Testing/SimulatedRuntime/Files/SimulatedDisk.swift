@@ -6,6 +6,11 @@ import Primitives
 /// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 package final class SimulatedDisk: @unchecked Sendable {
     package var conditions = DiskConditions()
+    package var folderConditions = FolderConditions()
+
+    /// Called before each call that the process makes to a `FolderTree`. Blocking work is otherwise
+    /// atomic, so this is the only way for another program to act in the middle of it.
+    package var beforeFolderCall: () -> Void = {}
 
     /// The space available to the machine's files. Changing it simulates other users of the disk.
     package var capacityBytes: UInt64
@@ -44,7 +49,10 @@ package final class SimulatedDisk: @unchecked Sendable {
         self.capacityBytes > self.usedBytes ? self.capacityBytes - self.usedBytes : 0
     }
 
-    func discard() { self.tree.discard() }
+    func discard() {
+        self.beforeFolderCall = {}
+        self.tree.discard()
+    }
 }
 
 // MARK: - Crashes

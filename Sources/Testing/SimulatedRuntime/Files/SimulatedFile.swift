@@ -21,6 +21,8 @@ package final class SimulatedFile: File, @unchecked Sendable {
         self.file = file
         self.path = path
         self.isReadOnly = isReadOnly
+        disk.tree.modify(file) { $0.openCount += 1 }
+        if !isReadOnly { file.writerCount += 1 }
     }
 
     deinit { self.close() }
@@ -156,5 +158,8 @@ package final class SimulatedFile: File, @unchecked Sendable {
         guard self.fileSystem.isAlive else { return }
         if self.file.lockHolder == ObjectIdentifier(self) { self.file.lockHolder = nil }
         self.disk.tree.modify(self.file) { $0.openCount -= 1 }
+        guard !self.isReadOnly else { return }
+        self.file.writerCount -= 1
+        self.file.notifyWatchers()
     }
 }

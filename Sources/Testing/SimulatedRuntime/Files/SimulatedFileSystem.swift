@@ -10,21 +10,33 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
     /// The disk's `processGeneration` when the process started.
     let generation: Int
 
+    /// Whether it belongs to another program, whose calls take no time and are no crash points.
+    let isExternal: Bool
+
     private unowned let node: SimulatedNode
 
-    init(_ simulator: Simulator, _ node: SimulatedNode) {
+    init(_ simulator: Simulator, _ node: SimulatedNode, isExternal: Bool = false) {
+        self.isExternal = isExternal
         self.simulator = simulator
         self.node = node
         self.disk = node.disk
         self.generation = node.disk.processGeneration
     }
 
-    private var now: Timestamp { self.node.clock.wall(at: self.simulator.now) }
+    /// The time as the file system records it, in nanoseconds.
+    var now: Int64 {
+        self.rounded(self.node.clock.wall(at: self.simulator.now).milliseconds * 1_000_000)
+    }
+
+    func rounded(_ nanoseconds: Int64) -> Int64 {
+        nanoseconds - nanoseconds % self.disk.folderConditions.timeResolution.wholeNanoseconds
+    }
 
     /// Starts a system call, and throws EIO if the process is dead.
     func begin(
         _ operation: SimulatedDisk.Operation, _ call: String, _ path: String
     ) throws(FileError) {
+        if self.isExternal, self.isAlive { return }
         self.simulator.noteBlockingCall(call, path)
         guard self.disk.begin(operation, by: self.generation) else {
             throw Self.deviceError(call, path)
@@ -52,7 +64,6 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
         case (nil, .read), (nil, .update): throw .notFound(path: path)
         case (nil, .openOrCreate), (nil, .create): file = try self.createFile(path)
         }
-        self.disk.tree.modify(file) { $0.openCount += 1 }
         return SimulatedFile(self, self.disk, file, path: path, isReadOnly: mode == .read)
     }
 
@@ -61,7 +72,7 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
             throw .notFound(path: path)
         }
         if self.disk.freeBytes == 0 { throw .full(path: path) }
-        let file = DiskFile(modified: self.now)
+        let file = DiskFile(at: self.now)
         directory.modified = self.now
         self.disk.tree.setName(name, in: directory, to: .file(file))
         return file
@@ -81,16 +92,18 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
         case nil: return nil
         case .directory(let directory):
             return FileStatus(
-                isDirectory: true, sizeBytes: 4096, modified: directory.modified,
+                isDirectory: true, sizeBytes: 4096,
+                modified: Timestamp(milliseconds: directory.modified / 1_000_000),
                 permissions: 0o755)
         case .file(let file):
             return FileStatus(
-                isDirectory: false, sizeBytes: file.content.sizeBytes, modified: file.modified,
+                isDirectory: false, sizeBytes: file.content.sizeBytes,
+                modified: Timestamp(milliseconds: file.modified / 1_000_000),
                 permissions: file.isExecutable ? 0o755 : 0o644)
         }
     }
 
-    /// The simulated disk has only files and directories.
+    /// Only a `SimulatedFolderTree` knows symbolic links.
     package func kind(_ path: String) throws(FileError) -> FileKind? {
         try self.status(path).map { $0.isDirectory ? .directory : .file }
     }
@@ -103,7 +116,7 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
             case .directory(let next): directory = next
             case .file: throw .exists(path: path)
             case nil:
-                let created = DiskDirectory(modified: self.now)
+                let created = DiskDirectory(at: self.now)
                 self.disk.tree.setName(name, in: directory, to: .directory(created))
                 directory = created
             }
@@ -163,7 +176,7 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
     package func setModified(_ path: String, to time: Timestamp) throws(FileError) {
         try self.begin(.metadata, "utimens", path)
         guard let file = self.disk.tree.file(path) else { throw .notFound(path: path) }
-        file.modified = time
+        file.modified = time.milliseconds * 1_000_000
     }
 
     package func space(
@@ -173,6 +186,10 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
         return (self.disk.sizeBytes, self.disk.freeBytes)
     }
 
-    /// Updates a file's modification time.
-    func changed(_ file: DiskFile) { file.modified = self.now }
+    /// Records that a file's content has changed.
+    func changed(_ file: DiskFile) {
+        let now = self.now
+        (file.modified, file.changed) = (now, now)
+        file.notifyWatchers()
+    }
 }

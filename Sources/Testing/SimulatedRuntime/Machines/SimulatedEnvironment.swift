@@ -72,7 +72,7 @@ package final class SimulatedEnvironment: Environment, @unchecked Sendable {
     package var files: any FileSystem { self.fileSystem }
 
     package func openFolder(_ path: String) throws(FileError) -> any FolderTree {
-        throw .notFound(path: path)
+        try SimulatedFolderTree(self.fileSystem, path)
     }
 
     /// Simulates sandboxed work: it returns a suffix of its input, and fails one time in 16.

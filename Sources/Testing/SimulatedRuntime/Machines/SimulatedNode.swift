@@ -69,6 +69,12 @@ package final class SimulatedNode: @unchecked Sendable {
         return self.start()
     }
 
+    /// Opens a folder as another program on the machine, which needs no `Environment.blocking`.
+    /// The folder and its open files become unusable when the machine's process dies.
+    package func openFolder(_ path: String) throws(FileError) -> SimulatedFolderTree {
+        try SimulatedFolderTree(SimulatedFileSystem(self.simulator, self, isExternal: true), path)
+    }
+
     /// Frees the machine's resources; see `Simulator.discard`.
     func discard() {
         self.process?.die()
