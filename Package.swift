@@ -226,11 +226,19 @@ let all: [Target] = [
         HTTPTransport IORuntime Linearizability MetaNode Node ObjectAccess OrderedStorage Placement
         Primitives SimulatedRuntime StoreNode Telemetry Wire
         """),
+    module(
+        "Sources/Testing/SyncSimulation",
+        """
+        Catalog ClusterClient Cryptography FileClient IORuntime ObjectAccess Primitives
+        SimulatedRuntime Simulation SyncAgent Telemetry
+        """),
     program(
         "Sources/Testing/holdfast-bench",
         "Catalog ClusterClient Formats IORuntime Node Placement Primitives Settings"),
     program("Sources/Testing/holdfast-chaos", "ChaosKit IORuntime Primitives Settings"),
-    program("Sources/Testing/holdfast-simulate", "IORuntime Primitives Settings Simulation"),
+    program(
+        "Sources/Testing/holdfast-simulate",
+        "IORuntime Primitives Settings Simulation SyncSimulation"),
 
     module("Tests/Support/CatalogNames", "Catalog Placement Primitives"),
     module(
@@ -367,6 +375,7 @@ let all: [Target] = [
         Node ObjectAccess OrderedStorage PeerTransport Placement Primitives SimulatedAPI
         SimulatedRuntime Simulation StoreNode Telemetry TestSupport Wire
         """),
+    tests("Tests/Testing/SyncSimulationTests", "SyncSimulation TestSupport"),
     tests("Tests/Tidy", "TestSupport", data: ["banned-terms.txt"]),
 ]
 

@@ -12,13 +12,14 @@ import Wire
 extension SimulatedCluster {
     private static let queryTimeout: Duration = .seconds(5)
 
-    /// Submits a command to group 0 and returns its outcome.
-    func submit<C: Command>(_ operation: C) async -> C.Outcome? {
-        guard let machine = await self.leader(of: .system), let meta = self.node(on: machine)?.meta
+    /// Submits a command to group 0, or to another group, and returns its outcome.
+    package func submit<C: Command>(_ operation: C, to group: GroupID = .system) async -> C.Outcome?
+    {
+        guard let machine = await self.leader(of: group), let meta = self.node(on: machine)?.meta
         else { return nil }
         let command = CatalogCommand(operation)
         let answer: ProposeResponse?? = await self.run(on: machine) {
-            await meta.propose(ProposeRequest(group: .system, commands: [command.encoded]))
+            await meta.propose(ProposeRequest(group: group, commands: [command.encoded]))
         }
         return (answer ?? nil)?.outcome(of: C.self)
     }

@@ -194,7 +194,7 @@ package final class SimulatedCluster: Sendable {
 
     /// Waits until the nodes on `machines` have joined the cluster, and returns `false` on a
     /// timeout. `machines` is evaluated on each poll, so it can drop those that fail permanently.
-    func awaitJoin(
+    package func awaitJoin(
         _ machines: @autoclosure () -> [SimulatedNode], within limit: Duration
     ) async -> Bool {
         let loop = self.simulator.loop

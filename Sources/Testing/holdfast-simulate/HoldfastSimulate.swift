@@ -13,6 +13,7 @@ enum HoldfastSimulate {
         separator: ", ")
     private static let usage = """
         usage: holdfast-simulate [OPTIONS]
+               holdfast-simulate --sync [OPTIONS]
                holdfast-simulate --scenario NAME [OPTIONS]
 
         Runs a cluster of production nodes on one thread in virtual time, with a random workload
@@ -25,6 +26,10 @@ enum HoldfastSimulate {
           --minutes M      virtual minutes of workload and faults (default 1)
           --trace          print the trace to standard error
           --jobs N         the number of worker processes (default: one per processor)
+
+        With --sync, devices run the sync agent while their users edit files. Afterwards all copies
+        must be equal, and no edit may be lost. The seed chooses the number of nodes, and the
+        default is half a minute.
 
         With --scenario, one client runs a short script on five nodes, and machines crash just
         before a chosen step: a sync, a directory change, a write batch or a message. After
@@ -43,7 +48,7 @@ enum HoldfastSimulate {
         """
 
     private static let parser = OptionParser(
-        flags: ["trace", "every-step"],
+        flags: ["trace", "every-step", "sync"],
         values: ["seed", "seeds", "nodes", "minutes", "jobs", "scenario", "sample", "at"])
 
     static func main() {

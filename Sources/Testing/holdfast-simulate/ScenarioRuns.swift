@@ -23,7 +23,7 @@ struct ScenarioRuns {
     private let workers: WorkerProcesses
 
     init(_ options: ParsedOptions, _ workers: WorkerProcesses) throws(UsageError) {
-        for name in ["nodes", "minutes"] where options.isGiven(name) {
+        for name in ["nodes", "minutes", "sync"] where options.isGiven(name) {
             throw UsageError(reason: "option '--\(name)' cannot be used with --scenario")
         }
         let name = options.value("scenario") ?? "all"

@@ -1,12 +1,15 @@
 import IORuntime
 import Settings
 import Simulation
+import SyncSimulation
 
 /// Runs the requested seeds: a single one in this process, or several in worker processes.
 struct SeedRuns {
     private let settings: SimulationSettings
     private let seeds: [UInt64]
     private let isTraced: Bool
+    /// The duration of the edits if the runs are `SyncRun`s.
+    private let syncSpan: Duration?
     /// The options that are passed on to workers.
     private let inherited: [String]
     private let workers: WorkerProcesses
@@ -29,6 +32,15 @@ struct SeedRuns {
         if let minutes = try HoldfastSimulate.number(options, "minutes", in: 1...10_000) {
             settings.span = .seconds(Int64(minutes) * 60)
             inherited += ["--minutes", String(minutes)]
+        }
+        if options.flag("sync") {
+            guard !options.isGiven("nodes") else {
+                throw UsageError(reason: "option '--nodes' can't be used with --sync")
+            }
+            self.syncSpan = options.isGiven("minutes") ? settings.span : SyncRun.defaultSpan
+            inherited.append("--sync")
+        } else {
+            self.syncSpan = nil
         }
         self.isTraced = options.flag("trace")
         if self.isTraced { inherited.append("--trace") }
@@ -58,17 +70,29 @@ struct SeedRuns {
 
     private func runHere(_ seed: UInt64) -> Bool {
         do {
-            let run = try SimulationRun(seed: seed, self.settings)
-            if self.isTraced { run.follow { Terminal.write($0 + "\n", to: .errors) } }
-            let report = try run.run()
+            let report = try self.report(of: seed)
             Terminal.write(report.line + "\n", to: .output)
             for violation in report.violations {
                 Terminal.write("  violation: \(violation)\n", to: .output)
             }
-            return report.passed
+            return report.violations.isEmpty
         } catch {
             Terminal.write("seed \(seed): could not run: \(error)\n", to: .output)
             return false
         }
+    }
+
+    private func report(of seed: UInt64) throws -> (line: String, violations: [String]) {
+        let echo: (String) -> Void = { Terminal.write($0 + "\n", to: .errors) }
+        if let span = self.syncSpan {
+            let run = try SyncRun(seed: seed, span: span)
+            if self.isTraced { run.follow(echo) }
+            let report = run.run()
+            return (report.line, report.violations)
+        }
+        let run = try SimulationRun(seed: seed, self.settings)
+        if self.isTraced { run.follow(echo) }
+        let report = try run.run()
+        return (report.line, report.violations)
     }
 }

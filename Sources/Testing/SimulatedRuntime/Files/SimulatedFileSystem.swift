@@ -36,9 +36,9 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
     func begin(
         _ operation: SimulatedDisk.Operation, _ call: String, _ path: String
     ) throws(FileError) {
-        if self.isExternal, self.isAlive { return }
-        self.simulator.noteBlockingCall(call, path)
-        guard self.disk.begin(operation, by: self.generation) else {
+        if !self.isExternal { self.simulator.noteBlockingCall(call, path) }
+        guard self.isExternal ? self.isAlive : self.disk.begin(operation, by: self.generation)
+        else {
             throw Self.deviceError(call, path)
         }
     }

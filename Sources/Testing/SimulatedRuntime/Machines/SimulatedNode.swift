@@ -18,6 +18,8 @@ package final class SimulatedNode: @unchecked Sendable {
     /// Whether the machine has power, which it lacks between `powerCut` and `restart`.
     package private(set) var hasPower = true
 
+    package private(set) var powerCutCount = 0
+
     /// Whether the machine is frozen: its process runs no jobs, and its kernel sends no packets.
     package private(set) var isPaused = false
 
@@ -132,6 +134,7 @@ extension SimulatedNode {
         self.process?.die()
         self.isPaused = false
         self.hasPower = false
+        self.powerCutCount += 1
         self.simulator.network.lostPower(self)
         self.disk.processDied()
         self.disk.powerCut()

@@ -1,0 +1,335 @@
+import IORuntime
+import Primitives
+import SimulatedRuntime
+
+/// The user of a device, who changes its folder at random and tells the model what they did.
+final class DeviceUser {
+    enum Action: CaseIterable {
+        case create, createFolder, createLink, copy
+        /// Changes a file in place, often without changing its size or modification time.
+        case overwrite
+        /// Restores what the user last overwrote.
+        case undo
+        /// Saves as editors do: it writes a temporary file, and renames that or the old file.
+        case save
+        /// Opens a file now, and writes to it at the next action.
+        case open
+        case move, swap, delete, toggleExecutable
+    }
+
+    private typealias Entry = (path: [UInt8], status: EntryStatus)
+
+    private static let slash = UInt8(ascii: "/")
+    private static let ignoreFile = Array(".holdfastignore".utf8)
+    private static let stateFolder = Array(".holdfast".utf8)
+
+    /// Where the files are, which changes while they are unmounted.
+    var folder = SimulatedDevice.folder
+
+    private let machine: SimulatedNode
+    private let simulator: Simulator
+    private let scenario: SyncScenario
+    private let model: EditModel
+    private let isOnlyWriter: Bool
+    private var random: SeededGenerator
+    private var openFile: (file: any File, entry: Entry)?
+    private var overwritten: (path: [UInt8], content: [UInt8])?
+    /// The writes that a power cut may lose or tear.
+    private var unsynced: [(inode: UInt64, edit: Int)] = []
+    private var powerCutCount = 0
+    /// The folder as the only writer left it.
+    private var expected: [Item]?
+    private var lastUniqueName = 0
+
+    init(
+        _ machine: SimulatedNode, in simulator: Simulator, _ scenario: SyncScenario,
+        _ model: EditModel, isOnlyWriter: Bool
+    ) {
+        self.machine = machine
+        self.simulator = simulator
+        self.scenario = scenario
+        self.model = model
+        self.isOnlyWriter = isOnlyWriter
+        self.random = SeededGenerator(seed: simulator.generator.next())
+    }
+
+    /// Takes one random action.
+    func act() {
+        self.change { tree throws(FileError) in
+            guard self.openFile == nil else { return try self.closeFile() }
+            if self.scenario.changesRules, self.random.chance(0.05) {
+                let pattern = self.random.pick(["a", "b/", "/a/b", "*.txt", ""]) ?? ""
+                let content = self.model.nextHeader + pattern.utf8
+                return try self.write(content, to: Self.ignoreFile, in: tree)
+            }
+            try self.perform(self.random.pick(self.scenario.actions) ?? .create, in: tree)
+        }
+    }
+
+    /// Writes and closes the file that is open, if any.
+    func finish() { self.change { _ throws(FileError) in try self.closeFile() } }
+
+    /// Removes every reason for the folder to differ from the drive: the ignore file, ignored
+    /// names, and names that collide. It renames files rather than deleting them, so that the model
+    /// can look for their edits.
+    func tidy() {
+        self.change { tree throws(FileError) in
+            var taken: Set<[UInt8]> = []
+            // Children come first, so that renaming a folder invalidates no path.
+            for entry in try self.entries(in: tree).reversed() {
+                let (parent, name) = Self.split(entry.path)
+                guard
+                    !taken.insert(parent + FoldedName.of(Self.text(name))).inserted
+                        || name == Self.ignoreFile || name.starts(with: ".a".utf8)
+                else { continue }
+                try self.move(entry.path, to: parent + self.uniqueName(), in: tree)
+            }
+        }
+    }
+
+    /// Returns the folder's items, sorted by path, and checks that somebody wrote each file.
+    func items() -> [Item] {
+        do throws(FileError) {
+            let tree = try self.machine.openFolder(self.folder)
+            return try self.entries(in: tree).map { entry throws(FileError) in
+                let kind: Item.Kind =
+                    switch entry.status.kind {
+                    case .directory: .folder
+                    case .symbolicLink: .link
+                    case .file, .special: entry.status.isExecutable ? .executable : .file
+                    }
+                return Item(
+                    path: Self.text(entry.path), kind: kind, edit: try self.edit(entry, in: tree))
+            }.sorted { $0.path < $1.path }
+        } catch {
+            self.model.fail("\(self.machine.name) can't list its folder: \(error)")
+            return []
+        }
+    }
+
+    /// Accepts what a power cut did to the user's own unsynced writes. The agent's get no excuse.
+    func reviewPowerCut() {
+        guard self.powerCutCount != self.machine.powerCutCount else { return }
+        self.powerCutCount = self.machine.powerCutCount
+        var survivors: Set<Int> = []
+        do throws(FileError) {
+            let tree = try self.machine.openFolder(self.folder)
+            for entry in try self.entries(in: tree, withState: true)
+            where self.unsynced.contains(where: { $0.inode == entry.status.identity.inode }) {
+                guard let content = try self.content(of: entry, in: tree) else { continue }
+                let edit = self.model.record(content)
+                self.note("finds edit \(edit) in \(Self.text(entry.path))")
+                if !entry.path.starts(with: Self.stateFolder + [Self.slash]) {
+                    survivors.insert(edit)
+                }
+            }
+        } catch { self.model.fail("\(self.machine.name) can't list its folder: \(error)") }
+        for (_, edit) in self.unsynced where !survivors.contains(edit) { self.model.release(edit) }
+        self.unsynced = []
+        if self.isOnlyWriter { self.expected = self.items() }
+    }
+
+    /// Runs an action, which may fail as a user's do: the name is taken, or the folder is gone.
+    private func change(_ body: (SimulatedFolderTree) throws(FileError) -> Void) {
+        guard self.machine.hasPower else { return }
+        if let expected, case let found = self.items(), found != expected {
+            self.model.fail(
+                "the only writer's folder was changed: \(Item.difference(found, from: expected))")
+            self.note("sees a change: \(Item.difference(found, from: expected))")
+        }
+        // Only the agent runs out of space.
+        let capacity = self.machine.disk.capacityBytes
+        self.machine.disk.capacityBytes = .max
+        do throws(FileError) { try body(try self.machine.openFolder(self.folder)) } catch {}
+        self.machine.disk.capacityBytes = capacity
+        if self.isOnlyWriter { self.expected = self.items() }
+    }
+}
+
+// MARK: - Actions
+
+extension DeviceUser {
+    private func perform(_ action: Action, in tree: SimulatedFolderTree) throws(FileError) {
+        let entries = try self.entries(in: tree).filter { $0.path != Self.ignoreFile }
+        let folders = entries.filter { $0.status.kind == .directory }.map { $0.path + [Self.slash] }
+        let name = self.random.pick(self.scenario.names) ?? ""
+        let place = (self.random.pick(folders + [[]]) ?? []) + name.utf8
+        let file = self.random.pick(entries.filter { $0.status.kind == .file })
+        switch (action, file, self.random.pick(entries)) {
+        case (.createFolder, _, _):
+            try tree.createFolder(place)
+            self.note("creates the folder \(Self.text(place))")
+        case (.createLink, _, _):
+            let target = self.model.nextHeader
+            try tree.createLink(place, to: target)
+            try self.wrote(target, to: place, in: tree)
+        case (.copy, let file?, _):
+            try self.write(try self.content(of: file, in: tree) ?? [], to: place, in: tree)
+        case (.overwrite, let file?, _):
+            try self.write(try self.revision(of: file, in: tree), to: file.path, in: tree)
+            guard self.random.chance(0.2) else { return }
+            try tree.setModified(file.path, nanoseconds: file.status.modifiedNanoseconds)
+        case (.undo, _, _):
+            guard let (path, content) = self.overwritten else { return }
+            try self.write(content, to: path, in: tree)
+        case (.save, let file?, _): try self.save(file, in: tree)
+        case (.open, let file?, _):
+            self.model.release(try self.edit(file, in: tree))
+            self.openFile = (try tree.open(file.path, .update), file)
+            self.note("opens \(Self.text(file.path))")
+        case (.move, _, let entry?): try self.move(entry.path, to: place, in: tree)
+        case (.swap, _, let entry?):
+            guard let other = self.random.pick(entries), try tree.exchange(entry.path, other.path)
+            else { return }
+            self.note("swaps \(Self.text(entry.path)) and \(Self.text(other.path))")
+        case (.delete, _, let entry?):
+            let below = entries.filter { $0.path.starts(with: entry.path + [Self.slash]) }
+            for entry in below.reversed() + [entry] { try self.delete(entry, in: tree) }
+        case (.toggleExecutable, let file?, _):
+            try tree.setExecutable(file.path, !file.status.isExecutable)
+            self.note("sets executable of \(Self.text(file.path)) to \(!file.status.isExecutable)")
+        case (.create, _, _), (_, nil, _), (_, _, nil):
+            let size = self.random.pick(self.scenario.sizes) ?? 0
+            let header = self.model.nextHeader
+            let content = header + self.random.bytes(max(0, size - header.count))
+            try self.write(self.random.chance(0.05) ? [] : content, to: place, in: tree)
+        }
+    }
+
+    /// Returns a new edit that keeps most of a file, at the same offsets or shifted.
+    private func revision(of file: Entry, in tree: SimulatedFolderTree) throws(FileError) -> [UInt8]
+    {
+        let header = self.model.nextHeader
+        let old = try self.content(of: file, in: tree) ?? []
+        return header + old.dropFirst(self.random.chance(0.7) ? header.count : 0)
+    }
+
+    private func write(
+        _ content: [UInt8], to path: [UInt8], in tree: SimulatedFolderTree
+    ) throws(FileError) {
+        let file = try tree.open(path, .openOrCreate)
+        defer { file.close() }
+        let old = try file.read(Int(try file.sizeBytes()), at: 0)
+        self.model.release(self.checked(old, at: path))
+        if !old.isEmpty, path != Self.ignoreFile { self.overwritten = (path, old) }
+        if content.count < old.count { try file.truncate(to: 0) }
+        try file.write(content, at: 0)
+        try self.wrote(content, to: path, in: tree)
+    }
+
+    private func wrote(
+        _ content: [UInt8], to path: [UInt8], in tree: SimulatedFolderTree
+    ) throws(FileError) {
+        guard let status = try tree.status(path) else { return }
+        let isSynced = self.random.chance(self.scenario.syncProbability)
+        if isSynced { try tree.sync([path]) }
+        self.record(content, in: (path, status), isSynced: isSynced)
+    }
+
+    private func record(_ content: [UInt8], in entry: Entry, isSynced: Bool) {
+        let count = self.model.editCount
+        let edit = self.model.record(content)
+        let path = Self.text(entry.path)
+        if edit > count { self.model.require(edit, origin: "\(path) on \(self.machine.name)") }
+        if !isSynced { self.unsynced.append((entry.status.identity.inode, edit)) }
+        self.note(
+            "writes edit \(edit) to \(path) (\(entry.status.kind), \(content.count) bytes, inode "
+                + "\(entry.status.identity.inode)\(isSynced ? "" : ", unsynced"))")
+    }
+
+    private func save(_ file: Entry, in tree: SimulatedFolderTree) throws(FileError) {
+        let content = try self.revision(of: file, in: tree)
+        let temporary = Self.split(file.path).parent + self.uniqueName()
+        if self.random.chance(0.5) {
+            try self.write(content, to: temporary, in: tree)
+            try self.move(temporary, to: file.path, in: tree)
+        } else {
+            try self.move(file.path, to: temporary, in: tree)
+            try self.write(content, to: file.path, in: tree)
+            try self.delete((temporary, file.status), in: tree)
+        }
+    }
+
+    private func closeFile() throws(FileError) {
+        guard let (file, entry) = self.openFile.take() else { return }
+        defer { file.close() }
+        try file.write(self.model.nextHeader, at: 0)
+        self.record(try file.read(Int(try file.sizeBytes()), at: 0), in: entry, isSynced: false)
+    }
+
+    private func move(_ from: [UInt8], to: [UInt8], in tree: SimulatedFolderTree) throws(FileError)
+    {
+        var replaced: Int?
+        if let status = try tree.status(to), try status != tree.status(from) {
+            replaced = try self.edit((to, status), in: tree)
+        }
+        try tree.rename(from, to: to, replacesFile: true)
+        self.model.release(replaced)
+        self.note("moves \(Self.text(from)) to \(Self.text(to))")
+    }
+
+    private func delete(_ entry: Entry, in tree: SimulatedFolderTree) throws(FileError) {
+        self.model.release(try self.edit(entry, in: tree))
+        if entry.status.kind == .directory {
+            _ = try tree.removeFolder(entry.path)
+        } else {
+            try tree.remove(entry.path)
+        }
+        self.note("deletes \(Self.text(entry.path))")
+    }
+}
+
+// MARK: - Reading
+
+extension DeviceUser {
+    /// Returns everything in the folder, parents first.
+    private func entries(
+        in tree: SimulatedFolderTree, withState: Bool = false
+    ) throws(FileError) -> [Entry] {
+        var entries: [Entry] = try tree.list([])
+            .filter { withState || $0.name != Self.stateFolder }.map { ($0.name, $0.status) }
+        var index = 0
+        while index < entries.count {
+            let (path, status) = entries[index]
+            index += 1
+            guard status.kind == .directory else { continue }
+            entries += try tree.list(path).map { (path + [Self.slash] + $0.name, $0.status) }
+        }
+        return entries
+    }
+
+    private func content(of entry: Entry, in tree: SimulatedFolderTree) throws(FileError)
+        -> [UInt8]?
+    {
+        if entry.status.kind == .symbolicLink { return try tree.readLink(entry.path) }
+        guard entry.status.kind == .file else { return nil }
+        let file = try tree.open(entry.path, .read)
+        defer { file.close() }
+        return try file.read(Int(entry.status.sizeBytes), at: 0)
+    }
+
+    private func edit(_ entry: Entry, in tree: SimulatedFolderTree) throws(FileError) -> Int? {
+        try self.content(of: entry, in: tree).flatMap { self.checked($0, at: entry.path) }
+    }
+
+    private func checked(_ content: [UInt8], at path: [UInt8]) -> Int? {
+        if let edit = self.model.edit(of: content) { return edit }
+        self.model.fail("\(Self.text(path)) on \(self.machine.name) has content that nobody wrote")
+        return nil
+    }
+
+    private func uniqueName() -> [UInt8] {
+        self.lastUniqueName += 1
+        return Array("\(self.machine.name)-\(self.lastUniqueName)".utf8)
+    }
+
+    private func note(_ text: String) { self.simulator.note(self.machine.name, "user \(text)") }
+
+    /// Splits a path after its last slash.
+    private static func split(_ path: [UInt8]) -> (parent: [UInt8], name: [UInt8]) {
+        let start = path.lastIndex(of: Self.slash).map { $0 + 1 } ?? 0
+        return (Array(path[..<start]), Array(path[start...]))
+    }
+
+    private static func text(_ path: [UInt8]) -> String { String(decoding: path, as: UTF8.self) }
+}

@@ -1,0 +1,117 @@
+import FileClient
+import IORuntime
+import Primitives
+import SimulatedRuntime
+
+/// A program that changes the whole drive through the API, as the web app would. It also moves
+/// items out of a shared folder and into it.
+///
+/// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
+final class DriveWriter: @unchecked Sendable {
+    typealias Listing = [(remote: RemoteItem, item: Item)]
+
+    private let drive: RemoteFolder
+    private let simulator: Simulator
+    private let scenario: SyncScenario
+    private let model: EditModel
+    private var random: SeededGenerator
+
+    init(
+        _ drive: RemoteFolder, in simulator: Simulator, _ scenario: SyncScenario, _ model: EditModel
+    ) {
+        self.drive = drive
+        self.simulator = simulator
+        self.scenario = scenario
+        self.model = model
+        self.random = SeededGenerator(seed: simulator.generator.next())
+    }
+
+    /// Returns the drive's items, sorted by path.
+    func list() async throws(FileClientError) -> Listing {
+        var listing: Listing = []
+        var prefixes: [UInt64: String] = [:]
+        _ = try await self.drive.items(below: self.drive.number) { page in
+            for remote in page {
+                let path = (prefixes[remote.place.parent] ?? "") + remote.place.name
+                prefixes[remote.number] = path + "/"
+                let kind: Item.Kind =
+                    remote.file.map(\.attributes).map {
+                        $0.isSymbolicLink ? .link : $0.isExecutable ? .executable : .file
+                    } ?? .folder
+                let edit = self.model.edit(withHash: remote.file?.contentHash)
+                if kind != .folder, edit == nil {
+                    self.model.fail("\(path) in the drive has content that nobody wrote")
+                }
+                listing.append((remote, Item(path: path, kind: kind, edit: edit)))
+            }
+        }
+        return listing.sorted { $0.item.path < $1.item.path }
+    }
+
+    func work(until end: Instant) async throws {
+        while self.simulator.now < end {
+            try await self.simulator.loop.sleep(for: SyncScenario.pause(&self.random) * 2)
+            do throws(FileClientError) { try await self.act() } catch {
+                self.simulator.note("writer", "\(error)")
+            }
+        }
+    }
+
+    /// Makes one change. Its condition guarantees that it destroys only what was listed.
+    private func act() async throws(FileClientError) {
+        let listing = try await self.list()
+        let folder = self.random.pick(listing.filter { $0.item.kind == .folder } + [nil]) ?? nil
+        let place = RemotePlace(
+            parent: folder?.remote.number ?? self.drive.number,
+            name: self.random.pick(self.scenario.names) ?? "")
+        let path = (folder.map { $0.item.path + "/" } ?? "") + place.name
+        let target = self.random.pick(listing.filter { $0.item.path != SyncRun.sharedFolder })
+        switch (self.random.below(5), target) {
+        case (0, _): try await self.apply(.createFolder(place), "creates the folder \(path)")
+        case (1, let (remote, item)?):
+            try await self.apply(
+                .move(remote.number, from: remote.place, to: place), "moves \(item) to \(path)")
+        case (2, let (remote, item)?):
+            for (_, other) in listing where (other.path + "/").hasBytePrefix(item.path + "/") {
+                self.model.release(other.edit)
+            }
+            let change: RemoteChange =
+                remote.file.map {
+                    .deleteFile(remote.number, at: remote.place, version: $0.version)
+                }
+                ?? .deleteFolder(remote.number, at: remote.place, change: remote.change)
+            try await self.apply(change, "deletes \(item)")
+        case (3, let (remote, item)?):
+            guard let file = remote.file else { return }
+            self.model.release(item.edit)
+            try await self.put(.version(of: remote.number, replacing: file.version), item.path)
+        default: try await self.put(.new(place), path)
+        }
+    }
+
+    private func put(_ destination: Destination, _ path: String) async throws(FileClientError) {
+        let content = self.model.nextHeader
+        let edit = self.model.record(content)
+        let now = SimulatedNode.firstWallClock.milliseconds * 1_000_000
+        let attributes = FileAttributes(
+            modifiedNanoseconds: now + Int64(self.simulator.now.nanoseconds))
+        // Required beforehand, because a user may overwrite it before the response arrives.
+        self.model.require(edit, origin: "\(path) in the drive")
+        var isStored = false
+        defer { if !isStored { self.model.release(edit) } }
+        isStored = try await self.apply(
+            .put(destination, bytes: content, attributes), "writes edit \(edit) to \(path)")
+    }
+
+    /// Returns whether the change has certainly been applied.
+    @discardableResult
+    private func apply(_ change: RemoteChange, _ text: String) async throws(FileClientError) -> Bool
+    {
+        self.simulator.note("writer", text)
+        guard case .failure(let refusal) = try await self.drive.apply([change])[0] else {
+            return true
+        }
+        self.simulator.note("writer", "refused: \(refusal.code)")
+        return false
+    }
+}

@@ -1,0 +1,84 @@
+import Cryptography
+import Primitives
+
+/// A file, link or folder in one copy of the synced folder.
+struct Item: Equatable, CustomStringConvertible {
+    enum Kind { case file, executable, link, folder }
+
+    /// Like a drive, `String` takes all Unicode spellings of a name as equal.
+    let path: String
+    let kind: Kind
+    /// The edit that wrote the content, or `nil` for a folder or content that nobody wrote.
+    let edit: Int?
+
+    var description: String {
+        "\(self.path) (\(self.kind)\(self.edit.map { ", edit \($0)" } ?? ""))"
+    }
+
+    /// Describes how two listings differ.
+    static func difference(_ found: [Item], from expected: [Item]) -> String {
+        "extra \(found.filter { !expected.contains($0) }), "
+            + "missing \(expected.filter { !found.contains($0) })"
+    }
+}
+
+/// Knows every content that was written, and which of them must survive.
+///
+/// An edit must be in a file at the end unless a user overwrote or deleted a file that had it at
+/// that moment. A version or the trash doesn't count, since nobody would look there. The model
+/// knows nothing about how the agent works.
+final class EditModel {
+    private static let blockBytes = 4 << 20
+
+    /// Who made each edit, or `nil` if it may disappear. Edit 0 is the empty file.
+    private var origins: [String?] = [nil]
+    private var editsByHash = [EditModel.contentHash(of: []): 0]
+    private(set) var violations: [String] = []
+
+    var editCount: Int { self.origins.count - 1 }
+
+    /// The first line of the next edit, which makes it unique. All have the same length.
+    var nextHeader: [UInt8] { Array("# \(1_000_000 + self.origins.count)\n".utf8) }
+
+    /// Records that `content` was written, and returns its edit. Content that was known before
+    /// stays as it was: writing it again may not be a change to an agent.
+    @discardableResult
+    func record(_ content: [UInt8]) -> Int {
+        let hash = Self.contentHash(of: content)
+        if let edit = self.editsByHash[hash] { return edit }
+        self.editsByHash[hash] = self.origins.count
+        self.origins.append(nil)
+        return self.origins.count - 1
+    }
+
+    /// Demands that a new edit survives.
+    func require(_ edit: Int, origin: String) { self.origins[edit] = origin }
+
+    /// Allows an edit to disappear.
+    func release(_ edit: Int?) { if let edit { self.origins[edit] = nil } }
+
+    func edit(withHash hash: [UInt8]?) -> Int? { hash.flatMap { self.editsByHash[$0] } }
+
+    func edit(of content: [UInt8]) -> Int? { self.edit(withHash: Self.contentHash(of: content)) }
+
+    func fail(_ violation: String) {
+        if !self.violations.contains(violation) { self.violations.append(violation) }
+    }
+
+    /// Checks that the drive has every required edit.
+    func check(_ items: [Item]) {
+        let present = Set(items.compactMap(\.edit))
+        for case (let edit, let origin?) in self.origins.enumerated() where !present.contains(edit)
+        {
+            self.fail("edit \(edit) is lost (\(origin))")
+        }
+    }
+
+    /// Returns the files API's `content_hash`.
+    private static func contentHash(of content: [UInt8]) -> [UInt8] {
+        SHA256.hash(
+            stride(from: 0, to: content.count, by: Self.blockBytes).flatMap {
+                SHA256.hash(Array(content[$0...].prefix(Self.blockBytes)))
+            })
+    }
+}

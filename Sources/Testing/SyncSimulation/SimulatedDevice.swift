@@ -1,0 +1,216 @@
+import FileClient
+import IORuntime
+import Primitives
+import SimulatedRuntime
+import Simulation
+import SyncAgent
+
+/// A machine with a synced folder, its agent and its user.
+///
+/// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
+final class SimulatedDevice: @unchecked Sendable {
+    static let folder = "/synced"
+    private static let unmountedFolder = "/unmounted"
+    /// The most edits that race with the agent. Each causes more system calls, and so more races.
+    private static let maxRaces = 40
+
+    let machine: SimulatedNode
+    let user: DeviceUser
+    /// The number of conflicts that the agent has reported.
+    private(set) var conflictCount = 0
+
+    private let cluster: SimulatedCluster
+    private let scenario: SyncScenario
+    private let model: EditModel
+    private let writes: Bool
+    private let clientOptions: FileClientOptions
+    private var options: SyncOptions
+    private var random: SeededGenerator
+    private var running: (agent: SyncAgent, task: SpawnedTask, process: SimulatedEnvironment)?
+    private var shownStatus = ""
+    private var raceCount = 0
+
+    private var simulator: Simulator { self.cluster.simulator }
+
+    /// Creates the folder, often with files that the first sync has to merge.
+    init(
+        _ index: Int, _ cluster: SimulatedCluster, _ scenario: SyncScenario, _ model: EditModel,
+        client: FileClientOptions, remotePath: String
+    ) throws(FileError) {
+        let simulator = cluster.simulator
+        self.machine = simulator.makeNode("d\(index + 1)", host: "10.0.2.\(index + 1)", loops: 1)
+        self.machine.disk.folderConditions = scenario.devices[index]
+        simulator.note(self.machine.name, "\(scenario.devices[index])")
+        self.cluster = cluster
+        self.scenario = scenario
+        self.model = model
+        self.writes = index == 0 || !scenario.hasOneWriter
+        self.user = DeviceUser(
+            self.machine, in: simulator, scenario, model,
+            isOnlyWriter: index == 0 && scenario.hasOneWriter)
+        self.clientOptions = client
+        self.random = SeededGenerator(seed: simulator.generator.next())
+        self.options = SyncOptions(folder: Self.folder, remotePath: remotePath, mayInitialize: true)
+        self.options.log = { [unowned self] event in
+            if case .conflict = event { self.conflictCount += 1 }
+            simulator.note(self.machine.name, "agent: \(event)")
+        }
+        try self.changeMounts { root throws(FileError) in
+            try root.createFolder(Self.name(Self.folder))
+        }
+        for _ in 0..<(self.writes ? self.random.below(6) : 0) { self.user.act() }
+        self.user.finish()
+    }
+
+    /// The agent of the current process, if it has started one.
+    var agent: SyncAgent? { self.running?.process.isAlive == true ? self.running?.agent : nil }
+
+    /// Starts an agent in the machine's process.
+    func start() {
+        self.user.reviewPowerCut()
+        let process = self.machine.environment
+        let loop = process.loops[0]
+        let client = FileClient(process, loop: loop, options: self.clientOptions)
+        let agent = SyncAgent(
+            process, loop: loop, client: client, stores: SimulatedStoreFactory(self.machine),
+            options: self.options)
+        self.options.mayInitialize = false
+        let task = loop.spawn {
+            await agent.run()
+            client.close()
+        }
+        self.running = (agent, task, process)
+    }
+
+    /// Lets the user work until `end`, and then leaves the device in a state that can converge.
+    func work(until end: Instant) async throws {
+        let loop = self.simulator.loop
+        self.machine.disk.beforeFolderCall = { [unowned self] in self.disturb() }
+        while loop.now < end {
+            try await loop.sleep(for: SyncScenario.pause(&self.random))
+            self.attend()
+            if self.scenario.unmounts, self.random.chance(0.04) {
+                try self.setMounted(false)
+                try await loop.sleep(for: self.random.duration(in: .zero...(.seconds(5))))
+                while !self.machine.hasPower { try await loop.sleep(for: .milliseconds(100)) }
+                try self.setMounted(true)
+            } else if self.scenario.changesRules, self.random.chance(0.04) {
+                await self.exclude(self.random.pick([[], ["a"], ["b", "a/a"]]) ?? [])
+            } else if self.writes {
+                self.user.act()
+            }
+        }
+        self.machine.disk.beforeFolderCall = {}
+    }
+
+    /// Prepares for the final comparison, after all faults have been healed.
+    func recover() async {
+        self.machine.correctWallClock()
+        self.user.finish()
+        if !self.options.excludedPaths.isEmpty { await self.exclude([]) }
+        // Otherwise the agent must notice every change by itself.
+        guard self.machine.disk.folderConditions.eventLossProbability > 0 else { return }
+        self.machine.disk.folderConditions.eventLossProbability = 0
+        self.agent?.verify()
+    }
+
+    /// Looks at the agent's status, and answers its question about deletions.
+    func attend() {
+        guard let agent, case let status = agent.status else { return }
+        if self.statusText != self.shownStatus {
+            self.shownStatus = self.statusText
+            self.simulator.note(self.machine.name, "status: \(self.shownStatus)")
+        }
+        guard status.heldDeletions > 0 else { return }
+        let confirms = self.scenario.hasOneWriter || self.random.chance(0.5)
+        self.simulator.note(self.machine.name, "user \(confirms ? "confirms" : "restores")")
+        if confirms { agent.confirmDeletions() } else { agent.restoreDeletions() }
+    }
+
+    var statusText: String {
+        guard let status = self.agent?.status else { return "not running" }
+        return "\(status.state), \(status.pendingItems) pending"
+            + status.problems.map { ", \($0.path): \($0.code) (\($0.message))" }.joined()
+    }
+
+    /// Runs before each of the agent's system calls. Faults at random times would rarely hit the
+    /// moments in which it works.
+    private func disturb() {
+        if self.writes, self.user.folder == Self.folder, self.raceCount < Self.maxRaces,
+            self.random.chance(self.scenario.raceProbability)
+        {
+            self.raceCount += 1
+            self.simulator.note(self.machine.name, "between two system calls:")
+            self.user.act()
+        }
+        guard self.random.chance(self.scenario.interruptionProbability) else { return }
+        let delay = self.random.duration(
+            in: .zero...(self.scenario.rates.link.delay.upperBound * 8))
+        self.simulator.loop.spawn {
+            do { try await self.simulator.loop.sleep(for: delay) } catch { return }
+            self.interrupt()
+        }
+    }
+
+    private func interrupt() {
+        guard self.machine.isRunning else { return }
+        guard self.random.chance(0.4) else {
+            for node in self.cluster.machines {
+                self.simulator.network.resetConnections(between: self.machine, and: node)
+            }
+            return
+        }
+        if self.random.chance(0.5) { self.machine.crash() } else { self.machine.powerCut() }
+        self.machine.restart()
+        self.start()
+    }
+
+    /// Stops the agent cleanly, and starts one that leaves these paths on the server.
+    private func exclude(_ paths: [String]) async {
+        self.simulator.note(self.machine.name, "user excludes \(paths)")
+        self.options.excludedPaths = paths
+        guard let (_, task, process) = self.running, process.isAlive else { return }
+        task.cancel()
+        let hasStopped = await self.cluster.run(on: self.machine, timeout: .seconds(120)) {
+            await task.finished()
+            return true
+        }
+        guard process.isAlive else { return }
+        guard hasStopped == true else {
+            return self.model.fail("the agent of \(self.machine.name) didn't stop")
+        }
+        self.start()
+    }
+
+    /// Swaps the folder with an empty mount point.
+    private func setMounted(_ isMounted: Bool) throws(FileError) {
+        guard self.machine.hasPower, isMounted != (self.user.folder == Self.folder) else { return }
+        self.user.finish()
+        self.simulator.note(self.machine.name, isMounted ? "mounted" : "unmounted")
+        let (folder, away) = (Self.name(Self.folder), Self.name(Self.unmountedFolder))
+        try self.changeMounts { root throws(FileError) in
+            guard isMounted else {
+                try root.rename(folder, to: away)
+                return try root.createFolder(folder)
+            }
+            if try !root.removeFolder(folder) {
+                self.model.fail("the agent of \(self.machine.name) wrote to the mount point")
+            }
+            try root.rename(away, to: folder)
+        }
+        self.user.folder = isMounted ? Self.folder : Self.unmountedFolder
+    }
+
+    private func changeMounts(
+        _ body: (SimulatedFolderTree) throws(FileError) -> Void
+    ) throws(FileError) {
+        let capacity = self.machine.disk.capacityBytes
+        self.machine.disk.capacityBytes = .max
+        defer { self.machine.disk.capacityBytes = capacity }
+        let root = try self.machine.openFolder("/")
+        try body(root)
+        try root.sync([Self.name(Self.folder)])
+    }
+
+    private static func name(_ path: String) -> [UInt8] { Array(path.utf8.dropFirst()) }
+}

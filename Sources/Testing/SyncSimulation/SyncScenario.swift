@@ -1,0 +1,111 @@
+import Primitives
+import SimulatedRuntime
+
+/// The devices, the workload and the faults that a seed determines. Each feature is absent from
+/// many seeds, because some bugs only show in its absence.
+struct SyncScenario {
+    static let ignoredName = ".a.swp"
+
+    let nodeCount: Int
+    /// The file system of each device.
+    let devices: [FolderConditions]
+    /// Whether only the first device's user writes. Its agent must then never change the folder,
+    /// which rules out false conflicts and deleted files that return.
+    let hasOneWriter: Bool
+    /// Whether a program also changes the drive through the API.
+    let hasDriveWriter: Bool
+    /// Whether the devices sync a folder that is shared between two users, or else a whole drive.
+    let isShared: Bool
+    /// Whether users change the ignore file and the selective sync.
+    let changesRules: Bool
+    let unmounts: Bool
+    /// The names of files and folders. They are few, so that edits collide.
+    let names: [String]
+    /// What users do, repeated by weight.
+    let actions: [DeviceUser.Action]
+    /// The sizes of new files in bytes, repeated by weight.
+    let sizes: [Int]
+    /// The probability that a user syncs an edit to the disk.
+    let syncProbability: Double
+    /// The probabilities that one of an agent's system calls is preceded by an edit, or is soon
+    /// followed by a crash or a broken connection.
+    let raceProbability: Double
+    let interruptionProbability: Double
+    let rates: FaultRates
+    /// The faults of the devices, and after them of the nodes.
+    let faults: FaultPlan
+
+    init(span: Duration, _ random: inout SeededGenerator) {
+        self.nodeCount = random.chance(0.8) ? 1 : 3
+        self.devices = (0..<2 + random.below(2)).map { _ in Self.fileSystem(&random) }
+        self.hasOneWriter = random.chance(0.25)
+        self.hasDriveWriter = !self.hasOneWriter && random.chance(0.5)
+        self.isShared = random.chance(0.4)
+        self.changesRules = !self.hasOneWriter && random.chance(0.2)
+        self.unmounts = random.chance(0.2)
+        self.names =
+            ["a", "b", "c.txt", "d", "e", "f"].prefix(2 + random.below(5))
+            + (random.chance(0.3) ? ["A", "\u{fc}", "u\u{308}"] : [])
+            + (random.chance(0.2) ? [Self.ignoredName] : [])
+        self.actions =
+            [.create]
+            + DeviceUser.Action.allCases.flatMap {
+                Array(repeating: $0, count: random.chance(0.4) ? 0 : 1 + random.below(3))
+            }
+        self.sizes =
+            [10, 10, 10, 10, 20, 100, 2000, 9000] + (random.chance(0.25) ? [300_000] : [])
+            + (random.chance(0.02) ? [4_300_000] : [])
+        self.syncProbability = random.chance(0.5) ? 1 : 0.5
+        self.raceProbability = random.chance(0.5) ? 0 : random.number(in: 0...0.03)
+        let hasFaults = random.chance(0.8)
+        self.interruptionProbability =
+            hasFaults && random.chance(0.6) ? random.number(in: 0...0.03) : 0
+        var rates = hasFaults ? FaultRates.swarm(&random) : FaultRates()
+        // A node doesn't recover from it.
+        rates[.failedSync] = nil
+        self.rates = rates
+        let count = self.devices.count + self.nodeCount
+        let common = FaultPlan(rates, nodeCount: count, span: span, maxDown: count, &random)
+        self.faults = FaultPlan(
+            common.events + (hasFaults ? Self.faults(of: self.devices.count, span, &random) : []))
+    }
+
+    private static func fileSystem(_ random: inout SeededGenerator) -> FolderConditions {
+        var conditions = FolderConditions()
+        conditions.timeResolution =
+            random.pick([.milliseconds(1), .milliseconds(10), .seconds(1), .seconds(2)]) ?? .zero
+        conditions.hasBirthTimes = random.chance(0.7)
+        conditions.reusesInodes = random.chance(0.7)
+        conditions.foldsCase = random.chance(0.25)
+        conditions.canExchange = random.chance(0.85)
+        if random.chance(0.1) { conditions.maxWatches = random.below(4) }
+        if random.chance(0.2) { conditions.maxQueuedEvents = 1 + random.below(4) }
+        if random.chance(0.15) { conditions.eventLossProbability = random.number(in: 0...0.5) }
+        return conditions
+    }
+
+    /// Returns further faults of devices, which fail more often than servers and have less space.
+    private static func faults(
+        of deviceCount: Int, _ span: Duration, _ random: inout SeededGenerator
+    ) -> [FaultPlan.Event] {
+        var rates = FaultRates()
+        for kind in [FaultKind.crashDuringIO, .powerCut, .fullDisk, .wallClockJump]
+        where random.chance(0.4) {
+            rates[kind] = FaultRates.Rate(
+                every: .seconds(3 + random.below(12)), for: .milliseconds(100)...(.seconds(4)))
+        }
+        return FaultPlan(rates, nodeCount: deviceCount, span: span, maxDown: deviceCount, &random)
+            .events.map { event in
+                guard case .fullDisk(let device, let freeBytes) = event.fault else { return event }
+                return FaultPlan.Event(
+                    start: event.start, length: event.length,
+                    fault: .fullDisk(device, freeBytes: freeBytes % 16_384))
+            }
+    }
+
+    /// Returns a writer's pause between two actions. Some are shorter than a sync, others longer.
+    static func pause(_ random: inout SeededGenerator) -> Duration {
+        let limit = random.pick([0, 20, 200, 200, 1000, 1000, 5000]) ?? 0
+        return random.duration(in: .zero...(.milliseconds(limit)))
+    }
+}

@@ -1,0 +1,21 @@
+import SyncSimulation
+import TestSupport
+import Testing
+
+/// Replay a failure with `holdfast-simulate --sync --seed N --trace`.
+struct SyncSeedTests {
+    private static let seeds: ClosedRange<UInt64> = Tier.pick(1...100, long: 1...500)
+
+    @Test(arguments: Self.seeds)
+    func `devices converge and lose no edit`(seed: UInt64) throws {
+        #expect(try SyncRun(seed: seed).run().violations == [])
+    }
+
+    /// Each dictionary has its own order, so this also finds code that depends on one.
+    @Test(arguments: UInt64(1)...4)
+    func `a seed reproduces its run`(seed: UInt64) throws {
+        let report = try SyncRun(seed: seed).run()
+        #expect(report.editCount > 0)
+        #expect(try SyncRun(seed: seed).run().line == report.line)
+    }
+}
