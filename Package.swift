@@ -93,7 +93,7 @@ let all: [Target] = [
     module("Sources/Core/HTTPSyntax", "Primitives"),
     module("Sources/Core/Placement", "Primitives Wire"),
     module("Sources/Core/Signing", "Formats Primitives"),
-    module("Sources/Core/SyncPlan", "Primitives"),
+    module("Sources/Core/SyncPlan", "OrderedStorage Primitives"),
 
     module("Sources/Runtime/Compression", "CZlib CZstd CZstdShim Primitives"),
     module("Sources/Runtime/Cryptography", "COpenSSL COpenSSLShim IORuntime Primitives Signing"),

@@ -6,26 +6,23 @@ import OrderedStorage
 
 /// What to sync.
 package struct SyncOptions: Sendable {
-    /// The local folder, which must exist.
+    /// The local folder. It counts as not mounted unless it contains the folder `.holdfast`, which
+    /// is empty before the first sync.
     package var folder: String
     /// The remote folder: `DRIVE[/PATH]`, `ID[/PATH]`, or a shared folder's name.
     package var remotePath: String
     /// The relative paths that stay only on the server (selective sync).
     package var excludedPaths: [String]
-    /// Whether to create `.holdfast` and the remote folder if this is the first sync. Otherwise a
-    /// missing `.holdfast` means that the folder is not mounted.
-    package var mayInitialize: Bool
     /// Receives events, on any thread.
     package var log: @Sendable (SyncEvent) -> Void
 
     package init(
         folder: String, remotePath: String, excludedPaths: [String] = [],
-        mayInitialize: Bool = false, log: @escaping @Sendable (SyncEvent) -> Void = { _ in }
+        log: @escaping @Sendable (SyncEvent) -> Void = { _ in }
     ) {
         self.folder = folder
         self.remotePath = remotePath
         self.excludedPaths = excludedPaths
-        self.mayInitialize = mayInitialize
         self.log = log
     }
 }

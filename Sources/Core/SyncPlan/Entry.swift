@@ -1,0 +1,203 @@
+import Primitives
+
+/// The ID of an entry on this device. It stays the same when the file or folder moves.
+package struct EntryID: Hashable, Comparable, Sendable {
+    package let rawValue: UInt64
+    package init(rawValue: UInt64) { self.rawValue = rawValue }
+
+    /// The synced folder itself.
+    package static let root = EntryID(rawValue: 1)
+    /// The parent of local entries that a scan has missed at their place, but may find elsewhere.
+    package static let detached = EntryID(rawValue: 0)
+
+    package static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
+}
+
+/// One of the two copies of a synced folder.
+package enum Side: Hashable, Sendable {
+    case local, remote
+
+    package var other: Side { self == .local ? .remote : .local }
+}
+
+/// A name in a folder. Names are equal if they differ only in Unicode normalization.
+package struct Place: Equatable, Sendable {
+    package var parent: EntryID
+    package var name: String
+
+    package init(_ parent: EntryID, _ name: String) {
+        self.parent = parent
+        self.name = name
+    }
+}
+
+/// The content of a file, or the target of a symbolic link.
+package struct Content: Equatable, Sendable {
+    /// The files API's `content_hash`, or `nil` if it has not been computed.
+    package var hash: [UInt8]?
+    package var sizeBytes: UInt64
+    package var isLink: Bool
+
+    package init(hash: [UInt8]?, sizeBytes: UInt64, isLink: Bool = false) {
+        self.hash = hash
+        self.sizeBytes = sizeBytes
+        self.isLink = isLink
+    }
+}
+
+/// The state of a file or folder in one tree.
+package struct Node: Equatable, Sendable {
+    package var place: Place
+    /// The content, or `nil` for a folder.
+    package var content: Content?
+    package var isExecutable: Bool
+
+    package init(_ place: Place, content: Content? = nil, isExecutable: Bool = false) {
+        self.place = place
+        self.content = content
+        self.isExecutable = isExecutable
+    }
+}
+
+/// What the file system reported about an entry. A different stamp means that the content must be
+/// hashed again; it never decides by itself that the content has changed.
+package struct LocalStamp: Equatable, Sendable {
+    package var inode: UInt64
+    /// The birth time in nanoseconds, or 0 if the file system doesn't record it.
+    package var created: Int64
+    /// The modification time in nanoseconds.
+    package var modified: Int64
+    /// The inode's change time in nanoseconds.
+    package var changed: Int64
+
+    package init(inode: UInt64, created: Int64, modified: Int64, changed: Int64) {
+        self.inode = inode
+        self.created = created
+        self.modified = modified
+        self.changed = changed
+    }
+
+    /// Returns whether `other` describes the same file, rather than a new one that reuses the
+    /// inode. A mistake would give the new file the old one's shares.
+    package func isSameFile(as other: LocalStamp) -> Bool {
+        self.inode == other.inode && self.created == other.created
+            && (self.created != 0 || self.modified == other.modified)
+    }
+}
+
+/// What the server reported about an entry.
+package struct RemoteStamp: Equatable, Sendable {
+    /// The item's number in its drive.
+    package var number: UInt64
+    /// A file's version ID. It is empty for a folder.
+    package var version: String
+    /// The change number, which for a folder covers everything below it.
+    package var change: UInt64
+    /// The modification time in nanoseconds, as the writer stated it.
+    package var modified: Int64
+    /// The server's time of the last change.
+    package var updated: Timestamp
+    package var updatedBy: String
+
+    package init(
+        number: UInt64, version: String, change: UInt64, modified: Int64, updated: Timestamp,
+        updatedBy: String
+    ) {
+        self.number = number
+        self.version = version
+        self.change = change
+        self.modified = modified
+        self.updated = updated
+        self.updatedBy = updatedBy
+    }
+}
+
+/// A change that was sent to the server, and may have been applied even if no response came. What
+/// it doesn't change is `nil`.
+package struct SentChange: Equatable, Sendable {
+    var place: Place?
+    var content: Content?
+    var isExecutable: Bool?
+    /// The version that the content replaces, or `nil` for a new item.
+    var baseVersion: String?
+
+    /// Returns whether `node` has everything that this change sets.
+    func isApplied(to node: Node) -> Bool {
+        (self.place ?? node.place) == node.place && (self.content ?? node.content) == node.content
+            && (self.content != nil || self.isExecutable ?? node.isExecutable == node.isExecutable)
+    }
+}
+
+/// A file or folder in all three trees.
+package struct Entry: Equatable, Sendable {
+    package let id: EntryID
+    package let isFolder: Bool
+    /// The last state that both sides agreed on. A side that differs from it has changed.
+    package var synced: Node?
+    package var local: Node?
+    package var remote: Node?
+    /// It outlasts `local` until the deletion is approved, so that a file that returns is
+    /// recognized.
+    package var localStamp: LocalStamp?
+    package var remoteStamp: RemoteStamp?
+    /// Unconfirmed changes, oldest first. They keep the agent's own writes from looking like
+    /// another user's.
+    package var sent: [SentChange] = []
+    /// Whether the entry stays on one side: a remote item that the rules exclude, or a local folder
+    /// that was deleted on the server but still contains ignored files.
+    package var isExcluded = false
+
+    init(id: EntryID, isFolder: Bool) {
+        self.id = id
+        self.isFolder = isFolder
+    }
+
+    package subscript(side: Side) -> Node? { side == .local ? self.local : self.remote }
+
+    /// Whether the entry needs no work. A settled entry always exists on the server.
+    package var isSettled: Bool {
+        guard let remote else { return false }
+        if self.isExcluded { return self.local == nil && self.synced == nil }
+        return self.local == remote && self.synced == remote
+            && (self.isFolder || remote.content?.hash != nil)
+    }
+
+    /// Whether nothing is left of the entry.
+    var isEmpty: Bool { self.local == nil && self.remote == nil && self.sent.isEmpty }
+
+    /// Whether this is a folder that is kept only for the ignored files in it.
+    package var isLeftover: Bool { self.isExcluded && self.remote == nil && self.synced == nil }
+
+    /// Whether the entry was deleted locally, and the deletion may not be sent yet.
+    package var awaitsApproval: Bool {
+        self.local == nil && self.localStamp != nil && self.synced != nil && self.remote != nil
+            && !self.isExcluded
+    }
+
+    /// Returns whether the entry was synced and has since been deleted on `side`.
+    func isDeleted(on side: Side) -> Bool { self.synced != nil && self[side] == nil }
+
+    /// Returns whether the entry was synced and has since been moved or renamed on `side`.
+    func isMoved(on side: Side) -> Bool {
+        guard let synced, let node = self[side] else { return false }
+        return node.place != synced.place
+    }
+
+    /// Records that the server has applied `change`, which makes all earlier ones obsolete.
+    mutating func confirm(_ change: SentChange) {
+        guard let index = self.sent.lastIndex(of: change) else { return }
+        self.sent.removeFirst(index + 1)
+        guard var node = self.synced ?? change.place.map({ Node($0) }) else { return }
+        node.place = change.place ?? node.place
+        node.content = change.content ?? node.content
+        node.isExecutable = change.isExecutable ?? node.isExecutable
+        self.synced = node
+    }
+
+    /// Forgets that the entry was synced, so that it is new on the side that still has it.
+    mutating func unsync() {
+        (self.synced, self.sent) = (nil, [])
+        if self.local == nil { self.localStamp = nil }
+        if self.remote == nil { (self.remoteStamp, self.isExcluded) = (nil, false) }
+    }
+}

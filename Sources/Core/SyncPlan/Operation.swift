@@ -1,0 +1,35 @@
+/// One step towards equal sides. The side in a case is the one that is changed or read.
+///
+/// Each operation is conditional on the state that it was planned for, and never replaces an item.
+package enum Operation: Equatable, Sendable {
+    case createFolder(Side)
+    case move(Side, to: Place)
+    /// Renames a local entry, because another one has a better claim to its name.
+    case renameAside(to: Place)
+    /// Deletes a file, a remote folder with its contents, or an empty local folder.
+    case delete(Side)
+    /// Gives a file the executable bit that it has on the other side.
+    case setExecutable(Side)
+    case upload
+    /// `keepsLocal` turns the local file into a conflict copy instead of discarding it.
+    case download(keepsLocal: Bool)
+    /// Keeps the remote version as a conflict copy, so that the local edit may replace it.
+    case copyRemote(to: Place)
+    case hash(Side)
+    /// Looks for unconfirmed uploads among the remote versions, to rule out a false conflict.
+    case checkHistory
+}
+
+/// An operation on an entry.
+package struct Step: Equatable, Sendable {
+    package let id: EntryID
+    package let operation: Operation
+}
+
+/// What can be done now.
+package struct Plan: Equatable, Sendable {
+    /// At most one step per entry. They may run in any order, or concurrently.
+    package var steps: [Step] = []
+    /// The local changes that can't be sent, because the user's access is read-only.
+    package var readOnly: [EntryID] = []
+}

@@ -1,0 +1,235 @@
+import Primitives
+
+// An entry's existence, place, executable bit and content are merged separately:
+//
+//   both sides changed   outcome
+//   ------------------   -------------------------------------------------------------
+//   deleted, edited      the edit stays; so does a move, and a folder with new contents
+//   moved, moved         the remote place stands
+//   created, created     one entry if both are files or both folders; else the local one is renamed
+//   edited, edited       the later edit keeps the name, and the other becomes a conflict copy
+extension Planner {
+    func decide(_ entry: Entry) -> Decision {
+        switch (entry.local, entry.remote) {
+        case (nil, nil):
+            return entry.synced == nil && entry.sent.isEmpty
+                ? .nothing : .record(.unsynced(entry.id))
+        case (nil, let remote?):
+            guard let synced = entry.synced else {
+                return entry.isExcluded ? .nothing : self.create(entry, remote, on: .local)
+            }
+            return self.deleteRemote(entry, remote, synced)
+        case (let local?, nil):
+            if let decision = self.pair(entry, local) { return decision }
+            guard let synced = entry.synced else { return self.create(entry, local, on: .remote) }
+            if entry.isMoved(on: .local) { return .record(.unsynced(entry.id)) }
+            if let content = local.content, content.hash == nil { return .run(.hash(.local)) }
+            return local.content == synced.content
+                ? self.deleteLocal(entry) : .record(.unsynced(entry.id))
+        case (let local?, let remote?): return self.merge(entry, local, remote)
+        }
+    }
+
+    // MARK: Existence
+
+    private func create(_ entry: Entry, _ node: Node, on side: Side) -> Decision {
+        if entry.isLeftover {
+            return self.nameObstacle(for: entry, at: node.place, on: side) ?? .nothing
+        }
+        if let obstacle = self.obstacle(for: entry, at: node.place, on: side) { return obstacle }
+        guard let content = node.content else { return .run(.createFolder(side)) }
+        if side == .local { return .run(.download(keepsLocal: false)) }
+        return .run(content.hash == nil ? .hash(.local) : .upload)
+    }
+
+    /// Pairs a local entry that has no remote item with a new one of the same name. That also turns
+    /// a remote file that was replaced by another into an edit.
+    private func pair(_ entry: Entry, _ local: Node) -> Decision? {
+        guard !entry.isMoved(on: .local),
+            let other = self.trees.entry(at: local.place, on: .remote),
+            other.isFolder == entry.isFolder, other.synced == nil, other.local == nil,
+            !other.isExcluded
+        else { return nil }
+        return self.context.busy.contains(other.id)
+            ? .wait(for: other.id, .completion) : .record(.paired(entry.id, remote: other.id))
+    }
+
+    private func deleteLocal(_ entry: Entry) -> Decision {
+        guard entry.isFolder,
+            let child = self.trees.children(of: entry.id, on: .local).first(where: {
+                !$0.isLeftover
+            })
+        else { return .run(.delete(.local)) }
+        return .wait(for: child.id, .completion)
+    }
+
+    private func deleteRemote(_ entry: Entry, _ remote: Node, _ synced: Node) -> Decision {
+        guard self.context.isWritable, !entry.isExcluded, !entry.hasChangedRemotely else {
+            return .record(.unsynced(entry.id))
+        }
+        if entry.awaitsApproval { return .nothing }
+        // A folder is deleted as a whole, so that it is one item in the trash.
+        if let parent = self.trees[remote.place.parent], parent.isDeleted(on: .local) {
+            return .wait(for: parent.id, .completion)
+        }
+        guard entry.isFolder else { return .run(.delete(.remote)) }
+        var obstacle: Decision?
+        self.trees.walk(entry.id, on: .remote) { child in
+            guard obstacle == nil, let place = child.remote?.place else { return false }
+            if child.isExcluded, child.local == nil {
+                // The user can't have meant what selective sync hides.
+                if self.trees.path(to: place, on: .remote).map(self.trees.rules.deselects) == true {
+                    obstacle = .record(.unsynced(place.parent))
+                }
+                return false
+            }
+            if !child.isDeleted(on: .local) || child.hasChangedRemotely || child.awaitsApproval
+                || self.context.busy.contains(child.id)
+            {
+                obstacle = .wait(for: child.id, .completion)
+            }
+            return true
+        }
+        return obstacle ?? .run(.delete(.remote))
+    }
+
+    // MARK: Places
+
+    /// Returns why an entry can't take `place` on `side` yet, or `nil` if it can.
+    private func obstacle(for entry: Entry, at place: Place, on side: Side) -> Decision? {
+        if let obstacle = self.nameObstacle(for: entry, at: place, on: side) { return obstacle }
+        if let parent = self.trees[place.parent], parent[side] == nil {
+            let isRevived = parent.synced != nil || parent.isLeftover
+            return isRevived && !self.context.busy.contains(parent.id)
+                ? .record(.unsynced(parent.id)) : .wait(for: parent.id, .completion)
+        }
+        guard side == .local else { return self.context.isWritable ? nil : .readOnly }
+        // A local move of an ancestor can make the path ignored before the server has the move.
+        let rules = self.trees.rules
+        guard rules.dependOnFolders, let path = self.trees.path(to: place, on: .local) else {
+            return nil
+        }
+        return rules.ignores(path, isFolder: entry.isFolder) || rules.deselects(path)
+            ? .nothing : nil
+    }
+
+    private func nameObstacle(for entry: Entry, at place: Place, on side: Side) -> Decision? {
+        guard let holder = self.trees.entry(at: place, on: side), holder.id != entry.id else {
+            return nil
+        }
+        let isLeaving =
+            self.context.isWritable && !holder.isMoved(on: .remote)
+            && (holder.isMoved(on: .local) || holder.isDeleted(on: .local))
+        if side == .local || isLeaving { return .wait(for: holder.id, .name(side)) }
+        let aside = self.freePlace(in: place.parent) {
+            ConflictName.make(
+                place.name, isFolder: entry.isFolder, user: self.context.user,
+                time: self.context.now, number: $0)
+        }
+        return .run(.renameAside(to: aside))
+    }
+
+    private func move(_ entry: Entry, _ local: Node, _ remote: Node) -> Decision {
+        guard local.place != remote.place else { return .nothing }
+        let side: Side = entry.isMoved(on: .remote) || !self.context.isWritable ? .local : .remote
+        if side == .local, entry.isExcluded { return .nothing }
+        let place = side == .local ? remote.place : local.place
+        if let obstacle = self.obstacle(for: entry, at: place, on: side) { return obstacle }
+        guard entry.isFolder, local.place.parent != remote.place.parent else {
+            return .run(.move(side, to: place))
+        }
+        // Below ancestors that stay where they are, no combination of moves can form a cycle.
+        var next = place.parent
+        for _ in 0..<SyncTrees.maxDepth {
+            guard let ancestor = self.trees[next] else { return .run(.move(side, to: place)) }
+            guard let final = ancestor.local?.place, final == ancestor.remote?.place else {
+                return .wait(for: ancestor.id, .ancestor(side))
+            }
+            next = final.parent
+        }
+        return .nothing
+    }
+
+    // MARK: Merging
+
+    private func merge(_ entry: Entry, _ local: Node, _ remote: Node) -> Decision {
+        var agreed = entry.synced ?? Node(mergeBaseOf: local, remote)
+        if local.place == remote.place { agreed.place = local.place }
+        if local.isExecutable == remote.isExecutable { agreed.isExecutable = local.isExecutable }
+        if local.content == remote.content, local.content?.hash != nil {
+            agreed.content = local.content
+        }
+        guard agreed == entry.synced else { return .record(.synced(entry.id, agreed)) }
+
+        let move = self.move(entry, local, remote)
+        switch move {
+        case .run, .record: return move
+        case .nothing, .wait, .readOnly: break
+        }
+        if let decision = self.mergeContent(entry, local, remote, agreed) { return decision }
+        guard entry.isExcluded, case .nothing = move else { return move }
+        return self.deleteLocal(entry)
+    }
+
+    private func mergeContent(
+        _ entry: Entry, _ local: Node, _ remote: Node, _ synced: Node
+    ) -> Decision? {
+        guard let ours = local.content, let theirs = remote.content else { return nil }
+        guard ours.hash != nil else { return .run(.hash(.local)) }
+        if local.isExecutable != remote.isExecutable, !ours.isLink, !theirs.isLink {
+            let isOurs = local.isExecutable != synced.isExecutable && self.context.isWritable
+            return .run(.setExecutable(isOurs ? .remote : .local))
+        }
+        if ours == theirs { return nil }
+        if ours == synced.content {
+            return entry.isExcluded ? nil : .run(.download(keepsLocal: false))
+        }
+        guard theirs.hash != nil else { return .run(.hash(.remote)) }
+        guard self.context.isWritable else { return .run(.download(keepsLocal: true)) }
+        if theirs == synced.content { return .run(.upload) }
+        if entry.sent.contains(where: { $0.content != nil }) { return .run(.checkHistory) }
+        return self.resolveConflict(entry, remote, synced)
+    }
+
+    /// An edit counts from its modification time, but not from after it reached the server. So
+    /// neither old work on a returning laptop nor a fast clock wins.
+    private func resolveConflict(_ entry: Entry, _ remote: Node, _ synced: Node) -> Decision {
+        guard let ours = entry.localStamp, let theirs = entry.remoteStamp else { return .nothing }
+        let theirTime = min(theirs.modified, theirs.updated.nanoseconds)
+        guard min(ours.modified, self.context.now.nanoseconds) > theirTime else {
+            return .run(.download(keepsLocal: true))
+        }
+        // Every device derives the same name, so a retry or a third device finds the copy.
+        let copy = self.freePlace(
+            in: remote.place.parent, accepting: { $0.remote?.content == remote.content }
+        ) {
+            ConflictName.make(
+                remote.place.name, isFolder: false, user: theirs.updatedBy,
+                time: Timestamp(milliseconds: theirTime / 1_000_000), number: $0)
+        }
+        guard self.trees.entry(at: copy, on: .remote) != nil else {
+            return .run(.copyRemote(to: copy))
+        }
+        var replaceable = synced
+        replaceable.content = remote.content
+        return .record(.synced(entry.id, replaceable))
+    }
+}
+
+extension Entry {
+    /// Whether the remote item was moved or edited since it was synced.
+    fileprivate var hasChangedRemotely: Bool {
+        self.isMoved(on: .remote) || self.remote?.content != self.synced?.content
+            || (!self.isFolder && self.remote?.content?.hash == nil)
+    }
+}
+
+extension Node {
+    /// Creates the synced state of two nodes that have no common history. Its content equals
+    /// neither's, the remote spelling of the name wins, and so does an executable bit.
+    init(mergeBaseOf local: Node, _ remote: Node) {
+        self.init(
+            local.place, content: local.content.map { _ in Content(hash: nil, sizeBytes: 0) },
+            isExecutable: local.isExecutable && remote.isExecutable)
+    }
+}

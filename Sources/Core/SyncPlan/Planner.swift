@@ -1,0 +1,198 @@
+// SyncPlan decides what a sync client does. It performs no I/O of its own.
+//
+// `SyncTrees` holds three trees: the local folder, the remote folder, and the last state on which
+// they agreed. Comparing each side with the third tells which side has changed. `Planner` turns the
+// differences into operations, and SyncTrees+Outcomes.swift records their results. `SyncRules` and
+// `IgnoreRules` say what is not synced. Sources/Design/sync.md explains the design.
+
+import Primitives
+
+/// Derives operations from the three trees.
+///
+/// A plan is one layer of the work: it contains what doesn't depend on anything else. The caller
+/// runs the steps, records their outcomes, updates the remote tree, and plans again.
+package struct Planner {
+    /// What a decision depends on besides the trees.
+    package struct Context {
+        package var isWritable: Bool
+        /// The server's clock.
+        package var now: Timestamp
+        /// The name that labels conflict copies of local edits.
+        package var user: String
+        /// The entries with an operation in progress, which the planner leaves alone.
+        package var busy: Set<EntryID>
+        /// Returns whether an entry must wait, for example until its file is quiet.
+        package var isHeld: (EntryID) -> Bool
+
+        package init(
+            isWritable: Bool, now: Timestamp, user: String, busy: Set<EntryID> = [],
+            isHeld: @escaping (EntryID) -> Bool = { _ in false }
+        ) {
+            self.isWritable = isWritable
+            self.now = now
+            self.user = user
+            self.busy = busy
+            self.isHeld = isHeld
+        }
+    }
+
+    /// The next thing to do about an entry.
+    enum Decision {
+        case nothing
+        case run(Operation)
+        case record(Record)
+        case wait(for: EntryID, Dependency)
+        case readOnly
+    }
+
+    /// A change to the trees that needs no operation.
+    enum Record {
+        /// The sides agree on more than the synced tree says.
+        case synced(EntryID, Node)
+        /// A deletion is complete, or is overruled.
+        case unsynced(EntryID)
+        /// A local entry and a new remote one are the same item.
+        case paired(EntryID, remote: EntryID)
+    }
+
+    /// What an entry needs from the one that it waits for.
+    enum Dependency {
+        /// Its name on a side.
+        case name(Side)
+        /// That it reaches its final place, so that a folder can move below it on a side.
+        case ancestor(Side)
+        /// That it is created, deleted or moved out.
+        case completion
+    }
+
+    /// A pass settles at least one more level of folders.
+    private static let maxPasses = 4 * SyncTrees.maxDepth
+
+    let trees: SyncTrees
+    let context: Context
+
+    package init(_ trees: SyncTrees, _ context: Context) {
+        self.trees = trees
+        self.context = context
+    }
+
+    /// Records in the synced tree what the sides agree on, and returns what can be done next.
+    ///
+    /// It takes time proportional to the number of entries that differ.
+    package func plan() -> Plan {
+        for _ in 0..<Self.maxPasses {
+            if let plan = self.pass() { return plan }
+        }
+        return Plan()
+    }
+
+    /// Returns whether a step from an earlier plan is still the right one.
+    package func isCurrent(_ step: Step) -> Bool {
+        guard !self.context.busy.contains(step.id), !self.context.isHeld(step.id),
+            let entry = self.trees[step.id], case .run(let operation) = self.decide(entry)
+        else { return false }
+        return operation == step.operation
+    }
+
+    /// Decides about each entry. Returns `nil` if that has changed the trees.
+    private func pass() -> Plan? {
+        var plan = Plan()
+        var waits: [(id: EntryID, target: EntryID, dependency: Dependency)] = []
+        var hasRecorded = false
+        for id in self.trees.openIDs where !self.context.busy.contains(id) {
+            guard let entry = self.trees[id], !entry.isSettled else { continue }
+            switch self.decide(entry) {
+            case .nothing: break
+            case .run(let operation):
+                if !self.context.isHeld(id) {
+                    plan.steps.append(Step(id: id, operation: operation))
+                }
+            case .record(let record):
+                self.trees.apply(record)
+                hasRecorded = true
+            case .wait(let target, let dependency): waits.append((id, target, dependency))
+            case .readOnly: plan.readOnly.append(id)
+            }
+        }
+        guard !hasRecorded else { return nil }
+        for cycle in Self.cycles(waits.map { ($0.id, $0.target) }) {
+            switch self.resolve(cycle.map { waits[$0] }) {
+            case .step(let step):
+                if !self.context.isHeld(step.id) { plan.steps.insert(step, at: 0) }
+            case .record(let record):
+                self.trees.apply(record)
+                return nil
+            case nil: break
+            }
+        }
+        return plan
+    }
+
+    // MARK: Cycles
+
+    private enum Resolution {
+        case step(Step)
+        case record(Record)
+    }
+
+    /// Returns the cycles of a graph with at most one edge from each entry, as indices of edges.
+    private static func cycles(_ edges: [(from: EntryID, to: EntryID)]) -> [[Int]] {
+        var unvisited = Dictionary(uniqueKeysWithValues: edges.enumerated().map { ($1.from, $0) })
+        var cycles: [[Int]] = []
+        for edge in edges {
+            var (path, current) = ([Int](), edge.from)
+            while let index = unvisited.removeValue(forKey: current) {
+                path.append(index)
+                current = edges[index].to
+            }
+            if let start = path.firstIndex(where: { edges[$0].from == current }) {
+                cycles.append(Array(path[start...]))
+            }
+        }
+        return cycles
+    }
+
+    /// Breaks a cycle of entries that wait for each other. Since each tree is acyclic, it involves
+    /// a name or a local move.
+    private func resolve(
+        _ cycle: [(id: EntryID, target: EntryID, dependency: Dependency)]
+    ) -> Resolution? {
+        // Entries that swap names need a temporary one.
+        for case (_, let holder, .name(let side)) in cycle {
+            guard let entry = self.trees[holder], let place = entry[side]?.place else { continue }
+            let free = self.freePlace(in: place.parent) {
+                ConflictName.adding(
+                    "moving \(holder.rawValue)-\($0)", to: place.name, isFolder: entry.isFolder)
+            }
+            return .step(Step(id: holder, operation: .move(side, to: free)))
+        }
+        // Otherwise folders were moved into each other, and the move that reached the server
+        // stands. Calling the local place synced makes the remote one look like a move back.
+        for (id, _, _) in cycle {
+            guard let entry = self.trees[id], entry.isMoved(on: .local),
+                !entry.isMoved(on: .remote),
+                var synced = entry.synced, let local = entry.local, entry.remote != nil
+            else { continue }
+            synced.place = local.place
+            return .record(.synced(id, synced))
+        }
+        return nil
+    }
+
+    /// Returns the first of the numbered names that is free on both sides, or that `accepts` takes.
+    func freePlace(
+        in folder: EntryID, accepting accepts: (Entry) -> Bool = { _ in false },
+        name: (Int) -> String
+    ) -> Place {
+        // This ends, since a folder has finitely many entries.
+        for number in 1... {
+            let place = Place(folder, name(number))
+            if let holder = self.trees.entry(at: place, on: .remote) {
+                if accepts(holder) { return place }
+            } else if self.trees.entry(at: place, on: .local) == nil {
+                return place
+            }
+        }
+        brokenInvariant("a range without an end doesn't end")
+    }
+}

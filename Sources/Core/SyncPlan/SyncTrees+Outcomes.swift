@@ -1,0 +1,165 @@
+// How operations and the planner's records change the trees. Operations on the server don't change
+// the remote tree, which follows only the change feed. So after recording one, the caller must
+// read the feed before it plans again.
+extension SyncTrees {
+    // MARK: Operations on the server
+
+    /// Notes what an operation on the server is about to change. Commit before sending it.
+    package func willSend(_ step: Step) -> SentChange? {
+        guard let entry = self[step.id] else { return nil }
+        var change = SentChange()
+        switch step.operation {
+        case .createFolder, .upload:
+            change.place = entry.remote == nil ? entry.local?.place : nil
+            change.content = entry.local?.content
+            change.isExecutable = entry.local?.isExecutable
+            change.baseVersion = entry.remoteStamp?.version
+        case .move(_, let place): change.place = place
+        case .setExecutable: change.isExecutable = entry.local?.isExecutable
+        case .delete, .copyRemote, .renameAside, .download, .hash, .checkHistory: return nil
+        }
+        self.update(step.id) {
+            $0.sent = ($0.sent.filter { $0 != change } + [change]).suffix(Self.maxSentChanges)
+        }
+        return change
+    }
+
+    /// Records that the server has applied `change` to the item with `stamp`.
+    package func didSend(_ id: EntryID, _ change: SentChange, stamp: RemoteStamp) {
+        let isUnknown = self.entry(withNumber: stamp.number) == nil
+        self.update(id) { entry in
+            guard entry.sent.contains(change) else { return }
+            if isUnknown, entry.remoteStamp == nil { entry.remoteStamp = stamp }
+            entry.confirm(change)
+        }
+    }
+
+    /// Records a deletion on the server, so that an item restored from the trash counts as new.
+    package func didDeleteRemote(_ id: EntryID) {
+        self.unsync(id, missingOn: .local, isRecursive: true)
+    }
+
+    /// Records the hash of a version, if that is still the current one.
+    package func didHashRemote(_ id: EntryID, version: String, hash: [UInt8]?) {
+        guard self[id]?.remoteStamp?.version == version else { return }
+        self.update(id) { $0.remote?.content?.hash = hash }
+    }
+
+    /// Settles the unconfirmed uploads of a file, given its versions, newest first.
+    package func didCheckHistory(_ id: EntryID, versions: [(version: String, hash: [UInt8]?)]) {
+        self.update(id) { entry in
+            let applied = entry.sent.last { change in
+                guard let hash = change.content?.hash else { return false }
+                return versions.prefix { $0.version != change.baseVersion }
+                    .contains { $0.hash == hash }
+            }
+            if let applied { entry.confirm(applied) }
+            entry.sent.removeAll { $0.content != nil }
+        }
+    }
+
+    // MARK: Operations on the local folder
+
+    /// Records that a folder was created or a download installed as `node`.
+    package func didWriteLocal(_ id: EntryID, _ node: Node, stamp: LocalStamp) {
+        self.update(id) { entry in
+            let place = entry.synced?.place ?? node.place
+            (entry.local, entry.localStamp, entry.synced) = (node, stamp, node)
+            entry.synced?.place = place
+            entry.sent.removeAll { $0.content != nil }
+        }
+    }
+
+    /// Records a local `move`, or a `renameAside`, which has yet to be sent.
+    package func didMoveLocal(_ id: EntryID, to place: Place, isAside: Bool) {
+        self.update(id) { entry in
+            entry.local?.place = place
+            if !isAside { entry.synced?.place = place }
+        }
+    }
+
+    /// Records that a remotely deleted folder can't be removed, because it has untracked contents.
+    package func didKeepFolder(_ id: EntryID) {
+        guard self[id]?.remote == nil else { return self.untrack(id) }
+        self.update(id) { entry in
+            entry.unsync()
+            entry.isExcluded = true
+        }
+    }
+
+    /// Forgets a local entry and its contents without deleting them on the server, because they
+    /// were deleted by the agent or are now ignored.
+    package func untrack(_ id: EntryID) {
+        func forget(_ entry: inout Entry) {
+            entry.local = nil
+            entry.unsync()
+        }
+        if self[id]?.isFolder == true {
+            self.walk(id, on: .local) { child in
+                self.update(child.id, forget)
+                return true
+            }
+        }
+        self.update(id, forget)
+    }
+
+    // MARK: Deletions
+
+    /// Lets the planner send a local deletion.
+    package func approveDeletion(_ id: EntryID) { self.update(id) { $0.localStamp = nil } }
+
+    /// Undoes a local deletion, so that the planner downloads the item again.
+    package func undoDeletion(_ id: EntryID) {
+        self.unsync(id, missingOn: .local, isRecursive: false)
+    }
+
+    // MARK: The planner's records
+
+    func apply(_ record: Planner.Record) {
+        switch record {
+        case .synced(let id, let node):
+            self.update(id) { entry in
+                if node.content != entry.synced?.content {
+                    entry.sent.removeAll { $0.content != nil }
+                }
+                entry.synced = node
+            }
+        case .unsynced(let id):
+            guard let entry = self[id] else { return }
+            let missing: Side = entry.local == nil ? .local : .remote
+            // A folder that was moved on one side survives a deletion on the other as a whole.
+            self.unsync(id, missingOn: missing, isRecursive: entry.isMoved(on: missing.other))
+        case .paired(let id, let remote): self.pair(id, with: remote)
+        }
+    }
+
+    private func unsync(_ id: EntryID, missingOn side: Side, isRecursive: Bool) {
+        guard let entry = self[id], entry[side] == nil else { return }
+        self.update(id) { $0.unsync() }
+        guard isRecursive, entry.isFolder else { return }
+        self.walk(id, on: side.other) { child in
+            if child.isDeleted(on: side) { self.update(child.id) { $0.unsync() } }
+            return child[side] == nil
+        }
+    }
+
+    /// Gives a local entry the remote item of `otherID`, which is left empty.
+    private func pair(_ id: EntryID, with otherID: EntryID) {
+        guard let other = self[otherID], let remote = other.remote else { return }
+        self.update(otherID) { entry in
+            entry.remote = nil
+            entry.unsync()
+        }
+        self.update(id) { entry in
+            entry.synced = entry.synced ?? entry.local.map { Node(mergeBaseOf: $0, remote) }
+            (entry.remote, entry.remoteStamp, entry.isExcluded) = (remote, other.remoteStamp, false)
+        }
+        guard other.isFolder else { return }
+        for child in self.children(of: otherID, on: .remote) {
+            self.update(child.id) { entry in
+                entry.remote?.place.parent = id
+                if entry.synced?.place.parent == otherID { entry.synced?.place.parent = id }
+            }
+        }
+    }
+}

@@ -1,0 +1,190 @@
+/// An item as the server describes it.
+package struct RemoteNode: Equatable, Sendable {
+    /// The parent's item number.
+    package var parent: UInt64
+    package var name: String
+    /// The content, or `nil` for a folder.
+    package var content: Content?
+    package var isExecutable: Bool
+    package var stamp: RemoteStamp
+
+    package init(
+        parent: UInt64, name: String, content: Content?, isExecutable: Bool, stamp: RemoteStamp
+    ) {
+        self.parent = parent
+        self.name = name
+        self.content = content
+        self.isExecutable = isExecutable
+        self.stamp = stamp
+    }
+}
+
+/// The changes of the remote tree between two consistent states.
+package struct RemoteUpdate: Sendable {
+    /// The last state of each item by number, which is `nil` if it has left the folder.
+    private(set) var items: [UInt64: RemoteNode?] = [:]
+    /// Whether `items` is the whole tree, so that all other items have left.
+    package let isComplete: Bool
+    private var hasRemovals = false
+
+    package init(isComplete: Bool = false) { self.isComplete = isComplete }
+
+    package mutating func change(_ item: RemoteNode) { self.items[item.stamp.number] = item }
+
+    /// Records that an item was deleted or moved out, with whatever is still below it.
+    package mutating func remove(_ number: UInt64) {
+        self.items[number] = .some(nil)
+        self.hasRemovals = true
+    }
+
+    package func contains(_ number: UInt64) -> Bool { self.items[number] != nil }
+
+    /// Returns an item's state, or `nil` if it or one of its ancestors has left.
+    func item(_ number: UInt64) -> RemoteNode? {
+        guard let item = self.items[number] ?? nil else { return nil }
+        var ancestor = item
+        for _ in 0..<(self.hasRemovals ? SyncTrees.maxDepth : 0) {
+            guard let listed = self.items[ancestor.parent] else { break }
+            guard let listed else { return nil }
+            ancestor = listed
+        }
+        return item
+    }
+}
+
+extension SyncTrees {
+    /// Applies `update` to the remote tree.
+    ///
+    /// - Returns: `false` if the result is not a tree of valid names. The trees must then be
+    ///   discarded without a commit.
+    package func apply(_ update: RemoteUpdate) -> Bool {
+        var removed: [EntryID] = []
+        if update.isComplete {
+            self.walk(.root, on: .remote) { entry in
+                if !update.contains(entry.remoteStamp?.number ?? 0) { removed.append(entry.id) }
+                return true
+            }
+        }
+        var changed: [(old: Entry, item: RemoteNode)] = []
+        var unconfirmed = self.unconfirmedCreations()
+        for number in update.items.keys.sorted() where number != self.position.number {
+            let known = self.entry(withNumber: number)
+            guard let item = update.item(number) else {
+                if let known { removed.append(known.id) }
+                continue
+            }
+            guard SyncRules.isValid(name: item.name),
+                let entry = known ?? self.introduce(item, &unconfirmed),
+                entry.isFolder == (item.content == nil)
+            else { return false }
+            if entry.remote == nil || entry.remoteStamp != item.stamp {
+                changed.append((entry, item))
+            }
+        }
+        // Free all places first, since items may have swapped them.
+        for id in removed + changed.map(\.old.id) { self.update(id) { $0.remote = nil } }
+        for (old, item) in changed where !self.attach(old, as: item) { return false }
+        for id in removed {
+            self.update(id) { $0.isExcluded = false }
+            self.walk(id, on: .remote) { child in
+                self.update(child.id) { ($0.remote, $0.isExcluded) = (nil, false) }
+                return true
+            }
+        }
+        return self.reviewMoves(changed.map(\.old))
+    }
+
+    /// Replaces the rules, and works out again which remote items they exclude.
+    package func setRules(_ rules: SyncRules) {
+        self.header.rules = rules
+        self.walk(.root, on: .remote) { entry in
+            self.review(entry)
+            return true
+        }
+    }
+
+    private func id(ofNumber number: UInt64) -> EntryID? {
+        number == self.position.number ? .root : self.entry(withNumber: number)?.id
+    }
+
+    /// Returns the new entries that were sent without a response yet, by the name that was sent.
+    private func unconfirmedCreations() -> [String: [EntryID]] {
+        var creations: [String: [EntryID]] = [:]
+        for id in self.openIDs {
+            guard let entry = self[id], entry.remoteStamp == nil else { continue }
+            for place in entry.sent.compactMap(\.place) {
+                creations[place.name, default: []].append(id)
+            }
+        }
+        return creations
+    }
+
+    /// Returns the entry for an unknown item: the one that this device sent, or else a new one.
+    private func introduce(_ item: RemoteNode, _ unconfirmed: inout [String: [EntryID]]) -> Entry? {
+        var sender: EntryID?
+        if let candidates = unconfirmed[item.name], let parent = self.id(ofNumber: item.parent) {
+            let place = Place(parent, item.name)
+            sender = candidates.first { id in
+                self[id]?.remoteStamp == nil
+                    && self[id]?.sent.contains { $0.place == place && $0.content == item.content }
+                        == true
+            }
+        }
+        let id = sender ?? self.create(isFolder: item.content == nil)
+        self.update(id) { $0.remoteStamp = item.stamp }
+        return self[id]
+    }
+
+    private func attach(_ old: Entry, as item: RemoteNode) -> Bool {
+        guard let parent = self.id(ofNumber: item.parent),
+            parent == .root || self[parent]?.isFolder == true
+        else { return false }
+        var node = Node(
+            Place(parent, item.name), content: item.content, isExecutable: item.isExecutable)
+        guard self.entry(at: node.place, on: .remote) == nil else { return false }
+        // The server omits a hash that it would have to compute. Keep the one computed earlier.
+        if item.content?.hash == nil, old.remoteStamp?.version == item.stamp.version,
+            let known = old.remote
+        {
+            node.content = known.content
+        }
+        self.update(old.id) { entry in
+            entry.remote = node
+            entry.remoteStamp = item.stamp
+            if let own = entry.sent.last(where: { $0.isApplied(to: node) }) { entry.confirm(own) }
+        }
+        return true
+    }
+
+    /// Applies the rules to the entries that have new places. Returns `false` if there is a cycle.
+    private func reviewMoves(_ olds: [Entry]) -> Bool {
+        for old in olds {
+            guard let entry = self[old.id], let place = entry.remote?.place,
+                place != old.remote?.place
+            else { continue }
+            guard self.path(of: place.parent, on: .remote) != nil else { return false }
+            let hasChanged = self.review(entry)
+            guard entry.isFolder, hasChanged || (old.remote != nil && self.rules.dependOnFolders)
+            else { continue }
+            self.walk(entry.id, on: .remote) { child in
+                self.review(child)
+                return true
+            }
+        }
+        return true
+    }
+
+    /// Updates `isExcluded` from the rules and the parent. Returns whether it has changed.
+    @discardableResult
+    private func review(_ entry: Entry) -> Bool {
+        guard let place = entry.remote?.place, let path = self.path(to: place, on: .remote) else {
+            return false
+        }
+        let isExcluded =
+            self[place.parent]?.isExcluded == true || self.rules.deselects(path)
+            || self.rules.ignores(path, isFolder: entry.isFolder)
+        guard isExcluded != entry.isExcluded else { return false }
+        self.update(entry.id) { $0.isExcluded = isExcluded }
+        return true
+    }
+}

@@ -1,0 +1,312 @@
+import OrderedStorage
+import Primitives
+
+/// The local, remote and synced trees of one folder.
+///
+/// Entries on which the three trees agree are only in the store. The others are also in memory, so
+/// memory and planning time grow with the number of changes, not of files.
+///
+/// Lookups don't throw. One that the store fails finds nothing, and the next `check` or `commit`
+/// throws, so the caller must call one of them before it acts on the absence of an entry.
+package final class SyncTrees {
+    package static let storeOptions = StoreOptions(
+        families: [SyncStateFormat.family], isLogged: true, cacheBytes: 16 << 20)
+    /// The maximum depth of a path. It is twice what a drive allows.
+    package static let maxDepth = 128
+    static let maxSentChanges = 4
+    private static let maxCachedEntries = 16_384
+
+    private typealias Format = SyncStateFormat
+
+    private let store: any OrderedStore
+    var header = StateHeader()
+    private var storedHeader = StateHeader()
+    /// The entries that are not settled, or have changed since the last commit.
+    private var open: [EntryID: Entry] = [:]
+    /// The keys of `open`, in the order in which they were opened.
+    package private(set) var openIDs: [EntryID] = []
+    /// The entries that have changed since the last commit, as the store has them.
+    private var changed: [EntryID: Entry?] = [:]
+    private var names: [Folder: [[UInt8]: EntryID]] = [:]
+    private var inodes: [UInt64: EntryID] = [:]
+    private var numbers: [UInt64: EntryID] = [:]
+    private var cache: [EntryID: Entry] = [:]
+    private var conflicts: Set<EntryID> = []
+    private var failure: StoreError?
+
+    private struct Folder: Hashable {
+        let id: EntryID
+        let side: Side
+    }
+
+    /// Loads the pending changes from `store`, which must have been opened with `storeOptions`.
+    package init(_ store: any OrderedStore) throws(StoreError) {
+        self.store = store
+        if let bytes = self.get(Format.key(.header)) {
+            do { self.header = try Format.header(bytes) } catch { throw .corrupt("\(error)") }
+        }
+        self.storedHeader = self.header
+        self.scan(Format.key(.pending)) { if let entry = self.decode($0.value) { self.add(entry) } }
+        self.scan(Format.key(.conflict)) {
+            self.conflicts.insert(
+                EntryID(rawValue: $0.key.dropFirst().reduce(0) { $0 << 8 | UInt64($1) }))
+        }
+        try self.check()
+    }
+
+    package var position: SyncPosition {
+        get { self.header.position }
+        set { self.header.position = newValue }
+    }
+
+    package var totals: TreeTotals { self.header.totals }
+    package var rules: SyncRules { self.header.rules }
+    /// The local conflict copies.
+    package var conflictCopies: [EntryID] { self.conflicts.sorted() }
+
+    // MARK: Lookups
+
+    package subscript(id: EntryID) -> Entry? {
+        if let entry = self.open[id] ?? self.cache[id] { return entry }
+        guard id > .root else { return nil }
+        return self.settled(indexedBy: Format.key(.byID, id.rawValue))
+    }
+
+    /// Returns the entry that has `place` on `side`, ignoring case and Unicode normalization.
+    package func entry(at place: Place, on side: Side) -> Entry? {
+        let key = FoldedName.of(place.name)
+        if let id = self.names[Folder(id: place.parent, side: side)]?[key] { return self.open[id] }
+        let entry = self.settled(at: Format.key(.settled, place.parent.rawValue, key))
+        return entry?[side] == nil ? nil : entry
+    }
+
+    /// Returns an entry whose local stamp has this inode.
+    package func entry(withInode inode: UInt64) -> Entry? {
+        if let id = self.inodes[inode] { return self.open[id] }
+        let entry = self.settled(indexedBy: Format.key(.byInode, inode))
+        return entry?.localStamp?.inode == inode ? entry : nil
+    }
+
+    /// Returns the entry of a remote item.
+    package func entry(withNumber number: UInt64) -> Entry? {
+        if let id = self.numbers[number] { return self.open[id] }
+        return self.settled(indexedBy: Format.key(.byNumber, number))
+    }
+
+    /// Returns a settled file with this content. Files under 1 KiB are never found.
+    package func entry(with content: Content) -> Entry? {
+        let entry = content.hash.flatMap { self.settled(indexedBy: Format.key(.byHash, nil, $0)) }
+        return entry?.remote?.content == content ? entry : nil
+    }
+
+    /// Returns a folder's children on `side`, in a deterministic order.
+    package func children(of folder: EntryID, on side: Side) -> [Entry] {
+        let ids = self.names[Folder(id: folder, side: side)]?.values.sorted() ?? []
+        var children = ids.compactMap { self.open[$0] }
+        self.scan(Format.key(.settled, folder.rawValue)) {
+            if let entry = self.decode($0.value), entry[side] != nil, self.open[entry.id] == nil {
+                children.append(entry)
+            }
+        }
+        return children
+    }
+
+    /// Visits everything below `folder` on `side`, parents first. `visit` may change the entry that
+    /// it is given, and returns whether to visit its children.
+    package func walk(_ folder: EntryID, on side: Side, _ visit: (Entry) -> Bool) {
+        var folders = [folder]
+        while let next = folders.popLast() {
+            for child in self.children(of: next, on: side) where visit(child) && child.isFolder {
+                folders.append(child.id)
+            }
+        }
+    }
+
+    /// Returns an entry's path on `side`, which is empty for the root, or `nil` if it isn't there.
+    package func path(of id: EntryID, on side: Side) -> String? {
+        var names: [String] = []
+        var current = id
+        while current != .root {
+            guard names.count < Self.maxDepth, let place = self[current]?[side]?.place else {
+                return nil
+            }
+            names.append(place.name)
+            current = place.parent
+        }
+        return names.reversed().joined(separator: "/")
+    }
+
+    /// Returns the path of `place`, or `nil` if its folder is not on `side`.
+    package func path(to place: Place, on side: Side) -> String? {
+        self.path(of: place.parent, on: side).map {
+            $0.isEmpty ? place.name : "\($0)/\(place.name)"
+        }
+    }
+
+    // MARK: Changes
+
+    /// Creates an entry that is in no tree yet.
+    package func create(isFolder: Bool) -> EntryID {
+        let id = EntryID(rawValue: self.header.nextID)
+        self.header.nextID += 1
+        self.changed[id] = .some(nil)
+        self.add(Entry(id: id, isFolder: isFolder))
+        return id
+    }
+
+    /// Changes an entry, if it exists. Any place that it moves to must be free.
+    package func update(_ id: EntryID, _ change: (inout Entry) -> Void) {
+        guard let old = self[id] else { return }
+        var new = old
+        change(&new)
+        if self.changed[id] == nil { self.changed[id] = old }
+        self.header.totals.add(old.remote, sign: -1)
+        self.header.totals.add(new.remote, sign: 1)
+        if self.open[id] == nil {
+            self.cache[id] = nil
+            self.add(new)
+        } else {
+            self.open[id] = new
+            self.reindex(id, from: old, to: new)
+        }
+    }
+
+    /// Makes all changes durable, atomically.
+    package func commit() throws(StoreError) {
+        try self.check()
+        guard !self.changed.isEmpty || self.header != self.storedHeader else { return }
+        // All deletions come first, since one entry may have taken over another's keys.
+        var (batch, puts) = (WriteBatch(), WriteBatch())
+        puts.put(Format.family, Format.key(.header), Format.encode(self.header))
+        for id in self.changed.keys.sorted() {
+            guard var entry = self.open[id], let old = self.changed[id] else { continue }
+            let (isSettled, pendingKey) = (entry.isSettled, Format.key(.pending, id.rawValue))
+            if let old, old.isSettled {
+                let keys = Format.keys(of: old)
+                for key in [keys.row] + keys.indexes { batch.delete(Format.family, key) }
+            } else if old != nil, isSettled || entry.isEmpty {
+                batch.delete(Format.family, pendingKey)
+            }
+            self.recordConflict(entry, in: &puts)
+            if isSettled {
+                entry.sent = []
+                let keys = Format.keys(of: entry)
+                puts.put(Format.family, keys.row, Format.encode(entry))
+                for key in keys.indexes { puts.put(Format.family, key, keys.row) }
+            } else if !entry.isEmpty {
+                puts.put(Format.family, pendingKey, Format.encode(entry))
+                continue
+            }
+            self.reindex(id, from: entry, to: nil)
+            self.open[id] = nil
+        }
+        batch.append(puts)
+        do { try self.store.write(batch, .synced) } catch {
+            self.failure = error
+            throw error
+        }
+        self.changed = [:]
+        self.storedHeader = self.header
+        if self.open.isEmpty {
+            // Release the capacity that a large change has left behind.
+            (self.open, self.openIDs, self.names) = ([:], [], [:])
+            (self.inodes, self.numbers) = ([:], [:])
+        } else if self.open.count < self.openIDs.count {
+            self.openIDs.removeAll { self.open[$0] == nil }
+        }
+    }
+
+    /// Throws the first error that the store has reported.
+    package func check() throws(StoreError) {
+        if let failure { throw failure }
+    }
+
+    /// Durably replaces the state in `store` with an empty one. The next pass merges both sides and
+    /// deletes nothing.
+    package static func reset(
+        _ store: any OrderedStore, to position: SyncPosition
+    ) throws(StoreError) {
+        var batch = WriteBatch()
+        batch.delete(Format.family, in: KeyRange(start: [], end: [.max]))
+        batch.put(
+            Format.family, Format.key(.header), Format.encode(StateHeader(position: position)))
+        try store.write(batch, .synced)
+    }
+
+    // MARK: Indexes
+
+    private func add(_ entry: Entry) {
+        self.open[entry.id] = entry
+        self.openIDs.append(entry.id)
+        self.reindex(entry.id, from: nil, to: entry)
+    }
+
+    private func reindex(_ id: EntryID, from old: Entry?, to new: Entry?) {
+        func move<Key>(in index: inout [Key: EntryID], _ from: Key?, _ to: Key?) {
+            guard from != to else { return }
+            if let from, index[from] == id { index[from] = nil }
+            if let to { index[to] = id }
+        }
+        move(in: &self.inodes, old?.localStamp?.inode, new?.localStamp?.inode)
+        move(in: &self.numbers, old?.remoteStamp?.number, new?.remoteStamp?.number)
+        for side in [Side.local, .remote] {
+            let (from, to) = (old?[side]?.place, new?[side]?.place)
+            guard from != to else { continue }
+            if let from {
+                let folder = Folder(id: from.parent, side: side)
+                move(in: &self.names[folder, default: [:]], FoldedName.of(from.name), nil)
+                if self.names[folder]?.isEmpty == true { self.names[folder] = nil }
+            }
+            if let to {
+                let folder = Folder(id: to.parent, side: side)
+                self.names[folder, default: [:]][FoldedName.of(to.name)] = id
+            }
+        }
+    }
+
+    private func recordConflict(_ entry: Entry, in batch: inout WriteBatch) {
+        if entry.local.flatMap({ ConflictName.original(of: $0.place.name) }) != nil {
+            guard self.conflicts.insert(entry.id).inserted else { return }
+            batch.put(Format.family, Format.key(.conflict, entry.id.rawValue), [])
+        } else if self.conflicts.remove(entry.id) != nil {
+            batch.delete(Format.family, Format.key(.conflict, entry.id.rawValue))
+        }
+    }
+
+    // MARK: The store
+
+    private func settled(indexedBy key: [UInt8]) -> Entry? {
+        self.get(key).flatMap { self.settled(at: $0) }
+    }
+
+    /// Reads a settled entry, unless it has changed since the last commit.
+    private func settled(at key: [UInt8]) -> Entry? {
+        guard let entry = self.get(key).flatMap(self.decode), self.open[entry.id] == nil else {
+            return nil
+        }
+        if self.cache.count >= Self.maxCachedEntries { self.cache.removeAll(keepingCapacity: true) }
+        self.cache[entry.id] = entry
+        return entry
+    }
+
+    private func decode(_ bytes: [UInt8]) -> Entry? {
+        do { return try Format.entry(bytes) } catch {
+            self.failure = self.failure ?? .corrupt("\(error)")
+            return nil
+        }
+    }
+
+    private func get(_ key: [UInt8]) -> [UInt8]? {
+        do { return try self.store.get(Format.family, key) } catch {
+            self.failure = self.failure ?? error
+            return nil
+        }
+    }
+
+    private func scan(_ prefix: [UInt8], _ take: (KeyValue) -> Void) {
+        let cursor = self.store.scan(Format.family, KeyRange(prefix: prefix))
+        do { while let pair = try cursor.next() { take(pair) } } catch {
+            self.failure = self.failure ?? error
+        }
+    }
+}
