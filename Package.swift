@@ -206,7 +206,7 @@ let all: [Target] = [
         "Sources/Programs/holdfast",
         """
         CThumbnail Catalog ChunkStore Cryptography DriveAccess FileClient Formats IORuntime Node
-        OrderedStorage Primitives RocksStore Settings Telemetry
+        OrderedStorage Primitives RocksStore Settings SyncAgent SyncPlan Telemetry
         """),
 
     module(

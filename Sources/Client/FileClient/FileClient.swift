@@ -23,7 +23,7 @@ package final class FileClient: Sendable {
     package let links: LinkClient
     /// The files API client, or `nil` with an access key, which that API doesn't accept.
     package let drives: DriveClient?
-    let options: FileClientOptions
+    package let options: FileClientOptions
     let environment: any Environment
     let slots: TransferSlots
     let partialFiles = PartialFiles()

@@ -67,14 +67,18 @@ package struct ClientSettings: Sendable {
         return .accessKey(key, secret: try Self.secret(sources, files))
     }
 
-    /// Returns the path of the file that `holdfast login` writes (XDG Base Directory
-    /// Specification), or `nil` if there is no home directory.
+    /// Returns the path of the file that `holdfast login` writes, or `nil` if there is no home
+    /// directory.
     package static func sessionFile(_ variables: [String: String]) -> String? {
-        if let folder = variables["XDG_CONFIG_HOME"], folder.hasBytePrefix("/") {
-            return folder + "/holdfast/session"
-        }
+        Self.configurationHome(variables).map { $0 + "/holdfast/session" }
+    }
+
+    /// Returns the user's configuration directory (XDG Base Directory Specification), or `nil` if
+    /// there is no home directory.
+    package static func configurationHome(_ variables: [String: String]) -> String? {
+        if let folder = variables["XDG_CONFIG_HOME"], folder.hasBytePrefix("/") { return folder }
         guard let home = variables["HOME"], home.hasBytePrefix("/") else { return nil }
-        return home + "/.config/holdfast/session"
+        return home + "/.config"
     }
 
     private static let partMebibytesRange =

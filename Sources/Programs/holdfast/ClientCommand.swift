@@ -49,9 +49,12 @@ enum ClientCommand {
 
     /// Creates a client from the command line, the environment and the settings file.
     ///
-    /// - Parameter edge: Overrides the configured edges.
+    /// - Parameters:
+    ///   - loop: The client's event loop, if not the first.
+    ///   - adjust: Overrides the configured options.
     static func client(
-        _ options: ParsedOptions, _ environment: RealEnvironment, edge: EdgeAddress? = nil
+        _ options: ParsedOptions, _ environment: RealEnvironment, loop: (any EventLoop)? = nil,
+        adjust: (inout FileClientOptions) -> Void = { _ in }
     ) async throws(CommandError) -> FileClient {
         let settings: ClientSettings
         do throws(SettingsError) {
@@ -63,11 +66,11 @@ enum ClientCommand {
             throw .settings(error)
         }
         var wanted = settings.options
-        if let edge { wanted.edges = [edge] }
         if !options.isGiven("quiet") { RetryNotice(environment).attach(to: &wanted) }
         wanted.askForSecret = { await LoginCommand.secret($0, environment) }
+        adjust(&wanted)
         return FileClient(
-            environment, loop: environment.loops[0], options: wanted,
+            environment, loop: loop ?? environment.loops[0], options: wanted,
             security: try Self.security(wanted, settings))
     }
 
@@ -75,13 +78,21 @@ enum ClientCommand {
     static func drives(
         _ options: ParsedOptions, _ environment: RealEnvironment, for command: String
     ) async throws(CommandError) -> DriveClient {
+        try await Self.signedIn(options, environment, for: command).drives
+    }
+
+    /// Creates a client like `client`, or throws a usage error without a session.
+    static func signedIn(
+        _ options: ParsedOptions, _ environment: RealEnvironment, for command: String,
+        loop: (any EventLoop)? = nil, adjust: (inout FileClientOptions) -> Void = { _ in }
+    ) async throws(CommandError) -> (client: FileClient, drives: DriveClient) {
         let client: FileClient
         do throws(CommandError) {
-            client = try await Self.client(options, environment)
+            client = try await Self.client(options, environment, loop: loop, adjust: adjust)
         } catch .settings(.missing) {
             throw .usage("\(command) requires a session; run holdfast login URL --username NAME")
         }
-        if let drives = client.drives { return drives }
+        if let drives = client.drives { return (client, drives) }
         throw .usage(
             "\(command) requires a session, but the access key \(client.accessKey ?? "") takes "
                 + "precedence; unset HOLDFAST_KEY")

@@ -4,7 +4,7 @@ import Settings
 
 enum DiskUsageCommand {
     static let subcommand = Subcommand(
-        name: "du", summary: "show the space used by folders and buckets",
+        name: "du", summary: StatCommand.subcommand.summary,
         help: """
             Usage: holdfast du [BUCKET[/PREFIX]]
 

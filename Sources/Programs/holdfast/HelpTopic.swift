@@ -6,7 +6,7 @@ struct HelpTopic: Sendable {
     let text: String
 
     static let all: [HelpTopic] =
-        [.connection, .drives, .patterns, .resume, .json] + Self.nodeSettings
+        [.connection, .drives, .syncing, .patterns, .resume, .json] + Self.nodeSettings
         + [.nodeMembership, .masterKeys, .signers, .exitStatus]
 
     private static let connection = HelpTopic(
@@ -157,6 +157,8 @@ struct HelpTopic: Sendable {
     private static let nodeSettings = NodeSettingGroup.all
         .filter { $0.topic != NodeSettingGroup.general.topic }
         .map { HelpTopic(name: $0.topic, text: $0.helpPage) }
+
+    private static let syncing = HelpTopic(name: "syncing", text: SyncCommand.topic)
 
     private static let nodeMembership = HelpTopic(
         name: "node-membership", text: MembershipCommand.help)

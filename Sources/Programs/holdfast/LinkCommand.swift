@@ -180,10 +180,10 @@ enum LinkCommand {
     ) async throws(CommandError) -> Int32 {
         if options.isGiven("all") { throw .option("all", requires: "revoke") }
         let now = environment.wallClock
-        var edge: EdgeAddress?
-        // The signature covers the host, so only the edge in the URL can verify it.
-        if case .signed(let url) = url { edge = url.edge }
-        let client = try await ClientCommand.client(options, environment, edge: edge)
+        let client = try await ClientCommand.client(options, environment) {
+            // The signature covers the host, so only the edge in the URL can verify it.
+            if case .signed(let url) = url { $0.edges = [url.edge] }
+        }
         let details: LinkDetails
         let validity: LinkValidity
         do throws(FileClientError) {

@@ -4,7 +4,7 @@ import Settings
 
 enum StatCommand {
     static let subcommand = Subcommand(
-        name: "stat", summary: "show details of objects and buckets",
+        name: "stat", summary: "show details of objects, and the space used by folders",
         help: """
             Usage: holdfast stat BUCKET[/KEY]…
 

@@ -21,6 +21,7 @@ struct Subcommand: Sendable {
     static let all: [Subcommand] = [
         PutCommand.subcommand,
         GetCommand.subcommand,
+        SyncCommand.subcommand,
         ListCommand.subcommand,
         CatCommand.subcommand,
         CopyCommand.copy,

@@ -58,15 +58,22 @@ package struct TransferText: Sendable {
 
     /// Returns a progress bar for a terminal of the given width.
     package func bar(_ counts: TransferProgress.Counts, columns: Int) -> String {
-        let line = self.line(counts)
-        guard counts.isTotalKnown, columns > line.count + Self.barColumns + 4 else {
-            return String(line.prefix(max(0, columns - 1)))
-        }
         // Each file counts as an extra kilobyte, so that empty files also advance the bar.
         let whole = counts.bytes + UInt64(counts.files) * 1000
         let gone = UInt64(counts.filesDone + counts.filesUnchanged + counts.filesFailed) * 1000
         let done = counts.bytesDone + counts.bytesKept + counts.bytesFailed + gone
         let share = whole == 0 ? 1 : min(1, Double(done) / Double(whole))
+        return Self.bar(
+            self.line(counts), share: counts.isTotalKnown ? share : nil, columns: columns)
+    }
+
+    /// Fits a line to a terminal, and puts a progress bar before it if there is space.
+    ///
+    /// - Parameter share: The progress from 0 to 1, or `nil` if it is unknown.
+    package static func bar(_ line: String, share: Double?, columns: Int) -> String {
+        guard let share, columns > line.count + Self.barColumns + 4 else {
+            return String(line.prefix(max(0, columns - 1)))
+        }
         let filled = Int(share * Double(Self.barColumns))
         return "[" + String(repeating: "#", count: filled)
             + String(repeating: ".", count: Self.barColumns - filled) + "] " + line

@@ -1,0 +1,69 @@
+import IORuntime
+import Primitives
+import SyncPlan
+
+/// A conflict copy in a local folder. Resolving a conflict is an ordinary local change, which the
+/// agent then syncs, so the discarded edit can be restored from the trash or the version history.
+struct ConflictCopy: Sendable {
+    /// Which of the two edits to keep under the original name.
+    enum Choice: String {
+        case current, copy
+    }
+
+    let path: String
+    let original: String
+
+    /// Returns `nil` unless the absolute path has a conflict copy's name.
+    init?(_ path: String) {
+        guard let slash = path.lastByteIndex(of: "/"),
+            let name = path.splitBytes(separator: "/").last,
+            let original = ConflictName.original(of: String(name))
+        else { return nil }
+        self.path = path
+        self.original = path[..<slash] + "/" + original
+    }
+
+    /// Returns the copy at `path`, the copies of the file at `path`, or all copies in the folder at
+    /// `path`. Blocks.
+    static func all(
+        at path: String, in folder: SyncedFolder, _ files: any FileSystem
+    ) throws(FileError) -> [ConflictCopy] {
+        guard try files.kind(path) == .directory else {
+            if let copy = ConflictCopy(path), try files.kind(path) != nil { return [copy] }
+            let parent = String(path[..<(path.lastByteIndex(of: "/") ?? path.startIndex)])
+            return try files.list(parent).compactMap { ConflictCopy(parent + "/" + $0) }
+                .filter { $0.original == path }
+        }
+        var copies: [ConflictCopy] = []
+        var folders = [path]
+        while let parent = folders.popLast() {
+            for child in try files.list(parent).map({ parent + "/" + $0 }) {
+                if let copy = ConflictCopy(child) { copies.append(copy) }
+                if child != folder.statePath, try files.kind(child) == .directory {
+                    folders.append(child)
+                }
+            }
+        }
+        return copies.sorted { $0.path < $1.path }
+    }
+
+    /// Deletes the copy, or renames it over the original. Blocks.
+    ///
+    /// - Parameter isOnlyCopy: Whether no other copy of the same file is being resolved.
+    /// - Returns: Why the user has to resolve this conflict, or `nil` if it is resolved.
+    func resolve(
+        keeping choice: Choice, isOnlyCopy: Bool, _ files: any FileSystem
+    ) throws(FileError) -> String? {
+        let kinds = [try files.kind(self.path), try files.kind(self.original)]
+        guard !kinds.contains(.directory) else { return "rename or delete a folder by hand" }
+        switch choice {
+        case .current:
+            guard kinds[1] != nil else { return "the original no longer exists" }
+            try files.remove(self.path)
+        case .copy:
+            guard isOnlyCopy else { return "the file has several copies; name the one to keep" }
+            try files.rename(self.path, to: self.original)
+        }
+        return nil
+    }
+}

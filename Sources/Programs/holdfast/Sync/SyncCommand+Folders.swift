@@ -1,0 +1,120 @@
+import FileClient
+import IORuntime
+import Primitives
+import Settings
+
+// Finding, adding and configuring the folders that the arguments name.
+extension SyncCommand {
+    static let noFolders = "no folders are synced; add one with holdfast sync FOLDER DRIVE[/PATH]"
+
+    /// Returns the folder that contains the operand, or all folders if there is none.
+    func selectedFolders() async throws(CommandError) -> [SyncedFolder] {
+        let folders = try await self.registry.folders()
+        guard let operand = self.operands.first else { return folders }
+        let path = await self.registry.resolve(operand)
+        guard let folder = folders.first(where: { $0.contains(path) }) else {
+            throw .usage("\(path) is not in a synced folder; see holdfast sync list")
+        }
+        return [folder]
+    }
+
+    /// Returns the folder that contains the operand, which is optional if only one is synced.
+    func selectedFolder() async throws(CommandError) -> SyncedFolder {
+        let folders = try await self.selectedFolders()
+        guard let folder = folders.first else { throw .usage(Self.noFolders) }
+        guard folders.count == 1 else {
+            throw .usage("missing argument FOLDER: several are synced; see holdfast sync list")
+        }
+        return folder
+    }
+
+    /// Returns the folder that `FOLDER [DRIVE/PATH]` names, after adding it if it is new and saving
+    /// the settings from the command line.
+    func setUp(mayBeRunning: Bool) async throws(CommandError) -> SyncedFolder {
+        let path = await self.registry.resolve(self.operands[0])
+        let remote = self.operands.dropFirst().first.map { String($0.withoutTrailingSlash) }
+        let folders = try await self.registry.folders()
+        let known = folders.first { $0.path == path }
+        guard var folder = known ?? remote.map({ SyncedFolder(path: path, remotePath: $0) }) else {
+            throw .usage(
+                "'\(self.operands[0])' is neither a command nor a synced folder; to sync it, add "
+                    + "DRIVE[/PATH] (see holdfast sync --help)")
+        }
+        guard remote ?? folder.remotePath == folder.remotePath else {
+            throw .usage(
+                "\(path) is synced with \(folder.remotePath); run holdfast sync remove on it first")
+        }
+        if !mayBeRunning, try await SyncControl(folder, self.registry).send(.status) != nil {
+            throw .alreadySyncing(folder)
+        }
+        folder = try self.applyingSettings(to: folder)
+        if remote != nil {
+            let environment = self.registry.environment
+            let client = try await Self.client(
+                for: folder, self.options, environment, environment.loops[0])
+            defer { client.close() }
+            folder.edges = client.options.edges.map(\.description)
+            if known == nil { try await self.create(folder, besides: folders, client) }
+        }
+        if folder != known { try await self.save(folder) }
+        return folder
+    }
+
+    /// Creates both sides of a new folder if they are missing. This happens only once: later, a
+    /// missing side is an unmounted disk or a deleted folder.
+    private func create(
+        _ folder: SyncedFolder, besides others: [SyncedFolder], _ client: FileClient
+    ) async throws(CommandError) {
+        for other in others where other.contains(folder.path) || folder.contains(other.path) {
+            throw .usage("\(folder.path) overlaps the synced folder \(other.path)")
+        }
+        let session = ClientSettings.sessionFile(ProgramEnvironment.variables)
+        for own in [session, self.registry.root].compactMap(\.self)
+        where folder.contains(await self.registry.resolve(own)) {
+            throw .usage("cannot sync \(folder.path): it contains this device's \(own)")
+        }
+        do throws(FileClientError) {
+            _ = try await RemoteFolder.open(folder.remotePath, createsMissing: true, client: client)
+        } catch { throw .transfer(error) }
+        try await self.registry.withFiles { files throws(FileError) in
+            try files.makeDirectoryDurably(folder.statePath)
+        }
+    }
+
+    func applyingSettings(to saved: SyncedFolder) throws(CommandError) -> SyncedFolder {
+        var folder = saved
+        for (name, path) in self.options.repeated {
+            try folder.setExcluded(name == "exclude", path)
+        }
+        for (name, limit) in [
+            ("upload-limit", \SyncedFolder.maxUploadBytesPerSecond),
+            ("download-limit", \.maxDownloadBytesPerSecond),
+        ] where self.options.isGiven(name) {
+            do throws(SettingsError) {
+                folder[keyPath: limit] = try SettingSources(options: self.options)
+                    .rate(name, atLeast: FileClientOptions.minBandwidthLimit)
+            } catch { throw .settings(error) }
+        }
+        return folder
+    }
+
+    /// Saves a folder's settings, and waits until its process, if any, has applied them.
+    func save(_ folder: SyncedFolder) async throws(CommandError) {
+        try await self.registry.save(folder)
+        _ = try await SyncControl(folder, self.registry).send(.reload)
+    }
+
+    /// Returns a client of the signed-in user, with the folder's bandwidth limits.
+    static func client(
+        for folder: SyncedFolder, _ options: ParsedOptions, _ environment: RealEnvironment,
+        _ loop: any EventLoop
+    ) async throws(CommandError) -> FileClient {
+        try await ClientCommand.signedIn(options, environment, for: "sync", loop: loop) {
+            $0.maxUploadBytesPerSecond = folder.maxUploadBytesPerSecond
+            $0.maxDownloadBytesPerSecond = folder.maxDownloadBytesPerSecond
+            // The status shows connection errors.
+            $0.onRetry = { _ in }
+            $0.onWait = { _ in }
+        }.client
+    }
+}

@@ -1,0 +1,233 @@
+import FileClient
+import IORuntime
+import Primitives
+import Settings
+
+/// `holdfast sync`: keeps local folders in sync with drives.
+///
+/// Each folder is synced by one `SyncProcess`. The other forms of the command change its settings
+/// in the `SyncRegistry`, and reach it through `SyncControl`.
+struct SyncCommand {
+    static let subcommand = Subcommand(
+        name: "sync", summary: "keep a local folder in sync with a drive",
+        help: """
+            Usage: holdfast sync FOLDER [DRIVE[/PATH]] [--once] [--quiet] [SETTINGS]
+                   holdfast sync COMMAND [FOLDER]
+
+            Keep FOLDER and a folder in a drive equal, in both directions, until stopped.
+            DRIVE/PATH and SETTINGS are remembered. See also holdfast help syncing.
+
+              --once             make one pass; exit with 0 only if both sides are equal
+              --quiet            print only warnings and errors
+
+              install            sync in the background, as a systemd user service; takes
+                                 the same FOLDER, DRIVE/PATH and SETTINGS
+              status, list       show the state of each folder (accept --json)
+              set                change SETTINGS: --exclude PATH, --include PATH,
+                                 --upload-limit RATE, --download-limit RATE
+              pause, resume      suspend or continue syncing
+              confirm, restore   send held deletions to the server, or undo them
+              resolve PATH --keep current|copy
+                                 resolve the conflicts of a file, or all in a folder
+              remove             stop syncing FOLDER, and keep the files on both sides
+
+            Connection options: holdfast help connection
+
+            """,
+        verbs: Verb.allCases.map(\.rawValue),
+        parser: ClientCommand.parser(
+            flags: ["once", "quiet", "json"], values: ["keep"],
+            lists: ["exclude", "include"], operands: 1...3, operandName: "FOLDER or COMMAND"),
+        loopCount: { _ in 2 },
+        run: { options, environment async throws(CommandError) in
+            try await SyncCommand(options, environment).run()
+        })
+
+    static let topic = """
+        Settings of holdfast sync, sync install and sync set. They are saved with the
+        folder, and a running sync applies them at once.
+
+          --exclude PATH         keep PATH, relative to FOLDER, only on the server. The
+                                 local copy is deleted once it has been uploaded
+          --include PATH         sync an excluded path again
+          --upload-limit RATE    bytes per second, such as 500K or 2M, or off
+          --download-limit RATE
+
+        FOLDER/.holdfastignore lists files that are never synced, in gitignore syntax.
+
+        If two devices edit a file, the later edit keeps the name, and the other becomes
+        a copy such as "plan (conflict, bob, 2026-12-26 1402).odt". sync resolve deletes
+        the copy (--keep current), or renames it over the file (--keep copy).
+
+        Deleting more than 1,000 items, or more than half of the folder, is held until
+        you run sync confirm or sync restore.
+
+        sync status --json prints one line per folder: {"folder", "remote", "state",
+        "verified", "files", "sizeBytes", "pendingItems", "pendingBytes", "transfers",
+        "problems", "conflicts", "heldDeletions", …}. The state is up-to-date, scanning,
+        syncing, incomplete, error (see "error"), paused or not-running.
+
+        """
+
+    private enum Verb: String, CaseIterable {
+        case install, status, list, set, pause, resume, confirm, restore, resolve, remove
+    }
+
+    private static let settingNames = ["exclude", "include", "upload-limit", "download-limit"]
+
+    let options: ParsedOptions
+    let registry: SyncRegistry
+    /// The operands after the verb.
+    let operands: [String]
+    private let verb: Verb?
+
+    private init(_ options: ParsedOptions, _ environment: RealEnvironment) throws(CommandError) {
+        self.options = options
+        self.registry = try SyncRegistry(environment)
+        self.verb = Verb(rawValue: options.operands[0])
+        self.operands = Array(options.operands.dropFirst(self.verb == nil ? 0 : 1))
+
+        let (allowed, counts): ([String], ClosedRange<Int>) =
+            switch self.verb {
+            case nil: (Self.settingNames + ["once", "quiet"], 1...2)
+            case .install: (Self.settingNames, 1...2)
+            case .set: (Self.settingNames, 0...1)
+            case .status, .list: (["json"], 0...1)
+            case .pause, .resume: ([], 0...1)
+            case .confirm, .restore: (["quiet"], 0...1)
+            case .resolve: (["keep"], 1...1)
+            case .remove: ([], 1...1)
+            }
+        let form = "sync \(self.verb?.rawValue ?? "FOLDER")"
+        for name in Self.settingNames + ["once", "quiet", "json", "keep"]
+        where options.isGiven(name) && !allowed.contains(name) {
+            throw .usage("option '--\(name)' cannot be used with \(form)")
+        }
+        if self.operands.count > counts.upperBound {
+            throw .usage("unexpected argument '\(self.operands[counts.upperBound])'")
+        }
+        if self.operands.count < counts.lowerBound { throw .usage("\(form) requires a path") }
+    }
+
+    private func run() async throws(CommandError) -> Int32 {
+        switch self.verb {
+        case nil where self.options.flag("once"):
+            do throws(CommandError) {
+                return try await self.pass(.verify, try await self.setUp(mayBeRunning: true))
+            } catch .transfer(let error) { throw .failed(error.description) }
+        case nil:
+            let folder = try await self.setUp(mayBeRunning: false)
+            return try await SyncProcess(folder, pass: nil, self.options, self.registry).run()
+        case .install:
+            let folder = try await self.setUp(mayBeRunning: true)
+            try await SyncUnit(folder, self.registry).install(self.options)
+        case .status, .list: return try await self.showStatus()
+        case .set:
+            guard Self.settingNames.contains(where: self.options.isGiven) else {
+                throw .usage("sync set requires a setting; see holdfast help syncing")
+            }
+            try await self.save(self.applyingSettings(to: try await self.selectedFolder()))
+        case .pause, .resume:
+            for var folder in try await self.selectedFolders() {
+                folder.isPaused = self.verb == .pause
+                try await self.save(folder)
+                let word = folder.isPaused ? "paused" : "resumed"
+                OutputLine.write("\(word) \(TransferText.printable(folder.path))")
+            }
+        case .confirm: return try await self.pass(.confirm, try await self.selectedFolder())
+        case .restore: return try await self.pass(.restore, try await self.selectedFolder())
+        case .resolve: return try await self.resolve()
+        case .remove: try await self.remove()
+        }
+        return ExitStatus.success
+    }
+
+    /// Has the folder's process carry out a request, and waits until it is idle. If there is no
+    /// such process, makes a pass in this one.
+    private func pass(
+        _ request: SyncControl.Request, _ folder: SyncedFolder
+    ) async throws(CommandError) -> Int32 {
+        let (control, environment) = (SyncControl(folder, self.registry), self.registry.environment)
+        guard var report = try await control.send(request) else {
+            return try await SyncProcess(folder, pass: request, self.options, self.registry).run()
+        }
+        let display = SyncDisplay(isQuiet: self.options.flag("quiet"), environment)
+        defer { display.end() }
+        while report.state.isBusy {
+            display.show(report)
+            do { try await environment.loops[0].sleep(for: .milliseconds(100)) } catch {}
+            report = try await control.send(.status) ?? report.withoutAgent(isPaused: false)
+        }
+        return Self.finish(report, display)
+    }
+
+    /// Shows the result of a pass, and returns the exit status.
+    static func finish(_ report: SyncReport, _ display: SyncDisplay) -> Int32 {
+        display.show(report, isLast: true)
+        return report.state == .upToDate ? ExitStatus.success : ExitStatus.failure
+    }
+
+    private func showStatus() async throws(CommandError) -> Int32 {
+        var (texts, rows): ([String], [[String]]) = ([], [])
+        let isJSON = self.options.flag("json")
+        for folder in try await self.selectedFolders() {
+            let report = try await self.report(of: folder)
+            texts.append(isJSON ? JSONLine.text(report) : report.text(folder))
+            rows.append([folder.path, folder.remotePath, report.state.rawValue])
+        }
+        if rows.isEmpty, !isJSON { ErrorLine.note(Self.noFolders) }
+        let isTable = self.verb == .list && !isJSON
+        let text = isTable ? ListedRows.text(rows) : texts.joined(separator: isJSON ? "" : "\n")
+        return Terminal.write(text, to: .output) ? ExitStatus.success : ExitStatus.failure
+    }
+
+    private func report(of folder: SyncedFolder) async throws(CommandError) -> SyncReport {
+        if let report = try await SyncControl(folder, self.registry).send(.status) { return report }
+        let last = try await self.registry.lastReport(of: folder) ?? SyncReport(folder)
+        return last.withoutAgent(isPaused: folder.isPaused)
+    }
+
+    private func resolve() async throws(CommandError) -> Int32 {
+        guard let choice = self.options.value("keep").flatMap(ConflictCopy.Choice.init) else {
+            throw .usage("sync resolve requires --keep current or --keep copy")
+        }
+        let folder = try await self.selectedFolder()
+        let path = await self.registry.resolve(self.operands[0])
+        let copies = try await self.registry.withFiles { files throws(FileError) in
+            try ConflictCopy.all(at: path, in: folder, files)
+        }
+        if copies.isEmpty { ErrorLine.note("no conflicts in \(path)") }
+        let byOriginal = Dictionary(grouping: copies, by: \.original)
+        var status = ExitStatus.success
+        for copy in copies {
+            let isOnlyCopy = byOriginal[copy.original]?.count == 1
+            let obstacle = try await self.registry.withFiles { files throws(FileError) in
+                try copy.resolve(keeping: choice, isOnlyCopy: isOnlyCopy, files)
+            }
+            if let obstacle {
+                ErrorLine.write("\(copy.path): \(obstacle)")
+                status = ExitStatus.failure
+            } else {
+                let text = choice == .copy ? "replaced \(copy.original)" : "deleted \(copy.path)"
+                OutputLine.write(TransferText.printable(text))
+            }
+        }
+        return status
+    }
+
+    private func remove() async throws(CommandError) {
+        let folder = try await self.selectedFolder()
+        guard await self.registry.resolve(self.operands[0]) == folder.path else {
+            throw .usage("the synced folder is \(folder.path); to omit a part of it, use --exclude")
+        }
+        try await SyncUnit(folder, self.registry).uninstall()
+        // The process has closed the agent's state by the time it responds.
+        try await self.registry.removeSettings(of: folder)
+        _ = try await SyncControl(folder, self.registry).send(.reload)
+        try await self.registry.withFiles { [registry] files throws(FileError) in
+            try files.removeTree(folder.statePath)
+            try files.removeTree(registry.directory(of: folder))
+        }
+        OutputLine.write("stopped syncing \(TransferText.printable(folder.path)); files are kept")
+    }
+}

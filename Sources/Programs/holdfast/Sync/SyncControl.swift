@@ -1,0 +1,96 @@
+import Formats
+import IORuntime
+import Primitives
+
+/// The control socket of the process that syncs a folder. Each connection carries one request, and
+/// one `SyncReport` in response.
+struct SyncControl: Sendable {
+    enum Request: String {
+        case status
+        /// Restart the agent with the saved settings, or exit if there are none.
+        case reload
+        case verify, confirm, restore
+    }
+
+    private let socket: UnixSocket
+    private let environment: RealEnvironment
+    private let path: String
+
+    /// A response may have to wait for an agent to stop.
+    private static let responseTimeout: Duration = .seconds(30)
+    private static let requestTimeout: Duration = .seconds(1)
+    private static let maxMessageBytes = 4 << 20
+
+    init(_ folder: SyncedFolder, _ registry: SyncRegistry) {
+        self.socket = UnixSocket(in: registry.directory(of: folder), registry.environment)
+        self.environment = registry.environment
+        self.path = folder.path
+    }
+
+    /// Sends a request. Returns `nil` if no process is syncing the folder.
+    func send(_ request: Request) async throws(CommandError) -> SyncReport? {
+        let deadline = self.environment.now + Self.responseTimeout
+        do throws(StreamError) {
+            let stream = try await self.socket.connect()
+            defer { stream.close() }
+            try await stream.write(Array(request.rawValue.utf8), by: deadline)
+            stream.finishWriting()
+            return JSONValue(try await Self.read(stream, by: deadline))?.decode(as: SyncReport.self)
+        } catch .deadlineExceeded {
+            throw .failed("the process that syncs \(self.path) is not responding")
+        } catch {
+            return nil
+        }
+    }
+
+    /// Opens the socket. The caller holds the folder's lock.
+    func listen() async throws(CommandError) -> any Listener {
+        do throws(StreamError) { return try await self.socket.listen() } catch {
+            throw .failed("cannot create the control socket: \(error)")
+        }
+    }
+
+    /// Responds to one request at a time, until the listener is closed or `respond` throws.
+    func serve(
+        _ listener: any Listener, _ respond: (Request) async throws(CommandError) -> SyncReport
+    ) async throws(CommandError) {
+        while true {
+            let stream: any ByteStream
+            do throws(StreamError) { stream = try await listener.accept() } catch {
+                if error == .closed { return }
+                throw .failed("the control socket failed: \(error)")
+            }
+            defer { stream.close() }
+            guard let request = await self.request(from: stream) else { continue }
+            let response = Array(JSONLine.text(try await respond(request)).utf8)
+            do throws(StreamError) {
+                try await stream.write(response, by: self.environment.now + Self.requestTimeout)
+            } catch {
+                // The command that asked was interrupted.
+            }
+        }
+    }
+
+    private func request(from stream: any ByteStream) async -> Request? {
+        do throws(StreamError) {
+            let bytes = try await Self.read(stream, by: self.environment.now + Self.requestTimeout)
+            return Request(rawValue: String(decoding: bytes, as: UTF8.self))
+        } catch { return nil }
+    }
+
+    /// Reads to the end of the stream, or until there are `maxMessageBytes`.
+    private static func read(
+        _ stream: any ByteStream, by deadline: Instant
+    ) async throws(StreamError) -> [UInt8] {
+        let buffer = BlockBuffer(capacityBytes: BlockBuffer.blockBytes)
+        var message: [UInt8] = []
+        while message.count < Self.maxMessageBytes {
+            switch try stream.readNow(into: buffer.bytes) {
+            case nil: try await stream.readable(by: deadline)
+            case 0: return message
+            case let count?: message += buffer.bytes.prefix(count)
+            }
+        }
+        return message
+    }
+}

@@ -1,0 +1,198 @@
+import FileClient
+import IORuntime
+import Primitives
+import RocksStore
+import Settings
+import SyncAgent
+import Synchronization
+
+/// Syncs one folder in this process: holds its lock, runs its agent, shows its state, and responds
+/// to other `holdfast sync` commands.
+///
+/// The agent has an event loop of its own, so that a large scan delays neither signals nor status.
+final class SyncProcess: Sendable {
+    private let registry: SyncRegistry
+    private let options: ParsedOptions
+    private let display: SyncDisplay
+    private let control: SyncControl
+    /// The request with which to make a single pass, or `nil` to keep syncing.
+    private let pass: SyncControl.Request?
+    private let state: Mutex<State>
+    private var environment: RealEnvironment { self.registry.environment }
+
+    private struct State {
+        var folder: SyncedFolder
+        /// The running agent, or `nil` while the folder is paused.
+        var agent: SyncAgent?
+        var task: SpawnedTask?
+        /// The report of the previous agent.
+        var lastReport: SyncReport
+        /// The result of the single pass, once it is complete.
+        var result: SyncReport?
+    }
+
+    /// How long an agent may take to stop after a signal. Exiting without it loses nothing.
+    private static let stopTimeout: Duration = .seconds(5)
+
+    init(
+        _ folder: SyncedFolder, pass: SyncControl.Request?, _ options: ParsedOptions,
+        _ registry: SyncRegistry
+    ) {
+        self.registry = registry
+        self.options = options
+        self.display = SyncDisplay(isQuiet: options.flag("quiet"), registry.environment)
+        self.control = SyncControl(folder, registry)
+        self.pass = pass
+        self.state = Mutex(State(folder: folder, lastReport: SyncReport(folder)))
+    }
+
+    /// Syncs until the pass is complete, a signal arrives, or the folder is removed.
+    func run() async throws(CommandError) -> Int32 {
+        let folder = self.state.withLock { $0.folder }
+        let lock = try await self.registry.lock(folder)
+        defer { lock.close() }
+        if let report = try await self.registry.lastReport(of: folder) {
+            self.state.withLock { $0.lastReport = report }
+        }
+        let listener = try await self.control.listen()
+        let signals = try await self.closeOnSignal(listener)
+        let monitor = self.environment.loops[0].spawn { await self.monitor() }
+        defer {
+            monitor.cancel()
+            self.display.end()
+            signals.close()
+        }
+        try await self.startAgent(listener)
+        try await self.control.serve(listener) { request async throws(CommandError) in
+            if request == .reload {
+                await self.stopAgent()
+                try await self.startAgent(listener)
+            } else {
+                self.state.withLock { $0.agent }?.submit(request)
+            }
+            return self.report
+        }
+        monitor.cancel()
+        await self.stopAgent()
+        guard self.pass != nil else { return ExitStatus.success }
+        return SyncCommand.finish(self.state.withLock { $0.result } ?? self.report, self.display)
+    }
+
+    private var report: SyncReport {
+        self.state.withLock { state in
+            guard let agent = state.agent else {
+                return state.lastReport.withoutAgent(isPaused: state.folder.isPaused)
+            }
+            var report = SyncReport(state.folder, agent.status)
+            report.verified = report.verified ?? state.lastReport.verified
+            return report
+        }
+    }
+
+    /// Starts an agent with the saved settings. Closes `listener` when there is nothing left to do.
+    private func startAgent(_ listener: any Listener) async throws(CommandError) {
+        guard let folder = try await self.registry.current(self.state.withLock { $0.folder }) else {
+            self.display.log("the folder is no longer synced")
+            return listener.close()
+        }
+        self.state.withLock { $0.folder = folder }
+        guard !folder.isPaused else { return self.pass == nil ? () : listener.close() }
+
+        let loop = self.environment.loops[1]
+        let client = try await SyncCommand.client(for: folder, self.options, self.environment, loop)
+        guard client.options.edges.contains(where: { folder.edges.contains("\($0)") }) else {
+            throw .failed(
+                "\(folder.path) is synced with another server, \(folder.edges.first ?? ""); if its "
+                    + "address has changed, run holdfast sync FOLDER \(folder.remotePath)")
+        }
+        let agent = SyncAgent(
+            self.environment, loop: loop, client: client, stores: RocksStoreFactory(),
+            options: SyncOptions(
+                folder: folder.path, remotePath: folder.remotePath,
+                excludedPaths: folder.excludedPaths, log: { self.display.log($0.description) }))
+        self.state.withLock { $0.agent = agent }
+        let task = loop.spawn {
+            defer { client.close() }
+            guard let pass = self.pass else { return await agent.run() }
+            agent.submit(pass)
+            let status = await agent.runOnce()
+            guard !Task.isCancelled else { return }
+            self.state.withLock { $0.result = SyncReport(folder, status) }
+            listener.close()
+        }
+        self.state.withLock { $0.task = task }
+    }
+
+    private func stopAgent() async {
+        guard let task = self.state.withLock({ $0.task.take() }) else { return }
+        let report = self.report
+        task.cancel()
+        await task.finished()
+        let folder = self.state.withLock { state in
+            state.agent = nil
+            state.lastReport = report
+            return state.folder
+        }
+        do throws(CommandError) { try await self.registry.save(report, of: folder) } catch {
+            self.display.log("cannot save the status: \(error)")
+        }
+    }
+
+    /// Updates the display, and restarts an agent whose session has expired once the user has
+    /// signed in again.
+    private func monitor() async {
+        var session = await self.sessionFileStatus()
+        while !Task.isCancelled {
+            self.display.show(self.report)
+            if self.state.withLock({ $0.agent })?.status.state
+                == .stopped(.remote(.sessionExpired)),
+                let current = await self.sessionFileStatus(), current != session
+            {
+                session = current
+                do throws(CommandError) { _ = try await self.control.send(.reload) } catch {
+                    self.display.log(error.description)
+                }
+            }
+            do { try await self.environment.loops[0].sleep(for: self.display.interval) } catch {}
+        }
+    }
+
+    private func sessionFileStatus() async -> FileStatus? {
+        guard let path = ClientSettings.sessionFile(ProgramEnvironment.variables) else {
+            return nil
+        }
+        do throws(CommandError) {
+            return try await self.registry.withFiles { files throws(FileError) in
+                try files.status(path)
+            }
+        } catch { return nil }
+    }
+
+    private func closeOnSignal(_ listener: any Listener) async throws(CommandError) -> SignalStream
+    {
+        let signals: SignalStream
+        do throws(StreamError) {
+            signals = try await self.environment.catchSignals([.interrupt, .terminate])
+        } catch { throw .failed("cannot install signal handlers: \(error)") }
+        let loop = self.environment.loops[0]
+        loop.spawn {
+            guard let signal = await signals.next() else { return }
+            listener.close()
+            do { try await loop.sleep(for: Self.stopTimeout) } catch {}
+            self.display.end()
+            self.environment.terminate(status: 128 + signal.rawValue, reason: "interrupted")
+        }
+        return signals
+    }
+}
+
+extension SyncAgent {
+    fileprivate func submit(_ request: SyncControl.Request) {
+        switch request {
+        case .status, .reload: break
+        case .verify: self.verify()
+        case .confirm: self.confirmDeletions()
+        case .restore: self.restoreDeletions()
+        }
+    }
+}

@@ -1,0 +1,129 @@
+import Formats
+import IORuntime
+import Primitives
+import Settings
+
+/// The list of synced folders, in `$XDG_STATE_HOME/holdfast/sync`.
+///
+/// It is outside the folders, so that an unmounted one is still known. Each has a directory with
+/// its settings, its last report, and the lock and control socket of the process that syncs it.
+struct SyncRegistry: Sendable {
+    let environment: RealEnvironment
+    let root: String
+
+    private static let settingsFile = "/folder.json"
+    private static let reportFile = "/report.json"
+
+    init(_ environment: RealEnvironment) throws(CommandError) {
+        guard let state = ClientSettings.stateDirectory(ProgramEnvironment.variables) else {
+            throw .failed("cannot find the list of synced folders: HOME is not set")
+        }
+        self.environment = environment
+        self.root = state + "/sync"
+    }
+
+    func directory(of folder: SyncedFolder) -> String { self.root + "/" + folder.id }
+
+    /// Returns all folders, sorted by path.
+    func folders() async throws(CommandError) -> [SyncedFolder] {
+        let names = try await self.withFiles { files throws(FileError) in
+            try files.status(self.root) == nil ? [] : files.list(self.root)
+        }
+        var folders: [SyncedFolder] = []
+        for name in names {
+            let path = self.root + "/" + name + Self.settingsFile
+            if let folder = try await self.read(SyncedFolder.self, path) { folders.append(folder) }
+        }
+        return folders.sorted { $0.path < $1.path }
+    }
+
+    /// Returns a folder's current settings, or `nil` if it has been removed.
+    func current(_ folder: SyncedFolder) async throws(CommandError) -> SyncedFolder? {
+        try await self.read(SyncedFolder.self, self.directory(of: folder) + Self.settingsFile)
+    }
+
+    func save(_ folder: SyncedFolder) async throws(CommandError) {
+        let directory = self.directory(of: folder)
+        try await self.withFiles { files throws(FileError) in
+            try files.makeDirectoryDurably(directory)
+            try files.replace(
+                directory + Self.settingsFile, with: Array(JSONLine.text(folder).utf8))
+        }
+    }
+
+    /// Takes a folder off the list. Its process exits when it next reads the settings.
+    func removeSettings(of folder: SyncedFolder) async throws(CommandError) {
+        try await self.withFiles { files throws(FileError) in
+            try files.remove(self.directory(of: folder) + Self.settingsFile)
+        }
+    }
+
+    /// Returns what the folder's agent reported when it last stopped.
+    func lastReport(of folder: SyncedFolder) async throws(CommandError) -> SyncReport? {
+        try await self.read(SyncReport.self, self.directory(of: folder) + Self.reportFile)
+    }
+
+    func save(_ report: SyncReport, of folder: SyncedFolder) async throws(CommandError) {
+        let path = self.directory(of: folder) + Self.reportFile
+        try await self.withFiles { files throws(FileError) in
+            try files.replace(path, with: Array(JSONLine.text(report).utf8))
+        }
+    }
+
+    /// Takes the right to sync a folder, until the returned file is closed or the process exits.
+    func lock(_ folder: SyncedFolder) async throws(CommandError) -> any File {
+        let file = try await self.withFiles { files throws(FileError) -> (any File)? in
+            let file = try files.open(self.directory(of: folder) + "/lock", .openOrCreate)
+            if try file.tryLock() { return file }
+            file.close()
+            return nil
+        }
+        guard let file else { throw .alreadySyncing(folder) }
+        return file
+    }
+
+    /// Returns an absolute path without symbolic links. The end of the path needn't exist.
+    func resolve(_ path: String) async -> String {
+        await self.environment.blocking(.disk) {
+            let names = InitCommand.absolute(path).splitBytes(separator: "/")
+            for count in (0...names.count).reversed() {
+                let start = "/" + names.prefix(count).joined(separator: "/")
+                guard let real = ProgramEnvironment.realPath(start) else { continue }
+                let all = real.splitBytes(separator: "/") + names.dropFirst(count)
+                return "/" + all.filter { $0 != "." }.joined(separator: "/")
+            }
+            return path
+        }
+    }
+
+    /// Runs blocking file operations.
+    func withFiles<Value: Sendable>(
+        _ work: @escaping @Sendable (any FileSystem) throws(FileError) -> Value
+    ) async throws(CommandError) -> Value {
+        let files = self.environment.files
+        do throws(FileError) {
+            return try await self.environment.blocking(.disk) { () throws(FileError) in
+                try work(files)
+            }
+        } catch { throw .failed("\(error)") }
+    }
+
+    private func read<Value: Decodable>(
+        _ type: Value.Type, _ path: String
+    ) async throws(CommandError) -> Value? {
+        let bytes = try await self.withFiles { files throws(FileError) in
+            try files.status(path) == nil ? nil : files.contents(of: path)
+        }
+        guard let bytes else { return nil }
+        guard let value = JSONValue(bytes)?.decode(as: type) else {
+            throw .failed("\(path) is damaged; delete it and run the command again")
+        }
+        return value
+    }
+}
+
+extension CommandError {
+    static func alreadySyncing(_ folder: SyncedFolder) -> Self {
+        .failed("another process is already syncing \(folder.path); see holdfast sync status")
+    }
+}

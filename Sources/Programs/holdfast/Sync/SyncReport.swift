@@ -1,0 +1,163 @@
+import FileClient
+import Formats
+import Primitives
+import SyncAgent
+
+/// The status of a synced folder, as `sync status --json` prints it.
+struct SyncReport: Codable, Equatable, Sendable {
+    enum State: String, Codable {
+        case scanning, syncing, incomplete, error, paused
+        case upToDate = "up-to-date"
+        case notRunning = "not-running"
+
+        var isBusy: Bool { self == .scanning || self == .syncing }
+    }
+
+    struct Transfer: Codable, Equatable {
+        let path: String
+        let isUpload: Bool
+        let doneBytes: UInt64
+        let sizeBytes: UInt64
+    }
+
+    struct Problem: Codable, Equatable {
+        let path: String
+        let code: String
+        let message: String
+
+        var text: String { "not synced: \(self.path): \(self.message)" }
+    }
+
+    let folder: String
+    let remote: String
+    var state: State
+    /// Why nothing can be synced, in the state `error`.
+    var error: String?
+    /// Since when both sides are known to be equal, or else when they last were.
+    var verified: String?
+    let files: UInt64
+    let folders: UInt64
+    let sizeBytes: UInt64
+    let pendingItems: Int
+    let pendingBytes: UInt64
+    let transferredBytes: UInt64
+    var transfers: [Transfer]
+    let problems: [Problem]
+    let problemCount: Int
+    let conflicts: [String]
+    let heldDeletions: Int
+    var isWatching: Bool
+
+    init(_ folder: SyncedFolder, _ status: SyncStatus = SyncStatus()) {
+        self.folder = folder.path
+        self.remote = folder.remotePath
+        switch status.state {
+        case .scanning: self.state = .scanning
+        case .syncing: self.state = .syncing
+        case .upToDate: self.state = .upToDate
+        case .incomplete: self.state = .incomplete
+        case .stopped(let error): (self.state, self.error) = (.error, error.description)
+        }
+        self.verified = status.verified.map(ISOTime.textInSeconds)
+        self.files = status.files
+        self.folders = status.folders
+        self.sizeBytes = status.bytes
+        self.pendingItems = status.pendingItems
+        self.pendingBytes = status.pendingBytes
+        self.transferredBytes = status.transferredBytes
+        self.transfers = status.transfers.map {
+            Transfer(
+                path: $0.path, isUpload: $0.isUpload, doneBytes: $0.doneBytes,
+                sizeBytes: $0.totalBytes)
+        }
+        self.problems = status.problems.map {
+            Problem(path: $0.path, code: $0.code, message: $0.message)
+        }
+        self.problemCount = status.problemCount
+        self.conflicts = status.conflicts
+        self.heldDeletions = status.heldDeletions
+        self.isWatching = status.isWatching
+    }
+
+    /// Returns what remains true of this report while no agent runs.
+    func withoutAgent(isPaused: Bool) -> SyncReport {
+        var report = self
+        report.state = isPaused ? .paused : .notRunning
+        report.error = nil
+        report.transfers = []
+        report.isWatching = true
+        return report
+    }
+
+    /// The state in one line.
+    var headline: String {
+        switch self.state {
+        case .scanning: return "scanning"
+        case .syncing:
+            let count = TransferText.counted(self.pendingItems, "change")
+            let done = TransferText.size(self.transferredBytes)
+            let total = self.transferredBytes + self.pendingBytes
+            return "syncing" + (self.pendingItems > 0 ? ": \(count) left" : "")
+                + (self.pendingBytes > 0 ? ", \(done) of \(TransferText.size(total))" : "")
+        case .upToDate:
+            let conflicts = TransferText.counted(self.conflicts.count, "conflict")
+            return "up to date: \(TransferText.counted(Int(clamping: self.files), "file")), "
+                + TransferText.size(self.sizeBytes)
+                + (self.conflicts.isEmpty ? "" : ", \(conflicts)")
+        case .incomplete:
+            let parts = [
+                (self.problemCount, "item", "not synced"), (self.heldDeletions, "deletion", "held"),
+            ]
+            return "incomplete: "
+                + parts.filter { $0.0 > 0 }.map { "\(TransferText.counted($0.0, $0.1)) \($0.2)" }
+                .joined(separator: ", ")
+        case .error: return "error: \(self.error ?? "")"
+        case .paused: return "paused; continue with holdfast sync resume"
+        case .notRunning: return "not running"
+        }
+    }
+
+    /// What needs the user's attention, one line each.
+    var warnings: [String] {
+        var lines = self.problems.map(\.text)
+        if self.heldDeletions > 0 {
+            lines.append(
+                "\(TransferText.counted(self.heldDeletions, "deletion")) not sent to the server; "
+                    + "run holdfast sync confirm or holdfast sync restore")
+        }
+        if !self.isWatching {
+            lines.append(
+                "out of inotify watches, so changes are noticed late; raise the sysctl "
+                    + "fs.inotify.max_user_watches")
+        }
+        return lines
+    }
+
+    /// Returns the folder's paragraph in `sync status`.
+    func text(_ folder: SyncedFolder) -> String {
+        var lines = [self.headline]
+        if let time = self.verified.map(ListTime.text) {
+            let isCurrent = self.state == .upToDate
+            lines.append(
+                "\(isCurrent ? "verified equal since" : "last verified equal") \(time) UTC")
+        }
+        lines += self.transfers.map {
+            "\($0.isUpload ? "uploading" : "downloading") \($0.path): "
+                + "\(TransferText.size($0.doneBytes)) of \(TransferText.size($0.sizeBytes))"
+        }
+        lines += self.warnings
+        if self.problemCount > self.problems.count {
+            lines.append("not synced: \(self.problemCount - self.problems.count) more")
+        }
+        lines += self.conflicts.map { "conflict: \($0)" }
+        lines += folder.excludedPaths.map { "excluded: \($0)" }
+        for (name, limit) in [
+            ("upload", folder.maxUploadBytesPerSecond),
+            ("download", folder.maxDownloadBytesPerSecond),
+        ] {
+            if let limit { lines.append("\(name) limit: \(TransferText.size(limit))/s") }
+        }
+        return (["\(self.folder) <-> \(self.remote)"] + lines.map { "  " + $0 })
+            .map { TransferText.printable($0) + "\n" }.joined()
+    }
+}

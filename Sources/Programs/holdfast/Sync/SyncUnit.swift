@@ -1,0 +1,106 @@
+import IORuntime
+import Primitives
+import Settings
+
+/// The systemd user service that keeps a folder in sync.
+struct SyncUnit {
+    let name: String
+    private let folder: SyncedFolder
+    private let registry: SyncRegistry
+    private let directory: String
+
+    private static let systemctlTimeout: Duration = .seconds(30)
+
+    init(_ folder: SyncedFolder, _ registry: SyncRegistry) throws(CommandError) {
+        guard let configuration = ClientSettings.configurationHome(ProgramEnvironment.variables)
+        else { throw .failed("cannot find systemd's user directory: HOME is not set") }
+        self.name = "holdfast-sync-\(folder.id).service"
+        self.folder = folder
+        self.registry = registry
+        self.directory = configuration + "/systemd/user"
+    }
+
+    var path: String { self.directory + "/" + self.name }
+
+    /// Writes the unit file, and starts the service now and at every login.
+    func install(_ options: ParsedOptions) async throws(CommandError) {
+        guard let program = ProgramEnvironment.executablePath else {
+            throw .failed("cannot find the path of this program")
+        }
+        let text = self.text(program: program, options)
+        try await self.registry.withFiles { files throws(FileError) in
+            try files.makeDirectory(self.directory)
+            try files.replace(self.path, with: Array(text.utf8))
+        }
+        OutputLine.write("wrote \(self.path)")
+        try await self.systemctl("daemon-reload")
+        try await self.systemctl("enable", "--now", self.name)
+        OutputLine.write("started \(self.name); see holdfast sync status")
+    }
+
+    /// Stops the service and deletes its unit file, if there is one.
+    func uninstall() async throws(CommandError) {
+        let exists = try await self.registry.withFiles { files throws(FileError) in
+            try files.status(self.path) != nil
+        }
+        guard exists else { return }
+        // Without a running systemd there is nothing to stop.
+        do throws(CommandError) { try await self.systemctl("disable", "--now", self.name) } catch {
+            ErrorLine.note(error.description)
+        }
+        try await self.registry.withFiles { files throws(FileError) in try files.remove(self.path) }
+    }
+
+    private func text(program: String, _ options: ParsedOptions) -> String {
+        // The service doesn't inherit this shell's variables.
+        let variables = ProgramEnvironment.variables
+        var settings = ["XDG_CONFIG_HOME", "XDG_STATE_HOME"].compactMap { name in
+            variables[name].map { "\(name)=\($0)" }
+        }
+        let sources = SettingSources(options: options, variables: variables)
+        for name in ["edges", "config", "ca"] {
+            guard let value = sources.find(name)?.value else { continue }
+            let absolute = name == "edges" ? value : InitCommand.absolute(value)
+            settings.append("\(SettingSources.variable(for: name))=\(absolute)")
+        }
+        // The colon turns off the expansion of variables.
+        let command = [":" + program, "sync", self.folder.path].map(Self.quoted)
+        return """
+            [Unit]
+            Description=Holdfast sync of \(Self.quoted(self.folder.path))
+
+            [Service]
+            ExecStart=\(command.joined(separator: " "))
+            \(settings.map { "Environment=\(Self.quoted($0))\n" }.joined())Restart=on-failure
+            RestartSec=30
+            NoNewPrivileges=yes
+
+            [Install]
+            WantedBy=default.target
+
+            """
+    }
+
+    /// Quotes a word for a unit file (systemd.syntax(7), and "Specifiers" in systemd.unit(5)).
+    private static func quoted(_ word: String) -> String {
+        let escapes: [Unicode.Scalar: String] = [
+            "\\": "\\\\", "\"": "\\\"", "%": "%%", "\n": "\\n", "\r": "\\r",
+        ]
+        return "\"" + word.unicodeScalars.map { escapes[$0] ?? String($0) }.joined() + "\""
+    }
+
+    private func systemctl(_ arguments: String...) async throws(CommandError) {
+        let environment = self.registry.environment
+        let command = ChildCommand(program: "systemctl", arguments: ["--user"] + arguments)
+        let status: ChildProcess.ExitStatus?
+        do throws(ProcessError) {
+            let process = try await environment.start(command)
+            status = await process.exitStatus(by: environment.now + Self.systemctlTimeout)
+        } catch { throw .failed("\(error)") }
+        guard status == .exited(0) else {
+            throw .failed(
+                "systemctl \(command.arguments.joined(separator: " ")) failed: "
+                    + (status?.description ?? "timed out"))
+        }
+    }
+}
