@@ -8,15 +8,15 @@ import contextlib
 import ctypes
 import os
 import random
-import subprocess
 import threading
 import time
 
 import pytest
 
 from cli.shell import Shell
+from cli.sync_device import Device
 from cli.sync_model import Read, Stable, Write, explained_length
-from support.cluster import PROGRAM, wait_for
+from support.cluster import wait_for
 
 DEVICE_COUNT = 3
 STEPS_PER_ROUND = 10
@@ -26,29 +26,16 @@ AT_FDCWD, RENAME_EXCHANGE = -100, 2
 libc = ctypes.CDLL(None, use_errno=True)
 
 
-class Device(Shell):
-    """A user's machine. Each write returns the value that it replaced, whatever the agent does meanwhile."""
+class ObservedDevice(Device):
+    """Each write returns the value that it replaced, whatever the agent does meanwhile."""
 
     def __init__(self, user, home):
-        super().__init__(user.cluster, home, user.name, user.password)
-        self.folder, self.spare = home / "folder", home / "spare"
-        self.folder.mkdir()
-        self.login(",".join(f"http://{edge}" for edge in self.cluster.edges))
-
-    @contextlib.contextmanager
-    def syncing(self):
-        with open(self.home / "log", "wb") as log:
-            self.agent = subprocess.Popen([PROGRAM, "sync", self.folder, self.name], env=self.env,
-                                          stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        try:
-            yield self
-        finally:
-            self.agent.kill()
-            self.agent.wait()
+        super().__init__(user, home, user.name)
+        self.spare = home / "spare"
 
     def is_up_to_date(self):
-        assert self.agent.poll() is None, (self.home / "log").read_text()[-2_000:]
-        return '"up-to-date"' in self.attempt("sync", "status", "--json").stdout
+        assert self.agent.poll() is None, self.log[-2_000:]
+        return self.status["state"] == "up-to-date"
 
     def read(self, name):
         with contextlib.suppress(FileNotFoundError):
@@ -171,8 +158,10 @@ def describe(history, length):
     pytest.param(10, 100, 2, 4, marks=pytest.mark.long),
 ])
 def test_the_model_explains_every_history(own_cluster, tmp_path_factory, batches, files, rounds, seconds):
-    chance, user, histories = random.Random(), own_cluster.add_user(), {}
-    devices = [Device(user, tmp_path_factory.mktemp("device")) for _ in range(DEVICE_COUNT)]
+    chance, histories = random.Random(), {}
+    user = Shell(own_cluster, tmp_path_factory.mktemp("ada"), "ada", own_cluster.admin("user", "add", "ada"))
+    user.login(",".join(f"http://{edge}" for edge in own_cluster.edges))
+    devices = [ObservedDevice(user, tmp_path_factory.mktemp("device")) for _ in range(DEVICE_COUNT)]
     names = [[f"file-{batch * files + index:04}" for index in range(files)] for batch in range(batches)]
     plans = [(batch, plan_round(batch, seconds, chance)) for batch in names for _ in range(rounds)]
     deleters = [numbers[0] for _, steps in plans for _, _, action, numbers in steps if action == "delete"]
@@ -183,7 +172,7 @@ def test_the_model_explains_every_history(own_cluster, tmp_path_factory, batches
 
     with contextlib.ExitStack() as stack:
         for device in devices:
-            stack.enter_context(device.syncing())
+            stack.enter_context(device).start()
         wait_for("all have the padding", lambda: all(
             len(list(device.folder.glob("padding-*"))) == 2 * max_deletions for device in devices), seconds=60)
         with killing_nodes(own_cluster, chance):

@@ -1,0 +1,436 @@
+"""`holdfast sync`, with real agents on real folders."""
+
+import contextlib
+import filecmp
+import os
+import pty
+import re
+import select
+import shlex
+import shutil
+import subprocess
+import time
+
+import pytest
+
+from cli.shell import FAILED, NOT_FOUND, USAGE, Shell
+from cli.sync_device import Device
+from support.cluster import PROGRAM, Cluster, unique, wait_for
+from support.weak_line import WeakLine
+from support.webdav import lock
+
+MIB = 1 << 20
+
+
+@pytest.fixture
+def new_device(tmp_path_factory):
+    """Creates a device of a user, which syncs with the folder `work` of their drive by default."""
+    with contextlib.ExitStack() as stack:
+        yield lambda user, remote=None: stack.enter_context(
+            Device(user, tmp_path_factory.mktemp("device"), remote or f"{user}/work"))
+
+
+@pytest.fixture
+def laptop(new_device, ada):
+    return new_device(ada)
+
+
+@pytest.fixture
+def desktop(new_device, ada):
+    return new_device(ada)
+
+
+def sync(*devices):
+    for device in devices:
+        device.sync()
+
+
+def remote_file(device, path):
+    return device.api.send("GET", f"files?path={device.remote}/{path}")
+
+
+def remote_paths(device):
+    return {line["key"].removeprefix("work/") for line in device.json("ls", "--recursive", device.remote)}
+
+
+def problems(device):
+    return {problem["path"]: problem["code"] for problem in device.status["problems"]}
+
+
+def edit_on_both(earlier, later, names):
+    """Gives each file conflicting edits, of which the later one reaches the server first."""
+    earlier.save(dict.fromkeys(names, "first"))
+    sync(earlier, later)
+    earlier.save(dict.fromkeys(names, "earlier"))
+    for name in names:
+        os.utime(earlier / name, (time.time() - 60,) * 2)
+    later.save(dict.fromkeys(names, "later"))
+    sync(later, earlier, later)
+
+
+# The command
+
+
+def test_changes_travel_both_ways_while_agents_run(laptop, desktop):
+    laptop.save({"notes/plan": "first", "old": "gone soon"})
+    laptop.start()
+    desktop.start().wait_for_files(laptop.files)
+    plan = remote_file(laptop, "notes/plan")["id"]
+    (desktop / "notes").rename(desktop / "papers")
+    (desktop / "old").unlink()
+    desktop.save({"papers/plan": "second"})
+    laptop.put(f"{laptop.remote}/new", "from another program")
+    for device in laptop, desktop:
+        device.wait_for_files({"papers/plan": "second", "new": "from another program"})
+    assert remote_file(laptop, "papers/plan")["id"] == plan
+
+    laptop.wait_for_status(state="up-to-date", files=2, folders=1, problems=[], conflicts=[])
+    assert re.search(r"up to date: 2 files, 26 B\n  verified equal since 20\d\d-", laptop.run("sync", "status"))
+    assert laptop.run("sync", "list").split() == [str(laptop.folder), laptop.remote, "up-to-date"]
+    assert "already syncing" in laptop.stderr(FAILED, "sync", "folder")
+    laptop.agent.terminate()
+    assert laptop.agent.wait(10) == 0
+    assert re.search("not running\n  last verified equal 20", laptop.run("sync", "status"))
+    desktop.kill()
+    assert desktop.status["state"] == "not-running"
+
+
+def test_a_paused_folder_is_left_alone_until_it_is_resumed(laptop):
+    laptop.start().run("sync", "pause")
+    laptop.save({"plan": "first"})
+    assert "paused" in laptop.sync(status=FAILED)
+    laptop.kill()
+    laptop.start(state="paused")
+    assert remote_paths(laptop) == set()
+    laptop.run("sync", "resume")
+    laptop.sync()
+    assert remote_paths(laptop) == {"plan"}
+
+    laptop.run("sync", "remove", "folder")
+    assert laptop.agent.wait(10) == 0
+    assert (os.listdir(laptop.folder), remote_paths(laptop), laptop.status) == (["plan"], {"plan"}, {})
+
+
+def test_mistaken_arguments_change_nothing(laptop):
+    laptop.stderr(NOT_FOUND, "sync", "folder", "no-such-drive")
+    laptop.stderr(FAILED, "sync", "folder", "no-such-drive", "--once")
+    assert "neither a command nor a synced folder" in laptop.stderr(USAGE, "sync", "staus")
+    assert "session" in laptop.stderr(USAGE, "sync", ".", laptop.remote)
+    assert (os.listdir(laptop.folder), laptop.status) == ([], {})
+    laptop.sync()
+    assert "sync remove" in laptop.stderr(USAGE, "sync", "folder", f"{laptop}/other")
+    assert "overlaps" in laptop.stderr(USAGE, "sync", "folder/inner", f"{laptop}/other")
+    for arguments in ["set", "--exclude", "../x"], ["set", "--upload-limit", "fast"], ["pause", "--once"]:
+        laptop.stderr(USAGE, "sync", *arguments)
+    assert "another server" in laptop.stderr(FAILED, "sync", "folder", "--edges", "http://127.0.0.1:1")
+
+
+def test_the_later_edit_keeps_the_name_and_resolve_keeps_either(laptop, desktop):
+    edit_on_both(laptop, desktop, ["a.txt", "b.txt"])
+    copies = sorted(desktop.status["conflicts"])
+    assert [re.fullmatch(rf"(.) \(conflict, {laptop}, [-\d]+ \d+\)\.txt", copy)[1] for copy in copies] == ["a", "b"]
+    assert laptop.files == desktop.files == {"a.txt": "later", "b.txt": "later"} | dict.fromkeys(copies, "earlier")
+
+    original = remote_file(laptop, "a.txt")["id"]
+    desktop.run("sync", "resolve", "folder/a.txt", "--keep", "copy")
+    desktop.run("sync", "resolve", "folder", "--keep", "current")
+    sync(desktop, laptop)
+    assert (laptop.files, laptop.status["conflicts"]) == ({"a.txt": "earlier", "b.txt": "later"}, [])
+    assert remote_file(laptop, "a.txt")["id"] == original
+
+
+def test_install_writes_a_service_that_systemd_accepts(ada):
+    # No systemd runs here, so a script records the calls.
+    ada.write("systemctl", '#!/bin/sh\necho "$@" >>"$HOME/calls"\n').chmod(0o755)
+    ada.env["PATH"] = f"{ada.home}:{ada.env['PATH']}"
+    folder = ada.home / 'my "100%" $HOME'
+    ada.run("sync", "install", folder, f"{ada}/work")
+    [unit] = (ada.home / ".config/systemd/user").iterdir()
+    assert f"--user enable --now {unit.name}\n" in (ada.home / "calls").read_text()
+    check = subprocess.run(["systemd-analyze", "verify", unit], capture_output=True, text=True, timeout=60)
+    assert (check.returncode, unit.name in check.stderr) == (0, False), check
+    command = shlex.split(re.search("^ExecStart=(.*)", unit.read_text(), re.M)[1].replace("%%", "%"))
+    assert command == [f":{os.path.realpath(PROGRAM)}", "sync", str(folder)]
+    ada.run(*command[1:], "--once")
+
+    ada.run("sync", "remove", folder)
+    assert f"--user disable --now {unit.name}\n" in (ada.home / "calls").read_text() and not unit.exists()
+
+
+@pytest.mark.long
+def test_an_agent_continues_after_the_user_signs_in_again(laptop):
+    laptop.start().api.send("DELETE", "sessions/current", status=204)
+    laptop.cluster.wait_at_every_edge("the session is revoked", lambda url: laptop.attempt("ls", "--edges", url).returncode)
+    laptop.save({"plan": "first"})
+    assert "holdfast login" in laptop.wait_for_status(state="error")["error"]
+    laptop.login(laptop.cluster.url())
+    laptop.wait_for_status(state="up-to-date", files=1)
+
+
+@pytest.mark.long
+def test_an_agent_is_not_up_to_date_without_a_connection(laptop):
+    with WeakLine(laptop.cluster.url().removeprefix("http://")) as line:
+        laptop.start("--edges", line.url)
+        line.cut()
+        laptop.wait_for_status(state="error", seconds=90)
+        laptop.save({"plan": "offline"})
+        line.restore()
+        laptop.wait_for_status(state="up-to-date", files=1, seconds=90)
+
+
+# Files
+
+
+def test_saving_by_rename_keeps_the_id_the_versions_and_links(laptop):
+    laptop.save({"plan": "first"})
+    laptop.start()
+    plan = remote_file(laptop, "plan")["id"]
+    laptop.run("link", f"{laptop.remote}/plan")
+    # Like most editors.
+    laptop.save({"plan.new": "second"})
+    (laptop / "plan.new").rename(laptop / "plan")
+    laptop.sync()
+    # Like Vim and Emacs.
+    (laptop / "plan").rename(laptop / "plan.old")
+    laptop.save({"plan": "third"})
+    (laptop / "plan.old").unlink()
+    laptop.sync()
+    assert (remote_paths(laptop), remote_file(laptop, "plan")["id"]) == ({"plan"}, plan)
+    assert len(laptop.json("versions", f"{laptop.remote}/plan")) == 3
+    assert len(laptop.json("link", f"{laptop.remote}/plan", "--list")) == 1
+
+
+def test_an_edit_that_keeps_the_size_and_the_time_is_noticed(laptop):
+    for text in "one", "two", "six":
+        laptop.save({"plan": text})
+        os.utime(laptop / "plan", (1e9, 1e9))
+        laptop.sync()
+        assert laptop.run("cat", f"{laptop.remote}/plan") == text
+
+
+def test_of_names_that_differ_in_case_or_spelling_one_is_reported(laptop, desktop):
+    files = {"Readme": "upper", "readme": "lower", "caf\u00e9": "composed", "cafe\u0301": "decomposed"}
+    laptop.save(files)
+    assert laptop.sync(status=FAILED).count("not synced: ") == 2
+    skipped = problems(laptop)
+    assert list(skipped.values()) == ["name-collision"] * 2 and laptop.files == files
+    for number, name in enumerate(skipped):
+        (laptop / name).rename(laptop / f"other-{number}")
+    sync(laptop, desktop)
+    assert sorted(desktop.files.values()) == sorted(files.values())
+
+    [name] = {"Readme", "readme"} - skipped.keys()
+    (laptop / name).rename(laptop / "README")
+    sync(laptop, desktop)
+    assert desktop.files["README"] == files[name] and name not in desktop.files
+
+
+def test_executable_bits_times_empty_folders_and_symbolic_links_are_synced(laptop, desktop):
+    laptop.save({"run": "#!/bin/sh"})
+    (laptop / "run").chmod(0o755)
+    os.utime(laptop / "run", ns=(0, 1_234_567_890_123_456_789))
+    (laptop / "empty").mkdir()
+    (laptop / "outside").symlink_to("/etc")
+    sync(laptop, desktop)
+    status = (desktop / "run").stat()
+    assert (status.st_mode & 0o100, status.st_mtime_ns) == (0o100, 1_234_567_890_123_456_789)
+    assert (os.readlink(desktop / "outside"), os.listdir(desktop / "empty")) == ("/etc", [])
+    (desktop / "run").chmod(0o644)
+    sync(desktop, laptop)
+    assert not (laptop / "run").stat().st_mode & 0o111
+
+
+def test_ignored_files_are_neither_uploaded_nor_deleted(laptop):
+    laptop.save({".holdfastignore": "*.o\n!keep.o\n/build/\n", "a.o": "", "keep.o": "", "build/a": "", "src/build/a": ""})
+    laptop.sync()
+    assert remote_paths(laptop) == {".holdfastignore", "keep.o", "src/build/a"}
+    laptop.save({".holdfastignore": "src\n"})
+    laptop.sync()
+    assert remote_paths(laptop) == laptop.files.keys() == {".holdfastignore", "a.o", "keep.o", "build/a", "src/build/a"}
+
+
+def test_an_excluded_folder_stays_only_on_the_server(laptop, desktop):
+    files = {"plan": "first", "videos/a": "large"}
+    laptop.save(files)
+    laptop.sync()
+    desktop.start("--exclude", "videos")
+    assert desktop.files == {"plan": "first"}
+    desktop.run("sync", "set", "--include", "videos")
+    desktop.wait_for_files(files)
+
+    laptop.save({"videos/b": "not yet uploaded"})
+    laptop.sync("--exclude", "videos")
+    assert not (laptop / "videos").exists()
+    desktop.wait_for_files(files | {"videos/b": "not yet uploaded"})
+
+
+def test_a_limit_slows_an_upload_whose_progress_a_terminal_shows(laptop):
+    terminal, stderr = pty.openpty()
+    laptop.start("--upload-limit", "1M", stderr=stderr)
+    start, output = time.monotonic(), b""
+    (laptop / "video").write_bytes(os.urandom(2 * MIB))
+    while b"up to date: 1 file" not in output:
+        assert select.select([terminal], [], [], 20)[0], output
+        output += os.read(terminal, 4096)
+    assert time.monotonic() - start > 1.5
+    assert re.search(rb"\r\x1b\[K[^\r\n]*syncing: 1 change left, [\d.]+ .?B of 2.0 MB.*uploaded video\r\n", output), output
+
+
+@pytest.mark.long
+def test_limited_transfers_resume_after_a_kill(laptop, desktop):
+    (laptop / "video").write_bytes(os.urandom(48 * MIB))
+    for device, option in (laptop, "--upload-limit"), (desktop, "--download-limit"):
+        start = time.monotonic()
+        device.start(option, "8M", state="syncing")
+        wait_for("most has been transferred", lambda: any(
+            transfer["doneBytes"] > 36 * MIB for transfer in device.status["transfers"]))
+        device.kill()
+        assert time.monotonic() - start > 3
+        start = time.monotonic()
+        device.sync()
+        assert time.monotonic() - start < 5.5, "it has started over"
+    assert filecmp.cmp(laptop / "video", desktop / "video", shallow=False)
+
+
+# Accidents
+
+
+def test_deleting_most_of_a_folder_waits_for_restore_or_confirm(laptop):
+    files = {"plan": "first"} | {f"photos/{number}": str(number) for number in range(20)}
+    laptop.save(files)
+    laptop.sync()
+    shutil.rmtree(laptop / "photos")
+    assert "holdfast sync confirm" in laptop.sync(status=FAILED)
+    laptop.run("sync", "restore")
+    assert laptop.files == files
+
+    shutil.rmtree(laptop / "photos")
+    assert laptop.start(state="incomplete").status["heldDeletions"] >= 20
+    assert remote_paths(laptop) == files.keys()
+    laptop.run("sync", "confirm")
+    assert remote_paths(laptop) == {"plan"}
+
+
+@pytest.mark.long
+def test_more_than_a_thousand_deletions_are_held_even_in_a_large_folder(laptop):
+    laptop.save({f"{number % 3}/{number}": "" for number in range(3_300)})
+    laptop.start()
+    shutil.rmtree(laptop / "0")
+    laptop.wait_for_status(state="incomplete", files=3_300)
+    laptop.run("sync", "confirm")
+    laptop.wait_for_status(state="up-to-date", files=2_200)
+
+
+def test_a_folder_that_is_not_mounted_is_not_taken_for_empty(laptop):
+    laptop.save({"plan": "first"})
+    laptop.start()
+    laptop.folder.rename(laptop.home / "disk")
+    laptop.folder.mkdir()
+    assert "mounted" in laptop.sync(status=FAILED)
+    laptop.kill()
+    laptop.start(state="error")
+    assert (os.listdir(laptop.folder), remote_paths(laptop)) == ([], {"plan"})
+    (laptop.home / "disk").rename(laptop.folder)
+    laptop.save({"plan": "second"})
+    wait_for("the edit is uploaded", lambda: laptop.run("cat", f"{laptop.remote}/plan") == "second")
+
+
+def test_a_full_drive_keeps_back_only_what_does_not_fit(new_shell, new_device):
+    laptop = new_device(new_shell("ada", "--quota", "100000"))
+    laptop.save({"large": "x" * 200_000, "small": "fits"})
+    assert "quota" in laptop.sync(status=FAILED)
+    assert (list(problems(laptop)), remote_paths(laptop)) == (["large"], {"small"})
+    laptop.save({"large": "fits now"})
+    laptop.sync()
+
+
+@pytest.mark.long
+def test_a_full_disk_keeps_the_old_version_until_there_is_space(laptop, desktop):
+    laptop.save({"video": "old"})
+    laptop.sync()
+    desktop.start(prefix=["unshare", "-rm", "sh", "-ec", 'mount -t tmpfs -o size=200m none folder; exec "$@"', "-"])
+    desktop.folder = desktop.folder.joinpath(f"/proc/{desktop.agent.pid}/root", *desktop.folder.parts[1:])
+    laptop.save({".holdfastignore": "filler"})
+    laptop.sync()
+    desktop.sync()
+    with contextlib.suppress(OSError), open(desktop / "filler", "wb", buffering=0) as filler:
+        for _ in range(200):
+            filler.write(bytes(MIB))
+
+    laptop.save({"video": "new" * MIB})
+    laptop.sync()
+    assert re.search("full|space", desktop.sync(status=FAILED))
+    assert (desktop / "video").read_text() == "old"
+    (desktop / "filler").unlink()
+    desktop.wait_for_files(laptop.files, seconds=90)
+
+
+def test_an_edit_of_a_locked_file_is_kept_and_retried(laptop):
+    laptop.save({"plan": "first"})
+    laptop.start()
+    lock(laptop.api, f"{laptop.remote}/plan")
+    laptop.save({"plan": "second"})
+    laptop.wait_for_status(state="incomplete")
+    assert (problems(laptop), laptop.files) == ({"plan": "locked"}, {"plan": "second"})
+    laptop.run("locks", laptop.remote, "--break")
+    laptop.wait_for_status(state="up-to-date")
+    assert laptop.run("cat", f"{laptop.remote}/plan") == "second"
+
+
+def test_a_revoked_share_leaves_only_the_unsent_edits(ada, bob, notes, new_device):
+    ada.run("share", notes, "--with", bob, "--role", "editor")
+    laptop = new_device(bob, bob.find("notes"))
+    laptop.save({"sent": "by bob"})
+    laptop.sync()
+    assert ada.run("cat", f"{notes}/sent") == "by bob"
+    laptop.save({"plan": "unsent"})
+    ada.run("share", notes, "--revoke", bob)
+    wait_for("bob has lost the share", lambda: not bob.json("share", "--with-me"))
+    assert "no longer have access" in laptop.sync(status=FAILED)
+    assert laptop.files == {"Unsynced/plan": "unsent"}
+
+
+@pytest.mark.long
+def test_a_viewers_edit_is_kept_beside_the_original(ada, bob, notes, new_device):
+    ada.run("share", notes, "--with", bob)
+    laptop = new_device(bob, bob.find("notes"))
+    laptop.sync()
+    laptop.save({"plan": "not allowed"})
+    laptop.sync(status=FAILED)
+    assert (laptop.files["plan"], sorted(laptop.files.values())) == ("first", ["first", "not allowed"])
+
+
+@pytest.mark.long
+def test_members_sync_a_teams_drive(new_shell, bob, new_device):
+    boss, team = new_shell("boss", "--administrator"), unique("team")
+    boss.run("team", "create", team)
+    for member in boss, bob:
+        boss.run("team", "add", team, member)
+        member.find(team)
+    first, second = new_device(boss, team).start(), new_device(bob, team).start()
+    first.save({"plan": "first"})
+    second.wait_for_files({"plan": "first"})
+
+
+@pytest.mark.long
+def test_nothing_is_deleted_after_the_server_is_restored_from_a_backup(tmp_path, new_device):
+    with Cluster(tmp_path / "old", nodes=1) as old, Cluster(tmp_path / "new", nodes=1) as new, \
+            WeakLine(old.edges[0]) as address:
+        ada = Shell(old, tmp_path, "ada", old.admin("user", "add", "ada"))
+        ada.login(address.url)
+        laptop = new_device(ada)
+        laptop.save({"kept": "first", "edited": "first"})
+        laptop.start()
+        old.admin("backup", "save", "--to", tmp_path / "backup")
+        laptop.save({"edited": "second", "added": "second"})
+        laptop.sync()
+
+        address.cut()
+        new.admin("backup", "restore", "--from", tmp_path / "backup")
+        laptop.cluster, laptop.password, address.server = new, new.admin("user", "reset", "ada"), new.edges[0]
+        address.restore()
+        laptop.login(address.url)
+        wait_for("the lost file is uploaded", lambda: "added" in remote_paths(laptop), seconds=90)
+        laptop.sync()
+        assert {"kept": "first", "edited": "second", "added": "second"}.items() <= laptop.files.items()
+        assert remote_paths(laptop) == laptop.files.keys()
