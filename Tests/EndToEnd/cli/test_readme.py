@@ -42,11 +42,12 @@ def checkout(tmp_path):
 def follow(checkout, tmp_path):
     """Runs a document's commands, and returns their output. Fails if any command does."""
 
-    def run(document):
+    def run(document, then=""):
         # The folder of this interpreter has `aws`, and the `python3` that has boto3.
         path = f"{pathlib.Path(sys.executable).parent}:{os.environ['PATH']}"
         env = {"PATH": path, "HOME": str(tmp_path), "TMPDIR": str(tmp_path), "HOLDFAST_PROGRAM": PROGRAM}
-        script = "trap 'echo \"failed: $BASH_COMMAND\"' ERR\n" + script_of(document, free_base_port())
+        script = "trap 'echo \"failed: $BASH_COMMAND\"' ERR\ntrap 'jobs -p | xargs -r kill' EXIT\n"
+        script += script_of(document, free_base_port()) + then
         result = subprocess.run(
             ["timeout", "300", "bash", "-e", "-o", "pipefail", "-c", script], cwd=checkout, env=env,
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
@@ -57,9 +58,16 @@ def follow(checkout, tmp_path):
     return run
 
 
-def test_the_readme_takes_a_reader_from_a_drive_to_a_bucket(follow, checkout):
-    output = follow("README.md")
-    assert re.search(r"signed in as ada\n.*/s/hl_.*sent KILL to node 4.*/photos/2026/web-app\.png\?", output, re.S)
+def test_the_readme_takes_a_reader_from_a_drive_to_two_folders_in_sync(follow, checkout):
+    output = follow("README.md", then="""
+        for folder in laptop desktop; do holdfast sync cluster/run/$folder --once --quiet; done
+        diff -r -x .holdfast cluster/run/{laptop,desktop}
+        for folder in laptop desktop; do holdfast sync remove cluster/run/$folder; done
+        wait
+        cluster/down --wipe
+    """)
+    assert re.search(
+        r"signed in as ada\n.*/s/hl_.*sent KILL to node 4.*/photos/2026/web-app\.png\?.*\nhello\n", output, re.S)
     assert not (checkout / "cluster/run").exists()
 
 
