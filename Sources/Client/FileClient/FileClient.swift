@@ -43,7 +43,10 @@ package final class FileClient: Sendable {
             security: security)
         self.objects = ObjectClient(edges: self.edges)
         self.versions = VersionClient(objects: self.objects)
-        self.links = LinkClient(edges: self.edges, environment: environment, jobs: options.jobs)
+        self.slots = TransferSlots { [line = self.edges.line, jobs = options.jobs] in
+            jobs ?? line.pace.requestsInFlight
+        }
+        self.links = LinkClient(edges: self.edges, environment: environment, jobs: self.slots.count)
         if case .session = options.credentials {
             self.drives = DriveClient(edges: self.edges)
         } else {
@@ -51,7 +54,6 @@ package final class FileClient: Sendable {
         }
         self.options = options
         self.environment = environment
-        self.slots = TransferSlots(count: options.jobs)
     }
 
     /// The access key ID, or `nil` if the client has none.
@@ -60,7 +62,7 @@ package final class FileClient: Sendable {
     }
 
     /// How to divide transfers into requests, according to the line's recent speed.
-    package var pace: Pace { self.edges.line.estimate { $0.pace(at: $1) } }
+    package var pace: Pace { self.edges.line.pace }
 
     /// The sizes of all bodies so far, as they were on the wire.
     package var traffic: (sentBytes: UInt64, receivedBytes: UInt64) { self.edges.line.traffic }
@@ -138,17 +140,22 @@ package final class FileClient: Sendable {
         if !foundAny, !path.isBucket { throw .noSuchObject(path) }
     }
 
-    /// Runs `work` for each item, at most `options.jobs` at a time, until all are done or `stop`
+    /// Runs `work` for each item, at most `slots.count` at a time, until all are done or `stop`
     /// has an error.
     func inParallel<Item: Sendable>(
-        _ items: [Item], until stop: TransferStop,
+        _ items: some Sequence<Item>, until stop: TransferStop,
         _ work: @escaping @Sendable (Item) async -> Void
     ) async {
         await withTaskGroup(of: Void.self) { group in
-            for (index, item) in items.enumerated() {
-                if index >= self.options.jobs { await group.next() }
+            var runningCount = 0
+            for item in items {
+                while runningCount >= self.slots.count {
+                    await group.next()
+                    runningCount -= 1
+                }
                 if stop.error != nil { break }
                 group.addTask { await work(item) }
+                runningCount += 1
             }
         }
     }

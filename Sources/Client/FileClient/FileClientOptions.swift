@@ -9,8 +9,9 @@ package struct FileClientOptions: Sendable {
     package var credentials: Credentials
     /// The region for SigV4 signatures. Edges accept any.
     package var region = "holdfast"
-    /// The number of files, or parts of large files, to transfer concurrently.
-    package var jobs = 4
+    /// The number of files, or parts of large files, to transfer concurrently, or `nil` to follow
+    /// `FileClient.pace`.
+    package var jobs: Int?
     /// The part size for large files, or `nil` to derive it from the file size.
     package var partBytes: UInt64?
     /// The directory for records of interrupted uploads, or `nil` if they can't be resumed.

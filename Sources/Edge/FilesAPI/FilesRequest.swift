@@ -277,7 +277,7 @@ struct FilesRequest {
         guard let document else { return await self.exchange.respond(status, headers) }
         headers.addChecked("Content-Type", "application/json")
         let body = document.line
-        let coding = body.count < Compressibility.minBodyBytes ? nil : self.coding
+        let coding = body.count < Compressibility.minBodyBytes ? nil : self.exchange.generatedCoding
         await self.exchange.respond(status, headers, body: body, as: coding)
     }
 
@@ -291,18 +291,6 @@ struct FilesRequest {
         var headers = self.exchange.makeHeaders()
         headers.addChecked("Cache-Control", "no-store")
         headers.addChecked("Content-Type", contentType)
-        try await self.exchange.stream(.ok, headers, lengthBytes: nil, as: self.coding, next)
-    }
-
-    /// The coding for a generated response, or `nil` for none.
-    ///
-    /// Such a response may contain both secrets and text that an attacker chose. If another site
-    /// could make a browser request it compressed, its size would reveal the secrets (BREACH).
-    private var coding: ContentCoding? {
-        let head = self.exchange.head
-        let isForgeable =
-            UserAuthenticator.isFromCookie(head) && !head.headers.contains("x-requested-with")
-            && head.headers.text("sec-fetch-site") != "same-origin"
-        return isForgeable ? nil : self.exchange.responseCoding
+        try await self.exchange.stream(.ok, headers, lengthBytes: nil, as: self.exchange.generatedCoding, next)
     }
 }

@@ -55,7 +55,7 @@ extension FilesRoute {
         .init(.post, "fetch", FetchOperations.run),
         .init(.get, "archive/{*}", ArchiveOperations.get),
         .init(.head, "archive/{*}", ArchiveOperations.get),
-        .init(.put, "archive/{*}", compressed: true, ArchiveOperations.put),
+        .init(.put, "archive/{*}", ArchiveOperations.put),
         .init(.get, "content/{*}", signedBy: .driveInPath, ContentOperations.get),
         .init(.head, "content/{*}", signedBy: .driveInPath, ContentOperations.get),
         .init(.put, "content/{*}", compressed: true, ContentOperations.put),

@@ -9,9 +9,21 @@ extension APIExchange {
     private static let compressedPieceBytes = 1 << 20
 
     /// The best coding that the client accepts, or `nil` if there is none or the edge is too busy.
-    package var responseCoding: ContentCoding? {
+    var responseCoding: ContentCoding? {
         guard !self.compression.isOverloaded else { return nil }
         return ContentCoding.allCases.first(where: self.head.accepts)
+    }
+
+    /// The coding for a response that is assembled from several sources, or `nil` for none.
+    ///
+    /// Such a response may contain both secrets and text that an attacker chose. If another site
+    /// could make a browser request it compressed, its size would reveal the secrets (BREACH).
+    package var generatedCoding: ContentCoding? {
+        let isForgeable =
+            UserAuthenticator.isFromCookie(self.head)
+            && !self.head.headers.contains("x-requested-with")
+            && self.head.headers.text("sec-fetch-site") != "same-origin"
+        return isForgeable ? nil : self.responseCoding
     }
 
     /// Sends a complete response, compressed unless `coding` is `nil`.

@@ -6,7 +6,7 @@ import Synchronization
 /// bodies travel uncompressed.
 package final class CompressionBudget: Sendable {
     /// Each decoder may hold a window of 8 MiB, which a few bytes of input can fill.
-    private static let maxDecoders = 128
+    private static let maxDecoders = 64
     /// With this many pieces waiting for a thread, the CPU is scarcer than the network.
     private static let maxQueuedPieces = 16
     /// A smaller piece is compressed in about the time that it takes to wake a thread.

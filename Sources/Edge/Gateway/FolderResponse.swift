@@ -92,7 +92,7 @@ package enum FolderResponse {
         let archive = TarDownload(
             of: folder, named: name, in: drive, for: subject, drives, on: exchange.loop,
             includesHashes: includesHashes)
-        try await exchange.stream(.ok, headers, lengthBytes: nil, as: exchange.responseCoding) {
+        try await exchange.stream(.ok, headers, lengthBytes: nil, as: exchange.generatedCoding) {
             () throws(Refusal) in
             do throws(DriveError) { return try await archive.next() } catch {
                 throw Refusal(of: error)

@@ -251,7 +251,8 @@ package struct ObjectResponse {
         // A link's download limit counts the bytes that are sent.
         guard self.mayCompress, exchange.admitDownload == nil,
             head.size >= Compressibility.minBodyBytes,
-            !Compressibility.isCompressed(type: self.contentType(of: head))
+            !Compressibility.isCompressed(type: self.contentType(of: head)),
+            !head.attributes.headers.contains(where: { $0.name == "content-encoding" })
         else { return (nil, head.etag) }
         headers.addChecked("Vary", "Accept-Encoding")
         let request = exchange.head.headers

@@ -9,7 +9,7 @@ import Synchronization
 enum ClientCommand {
     /// The last lines of each client command's help.
     static let optionsHelp = """
-          --jobs N           number of parallel transfers (default 4)
+          --jobs N           number of parallel transfers (default: chosen for the line)
 
         Connection options: holdfast help connection
         """

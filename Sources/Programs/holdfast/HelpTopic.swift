@@ -20,7 +20,11 @@ struct HelpTopic: Sendable {
               --secret-file FILE  read the secret access key from the first line of FILE.
                                   Alternatively, set HOLDFAST_SECRET
               --ca FILE           CA certificates for HTTPS, in PEM (default: the system's)
-              --jobs N            number of parallel transfers, 1 to 64 (default 4)
+              --jobs N            number of parallel transfers, 1 to 64 (default: 4, up to
+                                  16 for distant edges, and fewer on a slow or lossy line)
+              --upload-limit RATE, --download-limit RATE
+                                  bytes per second for all transfers together, such as 500K
+                                  or 2M, and at least 8K (default: off)
               --part-mib N        part size for large files, 5 to 5120 (default 16, or more
                                   if a file would have over 10,000 parts)
               --config FILE       read settings from FILE, one "name = value" per line

@@ -52,13 +52,20 @@ import Testing
 
     @Test func `batches are bounded and include every small file`() {
         let small = self.planned(Array(repeating: 1, count: 2_500))
-        let byCount = BatchUpload.split(small)
-        #expect(byCount.batches.map(\.count) == [1_000, 1_000, 500])
-        #expect(byCount.batches.flatMap { $0 } == small)
-        let bySize = BatchUpload.split(
-            self.planned([Self.mebibyte] + Array(repeating: Self.mebibyte / 4, count: 70)))
-        #expect(bySize.batches.map(\.count) == [32, 32, 6])
-        #expect(bySize.others.map(\.sizeBytes) == [Self.mebibyte])
+        let fast = Pace(requestBytes: 16 << 20, requestsInFlight: 4)
+        let byCount = Array(BatchUpload.batches(of: small) { fast })
+        #expect(byCount.map(\.count) == [1_000, 1_000, 500])
+        #expect(byCount.flatMap { $0 } == small)
+        let larger = self.planned(Array(repeating: Self.mebibyte / 4, count: 70))
+        #expect(BatchUpload.batches(of: larger) { fast }.map(\.count) == [31, 31, 8])
+    }
+
+    @Test func `each batch follows the current pace, and has at least one file`() {
+        var sizes: ArraySlice = [1 << 20, 64 << 10]
+        let batches = BatchUpload.batches(of: self.planned(Array(repeating: 256 << 10, count: 7))) {
+            Pace(requestBytes: sizes.popFirst() ?? 512 << 10, requestsInFlight: 4)
+        }
+        #expect(batches.map(\.count) == [4, 1, 2])
     }
 
     @Test func `names that differ in case or normalization conflict in a drive`() throws {

@@ -24,6 +24,8 @@ final class FakeStore: Sendable {
         var partLimit: Int?
         /// The number of object bytes sent to clients.
         var sentBytes = 0
+        /// The number of compressed bodies, which are all refused and not listed in `requests`.
+        var compressedCount = 0
         var maxAtOnce = 0
         var atOnce = 0
     }
@@ -74,6 +76,13 @@ final class FakeEdge: HTTPResponder {
     }
 
     func respond(to request: HTTPRequest, _ exchange: HTTPExchange) async {
+        if request.head.headers.text("content-encoding") == "zstd" {
+            self.store.state.withLock { $0.compressedCount += 1 }
+            do { try await exchange.respond(OutgoingResponse(.unsupportedMediaType)) } catch {
+                // The client has disconnected.
+            }
+            return
+        }
         let target = String(decoding: request.head.target, as: UTF8.self)
         self.store.state.withLock {
             $0.requests.append("\(self.number) \(request.head.method) \(target)")

@@ -146,6 +146,19 @@ import Testing
         #expect(settings.authorities == "PEM")
     }
 
+    @Test func `bandwidth limits are rates with an optional suffix`() throws {
+        func limits(_ words: String...) throws -> [UInt64?] {
+            let variables = ["HOLDFAST_EDGES": "a:1", "HOLDFAST_KEY": "k", "HOLDFAST_SECRET": "s"]
+            let options = try self.settings(words, variables: variables).options
+            return [options.maxUploadBytesPerSecond, options.maxDownloadBytesPerSecond]
+        }
+        #expect(try limits("--upload-limit=500k", "--download-limit=1.5M") == [512_000, 3 << 19])
+        #expect(try limits("--upload-limit=off", "--download-limit=9000") == [nil, 9_000])
+        for text in ["0", "7K", "-1M", "M", "1MB", "1..M", "99999999999999G"] {
+            #expect(throws: SettingsError.self) { try limits("--upload-limit=\(text)") }
+        }
+    }
+
     @Test func `a session saved by an earlier release is still accepted`() throws {
         let session = "edges = a:1\nperson = ada\ntoken = t\n"  // legacy name
         let settings = try self.settings(["--config", "/session"], files: ["/session": session])

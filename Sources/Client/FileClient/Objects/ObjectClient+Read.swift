@@ -161,8 +161,9 @@ extension ObjectClient {
     private static func request(
         for object: RemotePath, resuming partial: PartialDownload
     ) -> EdgeRequest {
-        var request = EdgeRequest(.get, object)
+        var request = EdgeRequest(.get, object.overFilesAPI)
         request.headers = [Self.checksumMode]
+        request.acceptsCompression = object.home != .bucket
         // Without an ETag, the two halves could come from different versions.
         if partial.offset > 0, let etag = partial.etag {
             request.headers += [("range", "bytes=\(partial.offset)-"), ("if-match", etag)]
@@ -177,8 +178,7 @@ extension ObjectClient {
         let head = response.head
         switch head.status {
         case .ok:
-            partial.restart(
-                etag: head.headers.text("etag"), check: ContentCheck(announcedBy: head.headers))
+            partial.restart(etag: response.etag, check: ContentCheck(announcedBy: head.headers))
             partial.isExecutable = ObjectMetadata.isExecutable(head.headers)
         case .partialContent:
             guard let range = head.headers.first("content-range").flatMap(ContentRange.init),

@@ -33,8 +33,7 @@ extension ObjectClient {
     func put(
         _ source: UploadSource, path: String, as object: RemotePath, _ details: UploadAttributes
     ) async throws(FileClientError) {
-        // The executable bit is sent through the files API.
-        if object.home == .sharedDrive || object.home == .ownDrive && details.isExecutable {
+        if object.home != .bucket {
             let hash: [UInt8]
             do throws(FileError) { hash = try await source.hash() } catch { throw .file(error) }
             return try await self.put(
@@ -72,10 +71,8 @@ extension ObjectClient {
         toDrive target: RemotePath, subject: String, _ details: UploadAttributes, _ hash: [UInt8],
         sizeBytes: UInt64, body: () -> RequestBody
     ) async throws(FileClientError) {
-        var path = target
-        path.home = .sharedDrive
         var request = EdgeRequest(
-            .put, path, query: details.query.map { ($0.name, $0.value) })
+            .put, target.overFilesAPI, query: details.query.map { ($0.name, $0.value) })
         request.subject = subject
         request.headers = ContentType.headers(for: target)
         request.compressesBody = true

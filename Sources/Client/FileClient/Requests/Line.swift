@@ -32,7 +32,7 @@ final class Line: Sendable {
             .map { $0.map { max($0, minLimit) } }
         self.loop = loop
         self.environment = environment
-        self.uploads = limits[0].map { TransferSlots(count: Int(clamping: $0 / minLimit)) }
+        self.uploads = limits[0].map { limit in TransferSlots { Int(clamping: limit / minLimit) } }
         self.state = Mutex(
             State(
                 estimator: LineEstimator(
@@ -45,6 +45,8 @@ final class Line: Sendable {
         let now = self.loop.now
         return self.state.withLock { body(&$0.estimator, now) }
     }
+
+    var pace: Pace { self.estimate { $0.pace(at: $1) } }
 
     var traffic: (sentBytes: UInt64, receivedBytes: UInt64) {
         self.state.withLock { ($0.bytes[0], $0.bytes[1]) }

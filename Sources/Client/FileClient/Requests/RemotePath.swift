@@ -76,6 +76,14 @@ package struct RemotePath: Hashable, Sendable, CustomStringConvertible {
         return path
     }
 
+    /// The path of a drive's file as the files API serves it, which unlike S3 can compress it. A
+    /// path in a bucket is unchanged.
+    var overFilesAPI: RemotePath {
+        var path = self
+        if self.home == .ownDrive { path.home = .sharedDrive }
+        return path
+    }
+
     package var description: String {
         self.key.isEmpty ? self.bucket : "\(self.bucket)/\(self.key)"
     }

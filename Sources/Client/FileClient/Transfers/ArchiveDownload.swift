@@ -32,6 +32,7 @@ struct ArchiveDownload {
             .get, filesAPI: ["archive", self.path.bucket] + self.path.names,
             query: [("format", "tar"), ("hashes", "true")], subject: self.path.description)
         request.acceptedRefusals = [.notFound, .conflict]
+        request.acceptsCompression = true
         var attempts = self.client.objects.edges.attempts()
         let response = try await self.client.objects.edges.send(request, &attempts)
         guard response.head.status.isSuccess else {

@@ -11,23 +11,18 @@ package struct BatchUpload: Sendable {
     /// See `TransferOptions.keepsTimes`.
     let keepsTimes: Bool
 
-    /// Splits uploads into batches and files to upload individually.
-    package static func split(
-        _ uploads: [PlannedUpload]
-    ) -> (batches: [[PlannedUpload]], others: [PlannedUpload]) {
-        var batches: [[PlannedUpload]] = []
-        var bytes: UInt64 = 0
-        for upload in uploads where upload.sizeBytes <= RemoteFolder.maxSmallFileBytes {
-            bytes += upload.sizeBytes
-            if batches.last?.count ?? .max >= BatchRequest.maxChanges
-                || bytes > BatchRequest.maxContentBytes
-            {
-                batches.append([])
-                bytes = upload.sizeBytes
+    /// Divides small files into batches. `pace` is consulted whenever the next one is needed.
+    package static func batches(of uploads: [PlannedUpload], pace: @escaping () -> Pace) -> some Sequence<[PlannedUpload]> {
+        sequence(state: uploads[...]) { rest in
+            // The last file may exceed the pace, but not the limit of a request.
+            var freeBytes = min(pace().requestBytes, BatchRequest.maxContentBytes - RemoteFolder.maxSmallFileBytes)
+            var batch: [PlannedUpload] = []
+            while freeBytes > 0, batch.count < BatchRequest.maxChanges, let next = rest.popFirst() {
+                batch.append(next)
+                freeBytes -= Int(next.sizeBytes)
             }
-            batches[batches.count - 1].append(upload)
+            return batch.isEmpty ? nil : batch
         }
-        return (batches, uploads.filter { $0.sizeBytes > RemoteFolder.maxSmallFileBytes })
     }
 
     /// Sends one batch, and returns the files that were not confirmed as stored. Uploading them

@@ -71,8 +71,9 @@ extension FileClient {
         _ uploads: [PlannedUpload], with upload: BatchUpload, _ progress: TransferProgress,
         until stop: TransferStop
     ) async -> [PlannedUpload] {
-        let (batches, others) = BatchUpload.split(uploads)
-        let left = Mutex(others)
+        let small = uploads.filter { $0.sizeBytes <= RemoteFolder.maxSmallFileBytes }
+        let left = Mutex(uploads.filter { $0.sizeBytes > RemoteFolder.maxSmallFileBytes })
+        let batches = BatchUpload.batches(of: small) { self.pace }
         await self.inParallel(batches, until: stop) { files in
             do throws(FileClientError) {
                 let failed = try await self.slots.holding { () async throws(FileClientError) in

@@ -78,6 +78,7 @@ private final class StreamUpload: Sendable {
         _ read: @Sendable (Int) async throws(FileClientError) -> [UInt8]
     ) async throws(FileClientError) {
         let stop = TransferStop()
+        let jobs = self.client.slots.count
         await withTaskGroup(of: Void.self) { group in
             var piece = first
             var number = 0
@@ -87,7 +88,7 @@ private final class StreamUpload: Sendable {
                     let limit = UInt64(partBytes) * PartPlan.maxParts
                     return stop.end(with: .streamTooLong(self.object, limitBytes: limit))
                 }
-                if number > self.client.options.jobs { await group.next() }
+                if number > jobs { await group.next() }
                 let (bytes, part) = (piece, number)
                 group.addTask {
                     do throws(FileClientError) {

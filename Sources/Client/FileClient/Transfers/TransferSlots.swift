@@ -4,46 +4,47 @@ import Synchronization
 /// A FIFO semaphore that limits how many files and parts are transferred concurrently.
 final class TransferSlots: Sendable {
     private struct State {
-        var free: Int
+        var heldCount = 0
         var waiting = Fifo<UnsafeContinuation<Void, Never>>()
     }
 
-    private let state: Mutex<State>
+    private let limit: @Sendable () -> Int
+    private let state = Mutex(State())
 
-    init(count: Int) {
-        invariant(count > 0, "there is at least one slot")
-        self.state = Mutex(State(free: count))
-    }
+    /// - Parameter count: Returns the current number of slots, which is at least one.
+    init(count: @escaping @Sendable () -> Int) { self.limit = count }
+
+    var count: Int { self.limit() }
 
     /// Runs `work` once a slot is free. `work` must not acquire another slot.
     func holding<Value, Failure: Error>(
         _ work: () async throws(Failure) -> Value
     ) async throws(Failure) -> Value {
-        await self.acquire()
-        defer { self.release() }
+        await withUnsafeContinuation { continuation in
+            self.state.withLock { $0.waiting.append(continuation) }
+            self.admit()
+        }
+        defer {
+            self.state.withLock { $0.heldCount -= 1 }
+            self.admit()
+        }
         return try await work()
     }
 
-    private func acquire() async {
-        await withUnsafeContinuation { continuation in
-            let isGranted = self.state.withLock { state in
-                guard state.free == 0 else {
-                    state.free -= 1
-                    return true
+    /// Gives the free slots to those who have waited longest.
+    private func admit() {
+        let count = self.count
+        invariant(count > 0, "there is at least one slot")
+        while true {
+            let next = self.state.withLock { state -> UnsafeContinuation<Void, Never>? in
+                guard state.heldCount < count, let next = state.waiting.popFirst() else {
+                    return nil
                 }
-                state.waiting.append(continuation)
-                return false
+                state.heldCount += 1
+                return next
             }
-            if isGranted { continuation.resume() }
+            guard let next else { return }
+            next.resume()
         }
-    }
-
-    private func release() {
-        let next = self.state.withLock { state -> UnsafeContinuation<Void, Never>? in
-            if let next = state.waiting.popFirst() { return next }
-            state.free += 1
-            return nil
-        }
-        next?.resume()
     }
 }

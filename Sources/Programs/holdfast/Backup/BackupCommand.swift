@@ -24,7 +24,7 @@ enum BackupCommand {
                             keep their passwords and their other files
               --edges LIST  connect to these edges instead of the nodes in DIR
               --ca FILE     CA certificates for HTTPS, in PEM (default: the CA in DIR)
-              --jobs N      number of parallel transfers (default 4)
+              --jobs N      number of parallel transfers (default: chosen for the line)
               --quiet       print only errors and invitation links
 
             """,
