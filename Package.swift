@@ -265,6 +265,7 @@ let all: [Target] = [
     tests("Tests/Core/HTTPSyntaxTests", "HTTPSyntax Primitives"),
     tests("Tests/Core/PlacementTests", "Placement Primitives Wire"),
     tests("Tests/Core/SigningTests", "Cryptography Primitives Signing"),
+    tests("Tests/Runtime/CompressionTests", "Compression Primitives"),
     tests("Tests/Runtime/CryptographyTests", "Cryptography IORuntime Primitives"),
     tests(
         "Tests/Runtime/HTTPTransportTests",
@@ -303,9 +304,9 @@ let all: [Target] = [
     tests(
         "Tests/Edge/FilesAPITests",
         """
-        Catalog CatalogNames ClusterClient Cryptography Delta DriveAccess FileClient FilesAPI
-        Formats HTTPSyntax IORuntime MetaNode Node ObjectAccess Primitives Signing SimulatedAPI
-        SimulatedRuntime Simulation Telemetry TestSupport
+        Catalog CatalogNames ClusterClient Compression Cryptography Delta DriveAccess FileClient
+        FilesAPI Formats HTTPSyntax IORuntime MetaNode Node ObjectAccess Primitives Signing
+        SimulatedAPI SimulatedRuntime Simulation Telemetry TestSupport
         """),
     tests(
         "Tests/Edge/GatewayTests",

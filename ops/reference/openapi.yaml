@@ -15,6 +15,15 @@ info:
     as app passwords and those of sync clients, can't manage the account or the cluster.
 
     A request that creates a session, access key, grant or link returns 400 if its body has an unknown member.
+
+    Responses honor `Accept-Encoding` with `zstd` or `gzip`, except for ranges and content that is compressed already.
+    A compressed file's ETag ends in `-zstd` or `-gzip`, and works in conditions like the plain one, except with `Range`.
+
+    Operations marked *compressible* accept a body with `Content-Encoding: zstd`, and a window of up to 8 MiB. It may
+    decode to 64 MiB, and to exactly `X-Decoded-Content-Length` bytes if that header is set. All sizes and hashes refer
+    to the decoded bytes. Their responses have `Server-Timing: edge;dur=MILLISECONDS`, the time that the edge took
+    without waiting for the body. Any other coding gets 415, and so can zstd while the edge is busy: send the body
+    again uncompressed.
 servers:
   - url: http://127.0.0.1:9001
 security:
@@ -568,7 +577,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/batch:
     post:
-      summary: Upload small files, and create, move, copy, delete and restore many items, in one request
+      summary: Upload small files, and create, move, copy, delete and restore many items, in one request (compressible)
       description: >
         Each change succeeds or fails independently, and its conditions are checked atomically with it. A failed
         condition is 412 `changed`. If a change is malformed, the whole request is rejected, but an invalid name fails
@@ -1158,7 +1167,7 @@ paths:
         "304": {description: The cached copy is current}
         default: {description: "An error, without a body"}
     put:
-      summary: Upload a file. Its previous content is kept as a version
+      summary: Upload a file. Its previous content is kept as a version (compressible)
       parameters:
         - {name: parents, in: query, schema: {type: boolean}, description: Create missing parent folders}
         - name: modified_at
@@ -1378,7 +1387,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/uploads/{id}/chunks/{number}:
     put:
-      summary: Upload a chunk, with a session or to its signed URL
+      summary: Upload a chunk, with a session or to its signed URL (compressible)
       description: >
         With a session, the body can be a patch in the format of librsync's `rdiff delta`. Its copy commands have
         offsets in the upload's `base`, and there may be 1,024 of them. A patch fails with

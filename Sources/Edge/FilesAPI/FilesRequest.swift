@@ -291,6 +291,7 @@ struct FilesRequest {
         var headers = self.exchange.makeHeaders()
         headers.addChecked("Cache-Control", "no-store")
         headers.addChecked("Content-Type", contentType)
-        try await self.exchange.stream(.ok, headers, lengthBytes: nil, as: self.exchange.generatedCoding, next)
+        try await self.exchange.stream(
+            .ok, headers, lengthBytes: nil, as: self.exchange.generatedCoding, next)
     }
 }

@@ -25,7 +25,8 @@ import Testing
         }
     }
 
-    @Test(arguments: [(1e4, 15), (1.25e6, 6), (12.5e6, 3), (60e6, 1), (1e9, nil)] as [(Double, Int?)])
+    @Test(
+        arguments: [(1e4, 15), (1.25e6, 6), (12.5e6, 3), (60e6, 1), (1e9, nil)] as [(Double, Int?)])
     func `a slower line gets a higher level, and a fast one none`(rate: Double, level: Int?) {
         var line = Line()
         line.upload(bytesPerSecond: rate)
@@ -35,7 +36,9 @@ import Testing
     @Test func `a slow compressor is used less`() {
         var line = Line()
         line.upload(bytesPerSecond: 60e6)
-        for _ in 0..<10 { line.estimator.compressed(bytes: 1 << 20, level: 1, in: .milliseconds(30)) }
+        for _ in 0..<10 {
+            line.estimator.compressed(bytes: 1 << 20, level: 1, in: .milliseconds(30))
+        }
         #expect(line.level == nil)
     }
 

@@ -49,16 +49,20 @@ import Testing
                     201, "PUT content/ben/\(name)", body: Self.frame, headers: Self.coded(length)
                 ).has(stored)
                 let response = try await ben.get("content/ben/\(name)")
-                expectTrue(response.body == Self.text && !response.headers.contains("content-encoding"))
+                expectTrue(
+                    response.body == Self.text && !response.headers.contains("content-encoding"))
 
                 let upload = try await ben.expect(
-                    201, "POST uploads", ["path": "ben/\(name)2", "size": .integer(Self.text.count)])
+                    201, "POST uploads",
+                    ["path": "ben/\(name)2", "size": .integer(Self.text.count)])
                 try await ben.expect(
                     200, "PUT uploads/\(upload.string("id"))/chunks/1?sha256=\(Self.text.sha256)",
                     body: Self.frame, headers: Self.coded(length)
                 ).has(["file": stored])
             }
-            let put: JSONValue = ["action": "put", "path": "ben/b", "size": .integer(Self.text.count)]
+            let put: JSONValue = [
+                "action": "put", "path": "ben/b", "size": .integer(Self.text.count),
+            ]
             let line = (["changes": [put]] as JSONValue).line
             try await ben.expect(
                 200, "POST batch", body: Zstd.compress(line[...], level: 1) + Self.frame,
@@ -77,7 +81,8 @@ import Testing
                 (Self.frame.dropLast(), nil), ([], nil), (largeWindow, nil),
             ]
             for (body, length) in cases {
-                try await ben.expect(400, "PUT content/ben/a", body: body, headers: Self.coded(length))
+                try await ben.expect(
+                    400, "PUT content/ben/a", body: body, headers: Self.coded(length))
             }
             try await ben.expect(404, "GET content/ben/a")
         }
@@ -93,10 +98,13 @@ import Testing
                     413, "POST batch", body: bomb,
                     headers: ["Content-Encoding": "zstd", "Content-Type": type])
             }
-            let upload = try await ben.expect(201, "POST uploads", ["path": "ben/a", "size": 1_000])
+            let upload = try await ben.expect(
+                201, "POST uploads", ["path": "ben/a", "size": 1_000])
             try await ben.expect(
-                400, "PUT uploads/\(upload.string("id"))/chunks/1", body: bomb, headers: Self.coded())
-            try await ben.anonymous.expect(401, "PUT content/ben/a", body: bomb, headers: Self.coded())
+                400, "PUT uploads/\(upload.string("id"))/chunks/1", body: bomb,
+                headers: Self.coded())
+            try await ben.anonymous.expect(
+                401, "PUT content/ben/a", body: bomb, headers: Self.coded())
             try await ben.expect(404, "GET content/ben/a")
         }
     }
@@ -155,15 +163,18 @@ import Testing
                     let response = try await ben.expect(
                         200, "\(method) content/ben/a.txt", headers: ["Accept-Encoding": accepted])
                     expectEqual(response.headers.text("content-encoding"), coding, accepted)
-                    expectEqual(response.headers.contains("content-length"), coding == nil, accepted)
+                    expectEqual(
+                        response.headers.contains("content-length"), coding == nil, accepted)
                     expectEqual(response.headers.text("vary"), "Accept-Encoding")
                     expectEqual(response.headers.text("cache-control"), "private, no-cache")
                 }
             }
             for (name, body) in [("a.jpg", Self.text), ("b.txt", [65]), ("c.txt", bytes(20_000))] {
                 try await ben.expect(201, "PUT content/ben/\(name)", body: body)
-                let response = try await ben.expect(200, "GET content/ben/\(name)", headers: Self.accept)
-                expectTrue(response.body == body && response.headers.contains("content-length"), name)
+                let response = try await ben.expect(
+                    200, "GET content/ben/\(name)", headers: Self.accept)
+                expectTrue(
+                    response.body == body && response.headers.contains("content-length"), name)
                 expectTrue(!response.requiredHeader("etag").contains("zstd"), name)
             }
             // S3 and WebDAV clients compare lengths and ETags with those in listings.
@@ -179,7 +190,8 @@ import Testing
             let target = "content/ben/a.txt"
             try await ben.expect(201, "PUT \(target)", body: Self.text)
             func get(_ status: Int, _ headers: [String: String] = [:]) async throws -> APIResponse {
-                try await ben.expect(status, "GET \(target)", headers: Self.accept.merging(headers) { $1 })
+                try await ben.expect(
+                    status, "GET \(target)", headers: Self.accept.merging(headers) { $1 })
             }
             let compressed = try await get(200)
             let coded = compressed.requiredHeader("etag")
@@ -195,19 +207,25 @@ import Testing
             }
             let rest = try await get(206, ["Range": "bytes=9-", "If-Range": plain])
             expectTrue(rest.body[...] == Self.text[9...] && rest.requiredHeader("etag") == plain)
-            expectTrue(try await get(200, ["Range": "bytes=9-", "If-Range": coded]).body == Self.text)
+            expectTrue(
+                try await get(200, ["Range": "bytes=9-", "If-Range": coded]).body == Self.text)
             _ = try await get(412, ["Range": "bytes=9-", "If-Match": coded])
 
-            try await ben.expect(200, "PUT \(target)", body: Self.text + [1], headers: ["If-Match": coded])
+            try await ben.expect(
+                200, "PUT \(target)", body: Self.text + [1], headers: ["If-Match": coded])
             try await ben.expect(412, "PUT \(target)", body: [2], headers: ["If-Match": coded])
-            expectTrue(try Self.decoded(try await get(200, ["If-None-Match": coded])) == Self.text + [1])
+            expectTrue(
+                try Self.decoded(try await get(200, ["If-None-Match": coded])) == Self.text + [1])
         }
     }
 
     @Test func `a link's download is compressed unless its downloads are counted`() throws {
         try APIClient.run { _, ben in
-            let id = try await ben.expect(201, "PUT content/ben/a.txt", body: Self.text).string("id")
-            let (free, counted) = (try await ben.link(id), try await ben.link(id, ["max_downloads": 1]))
+            let id = try await ben.expect(201, "PUT content/ben/a.txt", body: Self.text).string(
+                "id")
+            let (free, counted) = (
+                try await ben.link(id), try await ben.link(id, ["max_downloads": 1])
+            )
             let response = try await ben.anonymous.expect(
                 200, "GET \(free.string("path"))?download", headers: Self.accept)
             expectTrue(try Self.decoded(response) == Self.text)
@@ -217,7 +235,9 @@ import Testing
         }
     }
 
-    @Test func `a generated response is compressed only if no other site can have requested it`() throws {
+    @Test func `a generated response is compressed only if no other site can have requested it`()
+        throws
+    {
         try APIClient.run { _, ben in
             for name in 0..<5 { try await ben.expect(201, "PUT content/ben/\(name)", text: "x") }
             let cookie = Self.accept.merging(["Cookie": "holdfast-session=\(ben.token)"]) { $1 }
@@ -253,7 +273,9 @@ import Testing
                 do {
                     try await environment.blocking(.disk) { () throws(FileError) in
                         try files.makeDirectory("/in")
-                        for name in 0..<fileCount { try files.replace("/in/\(name)", with: Self.text) }
+                        for name in 0..<fileCount {
+                            try files.replace("/in/\(name)", with: Self.text)
+                        }
                     }
                     let path = try await client.located(RemotePath(bucket: "ben", key: "box"))
                     try await client.put(["/in"], to: path, progress: TransferProgress()) {

@@ -12,10 +12,13 @@ package struct BatchUpload: Sendable {
     let keepsTimes: Bool
 
     /// Divides small files into batches. `pace` is consulted whenever the next one is needed.
-    package static func batches(of uploads: [PlannedUpload], pace: @escaping () -> Pace) -> some Sequence<[PlannedUpload]> {
+    package static func batches(of uploads: [PlannedUpload], pace: @escaping () -> Pace)
+        -> some Sequence<[PlannedUpload]>
+    {
         sequence(state: uploads[...]) { rest in
             // The last file may exceed the pace, but not the limit of a request.
-            var freeBytes = min(pace().requestBytes, BatchRequest.maxContentBytes - RemoteFolder.maxSmallFileBytes)
+            var freeBytes = min(
+                pace().requestBytes, BatchRequest.maxContentBytes - RemoteFolder.maxSmallFileBytes)
             var batch: [PlannedUpload] = []
             while freeBytes > 0, batch.count < BatchRequest.maxChanges, let next = rest.popFirst() {
                 batch.append(next)
