@@ -189,7 +189,7 @@ let all: [Target] = [
     module(
         "Sources/Client/FileClient",
         """
-        Compression Cryptography Formats HTTPSyntax HTTPTransport IORuntime Primitives Signing
+        Compression Cryptography Delta Formats HTTPSyntax HTTPTransport IORuntime Primitives Signing
         Telemetry
         """),
     module("Sources/Client/Settings", "FileClient IORuntime Primitives Telemetry"),

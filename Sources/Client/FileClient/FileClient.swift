@@ -140,6 +140,26 @@ package final class FileClient: Sendable {
         if !foundAny, !path.isBucket { throw .noSuchObject(path) }
     }
 
+    /// Runs `work` for each item while holding a slot, and returns the results in order. After an
+    /// error or a cancellation it starts no more.
+    func inSlots<Item: Sendable, Value: Sendable>(
+        _ items: [Item], _ work: @escaping @Sendable (Item) async throws(FileClientError) -> Value
+    ) async throws(FileClientError) -> [Value] {
+        let stop = TransferStop()
+        let results = Mutex([Value?](repeating: nil, count: items.count))
+        await self.inParallel(items.indices, until: stop) { index in
+            do throws(FileClientError) {
+                let value = try await self.slots.holding { () async throws(FileClientError) in
+                    guard !Task.isCancelled else { throw .cancelled }
+                    return try await work(items[index])
+                }
+                results.withLock { $0[index] = value }
+            } catch { stop.end(with: error) }
+        }
+        if let failure = stop.error { throw failure }
+        return results.withLock { $0.compactMap { $0 } }
+    }
+
     /// Runs `work` for each item, at most `slots.count` at a time, until all are done or `stop`
     /// has an error.
     func inParallel<Item: Sendable>(

@@ -16,6 +16,7 @@ package struct Patch: Equatable, Sendable {
         case literal(ArraySlice<UInt8>)
     }
 
+    package static let mediaType = "application/x-rdiff-delta"
     /// The limit on a patch's copies, each of which can cost an edge a read.
     package static let maxCopies = 1024
     /// The limit on all of a patch's operations.
@@ -27,7 +28,7 @@ package struct Patch: Equatable, Sendable {
     private static let firstCopy: UInt8 = 0x45
     private static let lastCopy: UInt8 = 0x54
 
-    package let operations: [Operation]
+    private let operations: [Operation]
 
     package init(_ operations: [Operation]) { self.operations = operations }
 
@@ -39,21 +40,6 @@ package struct Patch: Equatable, Sendable {
             if let source = segment.source { return .copy(source..<source + UInt64(count)) }
             return .literal(bytes[Int(segment.target.lowerBound - offset)...].prefix(count))
         }
-    }
-
-    /// Decodes a whole patch. See `Parser` for the parameters and errors.
-    package init(decoding bytes: [UInt8], baseBytes: UInt64, outputBytes: Int) throws(FormatError) {
-        var reader = ByteReader(bytes)
-        var parser = Parser(baseBytes: baseBytes, outputBytes: UInt64(outputBytes))
-        var operations: [Operation] = []
-        while let command = try parser.next(from: &reader) {
-            switch command {
-            case .copy(let range): operations.append(.copy(range))
-            case .literal(let count): operations.append(.literal(try reader.readRaw(Int(count))))
-            }
-        }
-        try reader.finish()
-        self.operations = operations
     }
 
     /// Parses a patch one command at a time, so that an edge needn't buffer it.
@@ -124,11 +110,6 @@ package struct Patch: Equatable, Sendable {
             }
             return .copy(source..<source + count)
         }
-    }
-
-    /// Returns the size of the largest valid patch that builds `outputBytes` bytes.
-    package static func maxEncodedBytes(outputBytes: Int) -> Int {
-        outputBytes + 17 * Self.maxOperations + 5
     }
 
     /// The patch in its shortest encoding.

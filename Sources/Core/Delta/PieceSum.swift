@@ -27,16 +27,12 @@ package struct PieceSum: Hashable, Sendable {
     /// The first eight bytes of the piece's SHA-256, as a big-endian number.
     package let strong: UInt64
 
-    package init(weak: UInt32, strong: UInt64) {
+    init(weak: UInt32, strong: UInt64) {
         self.weak = weak
         self.strong = strong
     }
 
-    package init(of piece: UnsafeRawBufferPointer, sha256: Hash) {
-        self.init(weak: CRC32C.of(piece), strong: Self.strong(of: piece, sha256: sha256))
-    }
-
-    /// Creates the sums of a piece that was hashed elsewhere.
+    /// Creates the sums of a piece from its CRC-32C and SHA-256.
     package init(crc32c: UInt32, sha256: [UInt8]) {
         self.init(weak: crc32c, strong: Self.strong(ofDigest: sha256))
     }
@@ -46,21 +42,7 @@ package struct PieceSum: Hashable, Sendable {
         writer.writeBigEndian(self.strong)
     }
 
-    /// Returns the encoded sums of the consecutive pieces of `bytes`. The last piece may be short.
-    package static func encodedSums(
-        of bytes: ArraySlice<UInt8>, pieceBytes: Int, sha256: Hash
-    ) -> [UInt8] {
-        var writer = ByteWriter(capacity: (bytes.count / pieceBytes + 1) * Self.encodedBytes)
-        bytes.withUnsafeBytes { bytes in
-            for start in stride(from: 0, to: bytes.count, by: pieceBytes) {
-                let piece = UnsafeRawBufferPointer(rebasing: bytes[start...].prefix(pieceBytes))
-                Self(of: piece, sha256: sha256).encode(into: &writer)
-            }
-        }
-        return writer.bytes
-    }
-
-    /// Decodes the result of `encodedSums`.
+    /// Decodes consecutive sums.
     ///
     /// - Throws: `FormatError.truncated` if the last sum is incomplete.
     package static func decode(_ bytes: [UInt8]) throws(FormatError) -> [Self] {

@@ -21,31 +21,6 @@ import Testing
     @Test(arguments: ["bob:", "bob:1k9x:2", "bob:1-2", "b:1", ":1", "bob:1K"])
     func `a malformed ID is rejected`(text: String) { #expect(RemotePath(text) == nil) }
 
-    @Test(
-        arguments: [
-            // file size, requested chunk size, chunk size (all in MiB), chunk count
-            (1, nil, 4, 1), (9, nil, 4, 3), (9, 5, 8, 2), (9, 8, 8, 2), (40_000, nil, 4, 10_000),
-            (40_001, nil, 8, 5_001), (80_001, 4, 12, 6_667),
-        ] as [(UInt64, UInt64?, UInt64, Int)])
-    func `chunks are whole blocks, and at most ten thousand`(
-        size: UInt64, wanted: UInt64?, chunk: UInt64, count: Int
-    ) {
-        let plan = DriveUpload.plan(
-            sizeBytes: size * Self.mebibyte, wanted: wanted.map { $0 * Self.mebibyte })
-        #expect(plan.partBytes == chunk * Self.mebibyte)
-        #expect(plan.partCount == count)
-    }
-
-    @Test func `an opened upload lists its missing chunks`() throws {
-        let text = """
-            {"id":"ada:1","status":"uploading","chunks":[{"number":1,"status":"uploaded","url":null},
-            {"number":2,"status":"not-uploaded","url":"http://edge/x"}]}
-            """
-        let upload = OpenedUpload(try #require(JSONValue(Array(text.utf8))))
-        #expect(upload?.id == "ada:1")
-        #expect(upload?.missing == [1])
-    }
-
     private func planned(_ sizes: [UInt64]) -> [PlannedUpload] {
         sizes.enumerated().map { PlannedUpload(path: "\($0)", key: "\($0)", sizeBytes: $1) }
     }

@@ -7,15 +7,10 @@ import Synchronization
 import Telemetry
 import Testing
 
-/// Uploads to and downloads from drives over the files API.
+/// Uploads and downloads of many small files over the files API.
 @Suite struct DriveTransferTests {
-    private static let chunkBytes = 4 << 20
-    /// Three chunks, the last of them short.
-    private static let content = noise(2 * chunkBytes + 12_345)
-
     private static func configure(_ options: inout FileClientOptions) {
         options.credentials = .session(Redacted("token"))
-        options.partBytes = UInt64(Self.chunkBytes)
         options.jobs = 2
     }
 
@@ -32,30 +27,6 @@ import Testing
     /// The content of small files, by their paths.
     private static let files = Dictionary(
         uniqueKeysWithValues: (0..<20).map { ("\($0 % 3)/\($0)", noise($0 * 100, seed: 9)) })
-
-    @Test func `an interrupted put to a drive sends only the chunks that are missing`() {
-        let world = EdgeWorld(troubles: [[], []])
-        world.store.state.withLock { $0.partLimit = 1 }
-        world.run(configure: Self.configure) { client, environment in
-            try await environment.write("/f", Self.content)
-            let first = TransferProgress()
-            await #expect(throws: FileClientError.self) {
-                try await client.put("/f", as: Self.path("large"), progress: first)
-            }
-            #expect(first.counts.bytesDone == 0)
-            #expect(first.counts.bytesResumable > 0)
-            world.store.state.withLock { $0.partLimit = nil }
-            let before = self.count("PUT /v1/uploads/", world)
-            let second = TransferProgress()
-            try await client.put("/f", as: Self.path("large"), progress: second)
-            #expect(self.count("PUT /v1/uploads/", world) == before + 2)
-            #expect(second.counts.bytesKept == first.counts.bytesResumable)
-            #expect(
-                second.counts.bytesDone + second.counts.bytesKept == UInt64(Self.content.count))
-            #expect(second.counts.bytesResumable == 0)
-        }
-        #expect(world.store.content("ada", "large") == Self.content)
-    }
 
     @Test func `small files are uploaded as one batch, and a rejected one individually`() {
         let world = EdgeWorld()

@@ -5,13 +5,6 @@ import HTTPTransport
 import Primitives
 import Synchronization
 
-/// A chunked upload in the shared fake store.
-struct FakeDriveUpload {
-    let key: String
-    let hashes: [String]
-    var chunks: [Int: [UInt8]] = [:]
-}
-
 /// A minimal files API. The only drive is `ada`, backed by the bucket of that name. An item's ID is
 /// its path in hexadecimal.
 extension FakeEdge {
@@ -37,8 +30,6 @@ extension FakeEdge {
             try await self.answer(["content_hash": .text(hash)], exchange)
         case (.post, "batch"): try await self.storeBatch(exchange)
         case (.get, "archive"): try await self.pack(Self.key(rest), exchange)
-        case (.post, "uploads"): try await self.openUpload(exchange)
-        case (.put, "uploads"): try await self.putChunk(words[1], words[3], head, exchange)
         default: try await exchange.respond(OutgoingResponse(.methodNotAllowed))
         }
     }
@@ -166,56 +157,5 @@ extension FakeEdge {
         }
         try await exchange.write(tar)
         try exchange.finish()
-    }
-
-    // MARK: - Chunks
-
-    private func openUpload(_ exchange: HTTPExchange) async throws(HTTPExchangeError) {
-        let body = try await exchange.collectBody(limit: 1 << 20)
-        guard let document = JSONValue(body), let path = document["path"]?.text,
-            case .array(let chunks)? = document["chunks"]
-        else { return try await exchange.respond(OutgoingResponse(.badRequest)) }
-        let hashes = chunks.compactMap(\.text)
-        let (id, upload) = self.store.state.withLock { state in
-            if let known = state.driveUploads.first(where: { $0.value.hashes == hashes }) {
-                return (known.key, known.value)
-            }
-            state.uploadCount += 1
-            let upload = FakeDriveUpload(key: Self.key(path), hashes: hashes)
-            state.driveUploads["\(Self.drive):\(state.uploadCount)"] = upload
-            return ("\(Self.drive):\(state.uploadCount)", upload)
-        }
-        let list = hashes.indices.map { index -> JSONValue in
-            ["status": upload.chunks[index + 1] == nil ? "not-uploaded" : "uploaded"]
-        }
-        try await self.answer(["id": .text(id), "chunks": .array(list)], exchange)
-    }
-
-    private func putChunk(
-        _ id: String, _ number: String, _ head: RequestHead, _ exchange: HTTPExchange
-    ) async throws(HTTPExchangeError) {
-        let body = try await exchange.collectBody(limit: 1 << 28)
-        let hash = Hex.encode(SHA256.hash(body))
-        let number = Int(number) ?? 0
-        let upload = self.store.state.withLock { state -> FakeDriveUpload? in
-            if let limit = state.partLimit {
-                state.partLimit = limit - 1
-                if limit <= 0 { return nil }
-            }
-            guard let upload = state.driveUploads[id], upload.hashes[number - 1] == hash,
-                hash == Self.value("sha256", head)
-            else { return nil }
-            state.driveUploads[id]?.chunks[number] = body
-            return state.driveUploads[id]
-        }
-        guard let upload else { return try await self.refuse(.forbidden, "forbidden", exchange) }
-        guard upload.chunks.count == upload.hashes.count else {
-            return try await self.answer(["status": "uploaded", "file": .null], exchange)
-        }
-        let content = upload.chunks.sorted { $0.key < $1.key }.flatMap(\.value)
-        self.store.set(Self.drive, upload.key, content)
-        self.store.state.withLock { $0.driveUploads[id] = nil }
-        try await self.answer(
-            ["status": "uploaded", "file": self.describe(upload.key) ?? .null], exchange)
     }
 }

@@ -17,7 +17,6 @@ final class FakeStore: Sendable {
         var payloads: [String] = []
         var uploads: [String: FakeUpload] = [:]
         var uploadCount = 0
-        var driveUploads: [String: FakeDriveUpload] = [:]
         /// The part size and checksum of each multipart object.
         var partsOf: [String: (partBytes: String, checksum: String?)] = [:]
         /// The number of further parts to accept, or `nil` for no limit.

@@ -172,18 +172,11 @@ extension RemoteItem {
         }
     }
 
-    @Test func `ranges of a large file are streamed, until its share is revoked`() throws {
+    @Test func `a large file is streamed until its share is revoked`() throws {
         try APIClient.run { ada, ben in
             let content = [UInt8].large(3 << 20)
             let file = try await ben.expect(201, "PUT content/ben/a", body: content)
-            let (id, version) = (file.string("id"), file.string("version_id"))
-            try await ben.withRoot(of: "ben") { root in
-                var received: [UInt8] = []
-                try await root.read(2, version: version, ranges: [5..<9, 70_000..<1_300_000]) {
-                    (bytes, _) async throws(FileClientError) in received += bytes
-                }
-                expectTrue(received == Array(content[5..<9] + content[70_000..<1_300_000]))
-            }
+            let id = file.string("id")
             try await ben.grant("viewer", on: id, to: "ada")
             ben.testbed.simulator.network.streamBufferBytes = RevocationProbe.socketBufferBytes
             let body = (["files": [["id": "\(id)"]]] as JSONValue).bytes

@@ -113,8 +113,11 @@ import Testing
             for content in [[], Array("inline".utf8), [UInt8].large(600_001)] {
                 let id = try await ben.request("PUT content/ben/a", body: content).string("id")
                 for size in [4_096, 1 << 19] {
-                    let sums = PieceSum.encodedSums(
-                        of: content[...], pieceBytes: size, sha256: SHA256.hash)
+                    let pieces = content.isEmpty ? [] : content.chunks(of: size)
+                    let sums = pieces.flatMap { piece -> [UInt8] in
+                        withUnsafeBytes(of: CRC32C.of(piece).bigEndian) { Array($0) }
+                            + SHA256.hash(piece).prefix(8)
+                    }
                     expectTrue(
                         try await ben.get("files/\(id)/sums?piece_size=\(size)").body == sums)
                 }

@@ -139,7 +139,7 @@ def test_a_killed_upload_is_resumed(ada):
             wait_for("two chunks have arrived", lambda: any(upload["received"] > 1 for upload in uploads()), 60)
         finally:
             first.kill()
-    assert "resumed" in ada.stderr(0, "put", large, f"{ada}/large")
+    assert "already at the destination" in ada.stderr(0, "put", large, f"{ada}/large")
     assert uploads() == []
     ada.run("get", "--verify", f"{ada}/large", "back")
     assert filecmp.cmp(large, ada.home / "back/large", shallow=False)

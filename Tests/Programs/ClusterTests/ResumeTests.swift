@@ -121,7 +121,7 @@ extension ClusterFixture {
         }
         let errors = String(decoding: await process.capturedErrors(), as: UTF8.self)
         #expect(status == .exited(0), "\(errors)")
-        #expect(errors.contains("resumed from an earlier run"), "\(errors)")
+        #expect(errors.contains("already at the destination"), "\(errors)")
         return gate.passedBytes
     }
 }

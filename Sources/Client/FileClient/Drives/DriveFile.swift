@@ -28,6 +28,7 @@ package struct DriveFile: Equatable, Sendable {
     package let contentHash: String?
     /// The modification time on the machine that uploaded the file, or `nil` for a folder.
     let modified: Timestamp?
+    let isExecutable: Bool
 
     /// Returns `nil` if a required member is missing.
     init?(_ value: JSONValue) {
@@ -48,6 +49,7 @@ package struct DriveFile: Equatable, Sendable {
         self.version = value["version_id"]?.text
         self.contentHash = value["content_hash"]?.text
         self.modified = Self.time(value["modified_at"]?.text)
+        self.isExecutable = value["executable"] == .bool(true)
     }
 
     static func time(_ text: String?) -> Timestamp? {

@@ -77,7 +77,7 @@ extension ObjectClient {
         request.headers = ContentType.headers(for: target)
         request.compressesBody = true
         let response = try await self.edges.fetch(request, bodyBytes: sizeBytes, body: body)
-        guard (1...ContentCheck.driveBlockBytes).contains(sizeBytes),
+        guard (1...BlockHashes.blockBytes).contains(sizeBytes),
             let stored = JSONValue(response.body)?["content_hash"]?.text
         else { return }
         let sent = Hex.encode(SHA256.hash(hash))

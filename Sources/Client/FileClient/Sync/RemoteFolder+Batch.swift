@@ -67,7 +67,7 @@ extension RemoteFolder {
         return results
     }
 
-    private typealias Members = [JSONValue.Member]
+    typealias Members = [JSONValue.Member]
 
     private func add(_ change: RemoteChange, to request: inout BatchRequest) {
         func item(_ number: UInt64, at place: RemotePlace? = nil) -> Members {
@@ -101,7 +101,7 @@ extension RemoteFolder {
         [.init("parent_id", .text(self.id(place.parent))), .init("name", .text(place.name))]
     }
 
-    private func members(_ destination: Destination, idName: String) -> Members {
+    func members(_ destination: Destination, idName: String) -> Members {
         switch destination {
         case .new(let place): self.members(place) + [.init("if_absent", true)]
         case .version(let number, let version):
@@ -109,7 +109,7 @@ extension RemoteFolder {
         }
     }
 
-    private static func members(_ attributes: FileAttributes) -> Members {
+    static func members(_ attributes: FileAttributes) -> Members {
         let modified = ISOTime.text(nanoseconds: attributes.modifiedNanoseconds)
         var members: Members = [.init("modified_at", .text(modified))]
         if attributes.isExecutable { members.append(.init("executable", true)) }

@@ -35,17 +35,18 @@ package enum ContentCheck: Sendable {
         }
     }
 
-    /// The block size of a drive file's content hash.
-    static let driveBlockBytes: UInt64 = 4 << 20
-
     /// Creates a check for a drive file's content hash, the SHA-256 of the SHA-256s of all 4 MiB
     /// blocks. Returns `nil` if the hash is malformed.
     package init?(_ contentHash: String, sizeBytes: UInt64) {
         guard let hash = Hex.decode(contentHash), hash.count == 32 else { return nil }
-        let count = PartPlan(sizeBytes: sizeBytes, partBytes: Self.driveBlockBytes).partCount
+        let count = PartPlan(sizeBytes: sizeBytes, partBytes: BlockHashes.blockBytes).partCount
+        self.init(contentHash: hash, blockCount: count)
+    }
+
+    init(contentHash: [UInt8], blockCount: Int) {
         self = .sha256OfParts(
-            PartsDigest(partBytes: Self.driveBlockBytes),
-            expected: "\(Base64.encode(hash))-\(count)")
+            PartsDigest(partBytes: BlockHashes.blockBytes),
+            expected: "\(Base64.encode(contentHash))-\(blockCount)")
     }
 
     /// Returns the MD5 in a single-part ETag, or `nil` for any other ETag.

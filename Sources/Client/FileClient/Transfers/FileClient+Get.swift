@@ -141,38 +141,83 @@ extension FileClient {
         _ remote: RemotePath, sizeBytes: UInt64, as name: String, in directory: String,
         _ options: TransferOptions, _ progress: TransferProgress
     ) async throws(FileClientError) -> Bool {
-        let isLarge = sizeBytes > self.options.partBytes ?? PartPlan.wholeLimitBytes
-        guard isLarge || options.verifies || options.skipsUnchanged || options.keepsTimes else {
-            try await self.slots.holding { () async throws(FileClientError) in
-                try await self.get(
-                    remote, as: name, in: directory, sync: options.syncs, progress: progress)
-            }
+        guard options.verifies || options.skipsUnchanged || options.keepsTimes else {
+            try await self.download(
+                remote, sizeBytes: sizeBytes, as: name, in: directory, options.syncs, progress)
             return true
         }
+        let path = "\(directory)/\(name)"
         guard let metadata = try await self.objects.metadata(remote) else {
             throw .noSuchObject(remote)
         }
-        let path = "\(directory)/\(name)"
         if options.skipsUnchanged, try await self.isSame(path, as: metadata, options) {
             if options.keepsTimes { try await self.setModified(path, to: metadata.modified) }
             progress.foundUnchanged(bytes: metadata.sizeBytes)
             return false
         }
         if options.verifies, metadata.check.isNone { throw .noChecksum(remote) }
-        if isLarge {
-            try await PartDownload(self, metadata, as: name, in: directory, progress)
-                .run(sync: options.syncs)
-        } else {
-            try await self.slots.holding { () async throws(FileClientError) in
-                try await self.get(
-                    remote, as: name, in: directory, sync: options.syncs, progress: progress)
-            }
-        }
+        try await self.download(
+            remote, metadata, sizeBytes: sizeBytes, as: name, in: directory, options.syncs, progress)
         if options.verifies, try await !metadata.isContent(ofFile: path, self.environment) {
             throw .verificationFailed(path: path, remote)
         }
         if options.keepsTimes { try await self.setModified(path, to: metadata.modified) }
         return true
+    }
+
+    /// Downloads an object in the way that suits its size and place.
+    ///
+    /// - Parameter known: The object's metadata, if the caller has it.
+    private func download(
+        _ remote: RemotePath, _ known: ObjectMetadata? = nil, sizeBytes: UInt64, as name: String,
+        in directory: String, _ sync: Bool, _ progress: TransferProgress
+    ) async throws(FileClientError) {
+        if remote.home != .bucket, sizeBytes > TransferLimits.pieceBytes {
+            return try await self.download(
+                fromDrive: remote, as: name, in: directory, sync, progress)
+        }
+        guard sizeBytes > self.options.partBytes ?? PartPlan.wholeLimitBytes else {
+            return try await self.slots.holding { () async throws(FileClientError) in
+                try await self.get(remote, as: name, in: directory, sync: sync, progress: progress)
+            }
+        }
+        var metadata = known
+        if metadata == nil { metadata = try await self.objects.metadata(remote) }
+        guard let metadata else { throw .noSuchObject(remote) }
+        try await PartDownload(client: self, object: metadata, tally: PartTally(progress))
+            .run(as: name, in: directory, sync: sync)
+    }
+
+    /// Downloads a drive's file, with the local file that it replaces as the base.
+    private func download(
+        fromDrive path: RemotePath, as name: String, in directory: String, _ sync: Bool,
+        _ progress: TransferProgress
+    ) async throws(FileClientError) {
+        guard let file = try await self.objects.drives.file(at: path),
+            let remote = DriveVersion(file, self)
+        else { throw .noSuchObject(path) }
+        let partial = try await ResumableFile(name, in: directory, self.environment)
+        defer { partial.file.close() }
+        let files = self.environment.files
+        let base = await self.environment.blocking(.disk) { () -> (any File)? in
+            do throws(FileError) {
+                guard try files.kind(partial.target) == .file else { return nil }
+                return try files.open(partial.target, .read)
+            } catch {
+                // An unreadable file can still be replaced.
+                return nil
+            }
+        }
+        defer { base?.close() }
+        let download = BlockDownload(
+            remote: remote, partial: partial.file, base: base, tally: PartTally(progress))
+        let hashes: BlockHashes
+        do throws(FileClientError) { hashes = try await download.run() } catch {
+            if !error.isFatal { try await partial.remove() }
+            throw error
+        }
+        try await partial.finish(
+            sizeBytes: hashes.sizeBytes, isExecutable: file.isExecutable, sync: sync)
     }
 
     /// Returns whether a local file has the object's content. If times are preserved, an object

@@ -1,3 +1,4 @@
+import Formats
 import IORuntime
 import Primitives
 import Synchronization
@@ -143,14 +144,12 @@ extension FileClient {
             throw .file(error)
         }
         let details = UploadAttributes(source.status, keepsTime: keepsTime)
+        if case .file(let file) = source.content, object.home != .bucket {
+            return try await self.put(file, at: path, source.status, as: object, details, progress)
+        }
         if case .file(let file) = source.content,
             source.sizeBytes > self.options.partBytes ?? PartPlan.wholeLimitBytes
         {
-            guard object.home == .bucket else {
-                let upload = DriveUpload(
-                    self, object, path: path, file, source.status, details, progress)
-                return try await upload.run()
-            }
             let upload = await PartUpload(
                 self, object, path: path, file, source.status, headers: details.headers, progress)
             return try await upload.run()
@@ -164,5 +163,37 @@ extension FileClient {
             if let failure = source.error { throw .file(failure) }
             throw error
         }
+    }
+
+    /// Uploads a file to a drive, with the file that it replaces as the base.
+    ///
+    /// - Parameter status: The file's status when it was opened.
+    private func put(
+        _ file: any File, at path: String, _ status: FileStatus, as object: RemotePath,
+        _ attributes: UploadAttributes, _ progress: TransferProgress
+    ) async throws(FileClientError) {
+        let (hashes, replaced) = try await self.slots.holding {
+            () async throws(FileClientError) -> (BlockHashes, DriveFile?) in
+            let hashes = try await BlockHashes.of(file, self.environment)
+            // If the file changed, the hashes may mix two versions of it.
+            try await self.environment.checkUnchanged(path, since: status)
+            do throws(FileClientError) {
+                let replaced = try await self.objects.drives.file(at: object)
+                return (hashes, replaced)
+            } catch {
+                // The user may only be able to upload. Otherwise the upload reports the refusal.
+                guard case .refused = error else { throw error }
+                return (hashes, nil)
+            }
+        }
+        let upload = BlockUpload(
+            client: self, file: file, hashes: hashes,
+            base: replaced.flatMap { DriveVersion($0, self) }, subject: path,
+            tally: PartTally(progress))
+        _ = try await upload.run(to: [
+            .init("path", .text(object.description)), .init("parents", true),
+            .init("executable", .bool(attributes.isExecutable)),
+            .init("modified_at", attributes.modified.map { .text(ISOTime.text($0)) } ?? .null),
+        ])
     }
 }

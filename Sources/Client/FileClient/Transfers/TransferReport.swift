@@ -17,7 +17,7 @@ package final class TransferProgress: Sendable {
         package var filesSkipped = 0
         /// The bytes transferred, excluding those of attempts that had to start over.
         package var bytesDone: UInt64 = 0
-        /// The bytes that an earlier run transferred, and whose checksums still match.
+        /// The bytes that the destination had, from an earlier run or in another file.
         package var bytesKept: UInt64 = 0
         /// The bytes of unfinished files that the next run can resume from.
         package var bytesResumable: UInt64 = 0

@@ -88,7 +88,7 @@ package struct TransferText: Sendable {
         if counts.bytes > 0 { text += ", \(Self.size(counts.bytesDone))" }
         text += " in \(tenths / 10).\(tenths % 10) s"
         let keptInParts = counts.bytesKept - counts.bytesUnchanged
-        if keptInParts > 0 { text += "; \(Self.size(keptInParts)) resumed from an earlier run" }
+        if keptInParts > 0 { text += "; \(Self.size(keptInParts)) already at the destination" }
         if counts.filesUnchanged > 0 { text += "; \(counts.filesUnchanged) unchanged" }
         if counts.filesFailed > 0 { text += "; \(counts.filesFailed) failed" }
         if counts.filesSkipped > 0 { text += "; \(counts.filesSkipped) skipped" }

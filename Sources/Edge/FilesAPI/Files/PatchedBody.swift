@@ -7,7 +7,6 @@ import Primitives
 
 /// The content that a patch builds from a base file. The patch is applied as it arrives.
 final class PatchedBody: BodySource {
-    static let mediaType = "application/x-rdiff-delta"
     /// How much of the patch is read ahead to parse a command.
     private static let readAheadBytes = 4 << 10
 

@@ -1,4 +1,5 @@
 import Catalog
+import Delta
 import DriveAccess
 import Formats
 import Gateway
@@ -170,7 +171,7 @@ enum UploadOperations {
             throw .invalid("chunk", "The upload has no chunk \(number)")
         }
         let head = request.exchange.head
-        let isPatch = head.headers.text("content-type") == PatchedBody.mediaType
+        let isPatch = head.headers.text("content-type") == Patch.mediaType
         // The headers of a patch describe the patch, not the chunk.
         var stated = isPatch ? DeclaredBody() : try PutOptions(head).stated
         if let hash = request.parameter("sha256") {

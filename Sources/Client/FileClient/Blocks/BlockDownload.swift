@@ -1,0 +1,126 @@
+import Delta
+import IORuntime
+import Primitives
+
+/// Downloads a version of a drive's file, in parallel and across edges, and fetches only what the
+/// local machine lacks. Every block is verified, so resuming needs no record of earlier progress.
+struct BlockDownload: Sendable {
+    let remote: DriveVersion
+    /// The file to write. It may have blocks from an earlier attempt.
+    let partial: any File
+    /// A file from which unchanged data is taken. It may change meanwhile.
+    let base: (any File)?
+    let tally: PartTally
+
+    private var client: FileClient { self.remote.client }
+
+    /// Gives `partial` the version's content and size, without syncing it.
+    ///
+    /// - Throws: `.corrupted` if a block repeatedly fails its hash.
+    func run() async throws(FileClientError) -> BlockHashes {
+        do throws(FileClientError) {
+            let hashes = try await self.remote.hashes()
+            try await self.fill(hashes)
+            self.tally.end(isWhole: true, isResumable: false)
+            return hashes
+        } catch {
+            // Such an error is not about this file, so a later run can continue it.
+            self.tally.end(isWhole: false, isResumable: error.isFatal)
+            throw error
+        }
+    }
+
+    private func fill(_ hashes: BlockHashes) async throws(FileClientError) {
+        let missing = try await self.missingBlocks(of: hashes)
+        let copies = try await self.copies(for: missing, of: hashes)
+        let count = self.client.blocksPerRequest(of: missing.count)
+        let groups = stride(from: 0, to: missing.count, by: count).map {
+            Array(missing[$0...].prefix(count))
+        }
+        _ = try await self.client.inSlots(groups) { (blocks) async throws(FileClientError) in
+            var wrong = try await self.build(blocks, of: hashes, copies)
+            // The base has changed, or the response was damaged.
+            for _ in 0..<TransferLimits.maxCorruptResponses where !wrong.isEmpty {
+                wrong = try await self.build(wrong.map(\.block), of: hashes, CopyList())
+            }
+            guard let (block, hash) = wrong.first else { return }
+            throw .corrupted(
+                subject: self.remote.subject, expected: Hex.encode(hashes.blocks[block]),
+                received: Hex.encode(hash))
+        }
+    }
+
+    /// Cuts off what `partial` has beyond the version's end, and returns the blocks that it lacks.
+    private func missingBlocks(of hashes: BlockHashes) async throws(FileClientError) -> [Int] {
+        try await self.client.environment.onDisk { () throws(FileError) in
+            guard try self.partial.sizeBytes() > hashes.sizeBytes else { return }
+            try self.partial.truncate(to: hashes.sizeBytes)
+        }
+        let present = try await BlockHashes.of(self.partial, self.client.environment).blocks
+        var missing: [Int] = []
+        for (block, hash) in hashes.blocks.enumerated() {
+            if block < present.count, present[block] == hash {
+                self.tally.finished(keptBytes: UInt64(hashes.range(block).count))
+            } else {
+                missing.append(block)
+            }
+        }
+        return missing
+    }
+
+    private func copies(
+        for blocks: [Int], of hashes: BlockHashes
+    ) async throws(FileClientError) -> CopyList {
+        guard let base, !blocks.isEmpty else { return CopyList() }
+        let search = DeltaSearch(
+            local: base, localHashes: try await BlockHashes.of(base, self.client.environment),
+            remote: self.remote, remoteHashes: hashes)
+        return try await search.copiesToDownload(blocks)
+    }
+
+    /// Writes blocks from the copies and one request for the gaps between them.
+    ///
+    /// - Returns: The blocks that failed verification, with their actual hashes.
+    private func build(
+        _ blocks: [Int], of hashes: BlockHashes, _ copies: CopyList
+    ) async throws(FileClientError) -> [(block: Int, hash: [UInt8])] {
+        let (environment, progress) = (self.client.environment, self.tally.progress)
+        let segments = blocks.map { copies.segments(of: hashes.range($0)) }
+        // The bytes that count as progress, but are not yet in a verified block.
+        var pendingBytes: UInt64 = 0
+        defer { progress.rolledBack(pendingBytes) }
+        let gaps = segments.joined().filter { $0.source == nil }.map(\.target)
+        try await self.remote.read(gaps) { (bytes, offset) async throws(FileClientError) in
+            try await environment.onDisk { () throws(FileError) in
+                try self.partial.write(bytes, at: offset)
+            }
+            progress.moved(bytes.count)
+            pendingBytes += UInt64(bytes.count)
+        }
+        var wrong: [(block: Int, hash: [UInt8])] = []
+        for (block, segments) in zip(blocks, segments) {
+            let range = hashes.range(block)
+            let hash = try await environment.onDisk { () throws(FileError) in
+                for segment in segments { try self.copy(segment) }
+                return try self.partial.sha256(range)
+            }
+            guard hash == hashes.blocks[block] else {
+                wrong.append((block, hash))
+                continue
+            }
+            let moved = UInt64(segments.reduce(0) { $0 + ($1.source == nil ? $1.target.count : 0) })
+            pendingBytes -= moved
+            self.tally.finished(
+                movedBytes: moved, countedBytes: moved, keptBytes: UInt64(range.count) - moved)
+        }
+        return wrong
+    }
+
+    private func copy(_ segment: CopyList.Segment) throws(FileError) {
+        guard let base, let source = segment.source else { return }
+        try base.read(source..<source + UInt64(segment.target.count)) {
+            (bytes, offset) throws(FileError) in
+            try self.partial.write(bytes, at: segment.target.lowerBound + (offset - source))
+        }
+    }
+}

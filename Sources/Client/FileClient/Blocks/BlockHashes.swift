@@ -1,0 +1,109 @@
+import Cryptography
+import IORuntime
+import Primitives
+
+/// The SHA-256 of each block of a file. A block is 4 MiB, or the rest of the file.
+package struct BlockHashes: Equatable, Sendable {
+    package static let blockBytes: UInt64 = 4 << 20
+    /// The number of blocks that are read and hashed at the same time.
+    private static let concurrentBlocks = 4
+
+    package var sizeBytes: UInt64
+    /// An empty file has no blocks.
+    package var blocks: [[UInt8]]
+
+    package init(sizeBytes: UInt64, blocks: [[UInt8]]) {
+        self.sizeBytes = sizeBytes
+        self.blocks = blocks
+    }
+
+    package init(bytes: [UInt8]) {
+        let size = Int(Self.blockBytes)
+        self.sizeBytes = UInt64(bytes.count)
+        self.blocks = stride(from: 0, to: bytes.count, by: size).map {
+            SHA256.hash(bytes[$0...].prefix(size))
+        }
+    }
+
+    /// Reads and hashes a file. If it changes meanwhile, the result may match none of its states.
+    ///
+    /// - Throws: `.file` or `.cancelled`.
+    package static func of(
+        _ file: any File, _ environment: any Environment
+    ) async throws(FileClientError) -> BlockHashes {
+        let size = try await environment.onDisk { () throws(FileError) in try file.sizeBytes() }
+        let plan = PartPlan(sizeBytes: size, partBytes: Self.blockBytes)
+        var blocks = [[UInt8]](repeating: [], count: plan.partCount)
+        let failure = await withTaskGroup(of: (Int, Result<[UInt8], FileError>).self) {
+            group -> FileClientError? in
+            var unread = blocks.indices
+            func startNext() {
+                guard let index = unread.popFirst() else { return }
+                group.addTask {
+                    await environment.blocking(.disk) {
+                        (
+                            index,
+                            Result { () throws(FileError) in try file.sha256(plan.range(index)) }
+                        )
+                    }
+                }
+            }
+            for _ in 0..<Self.concurrentBlocks { startNext() }
+            while let (index, result) = await group.next() {
+                switch result {
+                case .success(let hash): blocks[index] = hash
+                case .failure(let error): return .file(error)
+                }
+                if Task.isCancelled { return .cancelled }
+                startNext()
+            }
+            return nil
+        }
+        if let failure { throw failure }
+        return BlockHashes(sizeBytes: size, blocks: blocks)
+    }
+
+    /// The API's `content_hash`: the SHA-256 of the blocks' hashes.
+    package var contentHash: [UInt8] { SHA256.hash(self.blocks.flatMap { $0 }) }
+
+    /// Returns the byte range of the block with this zero-based index.
+    func range(_ block: Int) -> Range<UInt64> {
+        PartPlan(sizeBytes: self.sizeBytes, partBytes: Self.blockBytes).range(block)
+    }
+
+    /// Returns the blocks of a byte range that begins and ends where blocks do.
+    static func blocks(in range: Range<UInt64>) -> Range<Int> {
+        let end = (range.upperBound + Self.blockBytes - 1) / Self.blockBytes
+        return Int(range.lowerBound / Self.blockBytes)..<Int(end)
+    }
+}
+
+extension File {
+    /// Hashes as much of a range as the file has. It blocks.
+    func sha256(_ range: Range<UInt64>) throws(FileError) -> [UInt8] {
+        var digest = SHA256Digest()
+        try self.read(range) { (bytes, _) throws(FileError) in digest.update(bytes) }
+        return digest.finish()
+    }
+
+    /// Reads as much of a range as the file has, in pieces that stay in the processor's cache.
+    func read(
+        _ range: Range<UInt64>,
+        _ take: (_ bytes: [UInt8], _ offset: UInt64) throws(FileError) -> Void
+    ) throws(FileError) {
+        let step = TransferLimits.readBytes
+        for offset in stride(from: range.lowerBound, to: range.upperBound, by: step) {
+            try take(try self.read(min(step, Int(range.upperBound - offset)), at: offset), offset)
+        }
+    }
+}
+
+extension FileClient {
+    /// Returns how many of `count` blocks to transfer in one request: what suits the line, but few
+    /// enough to keep several requests in flight.
+    func blocksPerRequest(of count: Int) -> Int {
+        let pace = self.pace
+        let suitable = pace.requestBytes / Int(BlockHashes.blockBytes)
+        return max(1, min(suitable, count / (4 * pace.requestsInFlight)))
+    }
+}

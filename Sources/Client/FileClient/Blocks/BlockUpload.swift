@@ -1,0 +1,243 @@
+import Delta
+import Formats
+import HTTPSyntax
+import HTTPTransport
+import IORuntime
+import Primitives
+
+/// Uploads a file to a drive in chunks, in parallel and across edges, and sends only what the
+/// drive lacks.
+///
+/// The cluster identifies an unfinished upload by its content hash, so a later run resumes it
+/// without local state. Only content that matches `hashes` is ever stored.
+struct BlockUpload: Sendable {
+    /// The API's limit on the number of hashes in `blocks`.
+    private static let maxAnnouncedBlocks = 1 << 16
+    /// A patch is built in memory. Only files above 300 GiB have larger chunks.
+    private static let maxPatchedBytes = 32 << 20
+
+    let client: FileClient
+    let file: any File
+    let hashes: BlockHashes
+    /// The version from which unchanged data is taken.
+    let base: DriveVersion?
+    /// What error messages should name.
+    let subject: String
+    let tally: PartTally
+
+    /// An upload as the files API describes it.
+    private struct Opened: Sendable {
+        let id: String
+        let chunks: PartPlan
+        /// The zero-based indices of the chunks that the cluster lacks, in ascending order.
+        let missing: [Int]
+        /// The stored file, if no chunk was needed.
+        let file: JSONValue?
+    }
+
+    /// Returns the API's description of the stored file. After a lost response, that can be a
+    /// later version by somebody else.
+    ///
+    /// - Parameter destination: The members of `POST /v1/uploads` that give the file's place,
+    ///   attributes and conditions.
+    /// - Throws: `.changedWhileSent` if the file doesn't match `hashes`.
+    func run(to destination: [JSONValue.Member]) async throws(FileClientError) -> JSONValue {
+        let upload = try await self.open(destination)
+        let missingBytes = upload.missing.reduce(0) { $0 + upload.chunks.range($1).count }
+        self.tally.finished(keptBytes: self.hashes.sizeBytes - UInt64(missingBytes))
+        do throws(FileClientError) {
+            let file = try await self.complete(upload)
+            self.tally.end(isWhole: true, isResumable: false)
+            return file
+        } catch {
+            self.tally.end(isWhole: false, isResumable: !error.endsUpload)
+            if error.endsUpload { await self.cancel(upload) }
+            throw error
+        }
+    }
+
+    /// Starts the upload, or finds the one from an earlier run.
+    private func open(_ destination: [JSONValue.Member]) async throws(FileClientError) -> Opened {
+        let (size, count) = (self.hashes.sizeBytes, self.hashes.blocks.count)
+        var members: [JSONValue.Member] = [
+            .init("size", .text("\(size)")), .init("signed_urls", false),
+            .init("content_hash", .text(Hex.encode(self.hashes.contentHash))),
+        ]
+        if let base {
+            let version: JSONValue = [
+                "file_id": .text(base.file), "version_id": .text(base.version),
+            ]
+            members.append(.init("base", version))
+            if count <= Self.maxAnnouncedBlocks {
+                members.append(
+                    .init("blocks", .text(Base64.encode(self.hashes.blocks.flatMap { $0 }))))
+            }
+        } else {
+            // With a base the default is best, because a chunk is kept only as a whole.
+            let blocks = self.client.blocksPerRequest(of: count)
+            if count <= blocks * Int(PartPlan.maxParts) {
+                members.append(
+                    .init("chunk_size", .integer(UInt64(blocks) * BlockHashes.blockBytes)))
+            }
+        }
+        let response = try await self.client.objects.drives.send(
+            .post, ["uploads"], .object(destination + members), about: self.subject)
+        guard let upload = JSONValue(response.body).flatMap({ Self.opened($0, sizeBytes: size) })
+        else { throw .malformedResponse(subject: self.subject) }
+        return upload
+    }
+
+    private static func opened(_ document: JSONValue, sizeBytes: UInt64) -> Opened? {
+        guard let id = document["id"]?.text, case .array(let ranges)? = document["missing"],
+            let chunkBytes = document["chunk_size"].flatMap(DriveFile.size),
+            (1...UInt64(Int64.max)).contains(chunkBytes),
+            chunkBytes.isMultiple(of: BlockHashes.blockBytes)
+        else { return nil }
+        let chunks = PartPlan(sizeBytes: sizeBytes, partBytes: chunkBytes)
+        var missing: [Int] = []
+        for range in ranges {
+            // An empty file has one chunk.
+            guard case .array(let pair) = range, pair.count == 2,
+                let first = pair[0].integer(as: Int.self), let last = pair[1].integer(as: Int.self),
+                first > (missing.last ?? -1) + 1, first <= last, last <= max(1, chunks.partCount)
+            else { return nil }
+            missing += first - 1..<last
+        }
+        return Opened(id: id, chunks: chunks, missing: missing, file: Self.file(in: document))
+    }
+
+    private static func file(in document: JSONValue?) -> JSONValue? {
+        document?["file"].flatMap { $0 == .null ? nil : $0 }
+    }
+
+    /// Sends the missing chunks, and returns the file.
+    private func complete(_ upload: Opened) async throws(FileClientError) -> JSONValue {
+        if let file = upload.file { return file }
+        let copies = try await self.copies(for: upload)
+        let files = try await self.client.inSlots(upload.missing) {
+            (chunk) async throws(FileClientError) in
+            try await self.send(chunk, of: upload, copies)
+        }
+        for case let file? in files { return file }
+        let response = try await self.client.objects.drives.send(
+            .post, ["uploads", upload.id, "complete"], about: self.subject)
+        guard let file = JSONValue(response.body) else {
+            throw .malformedResponse(subject: self.subject)
+        }
+        return file
+    }
+
+    /// Returns the parts of the missing chunks that the base has.
+    private func copies(for upload: Opened) async throws(FileClientError) -> CopyList {
+        guard let base, upload.chunks.partBytes <= Self.maxPatchedBytes else { return CopyList() }
+        let blocks = upload.missing.flatMap { BlockHashes.blocks(in: upload.chunks.range($0)) }
+        do throws(FileClientError) {
+            let search = DeltaSearch(
+                local: self.file, localHashes: self.hashes, remote: base,
+                remoteHashes: try await base.hashes())
+            return try await search.copiesToUpload(blocks)
+        } catch {
+            // A user may be able to replace a file without being able to read it.
+            guard case .refused = error else { throw error }
+            return CopyList()
+        }
+    }
+
+    private func cancel(_ upload: Opened) async {
+        do throws(FileClientError) {
+            _ = try await self.client.objects.drives.send(
+                .delete, ["uploads", upload.id], about: self.subject)
+        } catch {
+            // The cluster deletes uploads that receive no chunk for a week.
+        }
+    }
+
+    // MARK: - Chunks
+
+    /// Sends a chunk, as a patch if the base has some of it. Returns the file if it is complete.
+    private func send(
+        _ chunk: Int, of upload: Opened, _ copies: CopyList
+    ) async throws(FileClientError) -> JSONValue? {
+        let range = upload.chunks.range(chunk)
+        let expected = BlockHashes(
+            sizeBytes: UInt64(range.count),
+            blocks: Array(self.hashes.blocks[BlockHashes.blocks(in: range)]))
+        var request = EdgeRequest(
+            .put, filesAPI: ["uploads", upload.id, "chunks", "\(chunk + 1)"], subject: self.subject)
+        request.compressesBody = true
+        // The edge can verify a single block. The hash of a longer chunk isn't known, so its
+        // blocks are verified as they are read.
+        var check = ContentCheck.none
+        if expected.blocks.count == 1 {
+            request.query = [("sha256", Hex.encode(expected.blocks[0]))]
+        } else {
+            check = ContentCheck(
+                contentHash: expected.contentHash, blockCount: expected.blocks.count)
+        }
+        if copies.segments(of: range, maxCopies: 1).contains(where: { $0.source != nil }) {
+            do throws(FileClientError) {
+                return try await self.send(request, patching: range, copies, check)
+            } catch .refused(let refusal, _)
+                where ["base-gone", "wrong-digest"].contains(refusal.code)
+            {
+                // The chunk itself needs no base, and shows whether the file has changed.
+            }
+        }
+        let slice = FileSlice(self.file, range, self.client.environment, self.tally.progress, check)
+        do throws(FileClientError) {
+            let file = try await self.send(request, bodyBytes: slice.sizeBytes) { slice.body() }
+            self.tally.finished(movedBytes: slice.sizeBytes, countedBytes: slice.countedBytes)
+            return file
+        } catch {
+            slice.rollBack()
+            if let failure = slice.error { throw .file(failure) }
+            guard case .refused(let refusal, _) = error, refusal.code == "wrong-digest" else {
+                throw error
+            }
+            throw .changedWhileSent(path: self.subject)
+        }
+    }
+
+    private func send(
+        _ request: EdgeRequest, patching range: Range<UInt64>, _ copies: CopyList,
+        _ check: ContentCheck
+    ) async throws(FileClientError) -> JSONValue? {
+        let patch = try await self.client.environment.onDisk { () throws(FileError) -> [UInt8]? in
+            let bytes = try self.file.read(range.count, at: range.lowerBound)
+            guard bytes.count == range.count, check.updated(with: bytes).mismatch == nil else {
+                return nil
+            }
+            return Patch(building: bytes, at: range.lowerBound, from: copies).encoded
+        }
+        guard let patch else { throw .changedWhileSent(path: self.subject) }
+        var request = request
+        request.headers = [("content-type", Patch.mediaType)]
+        let file = try await self.send(request, bodyBytes: UInt64(patch.count)) { .bytes(patch) }
+        let moved = UInt64(min(patch.count, range.count))
+        self.tally.finished(movedBytes: moved, keptBytes: UInt64(range.count) - moved)
+        return file
+    }
+
+    private func send(
+        _ request: EdgeRequest, bodyBytes: UInt64, body: () -> RequestBody
+    ) async throws(FileClientError) -> JSONValue? {
+        do throws(FileClientError) {
+            let response = try await self.client.edges.fetch(
+                request, bodyBytes: bodyBytes, body: body)
+            return Self.file(in: JSONValue(response.body))
+        } catch .refused(let refusal, _) where refusal.status == Status.unauthorized.rawValue {
+            throw .sessionExpired
+        }
+    }
+}
+
+extension FileClientError {
+    /// Whether the error makes the uploaded chunks useless to a later run.
+    fileprivate var endsUpload: Bool {
+        if case .refused(let refusal, _) = self {
+            return ["changed", "content-mismatch", "upload-completed"].contains(refusal.code)
+        }
+        if case .changedWhileSent = self { return true }
+        return false
+    }
+}

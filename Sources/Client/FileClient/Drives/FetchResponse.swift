@@ -1,0 +1,118 @@
+import Formats
+import HTTPSyntax
+import HTTPTransport
+import Primitives
+
+/// A response from `/v1/fetch`. Once it has failed, reads return `nil`, and `finish` prepares the
+/// next attempt.
+final class FetchResponse {
+    private static let maxLineBytes = 16 << 10
+
+    private let edges: EdgeClient
+    private let request: EdgeRequest
+    private let response: StreamedResponse
+    private var buffer: ArraySlice<UInt8> = []
+    private var error: HTTPClientError?
+    /// A temporary failure to read the only file.
+    private var outage: EdgeRefusal?
+
+    init(
+        _ files: [JSONValue], life: String?, about subject: String, through edges: EdgeClient,
+        _ attempts: inout EdgeAttempts
+    ) async throws(FileClientError) {
+        var request = EdgeRequest(.post, filesAPI: ["fetch"], subject: subject)
+        request.headers = [("content-type", "application/json")]
+        request.acceptsCompression = true
+        let document: JSONValue = ["life": life.map { .text($0) } ?? .null, "files": .array(files)]
+        let body = document.bytes
+        do throws(FileClientError) {
+            self.response = try await edges.send(
+                request, &attempts, bodyBytes: UInt64(body.count)
+            ) { .bytes(body) }
+        } catch .refused(let refusal, _) where refusal.status == Status.unauthorized.rawValue {
+            throw .sessionExpired
+        }
+        self.edges = edges
+        self.request = request
+    }
+
+    /// Reads the next file into memory.
+    func smallFile() async throws(FileClientError) -> Result<[UInt8], EdgeRefusal>? {
+        guard let line = try await self.line() else { return nil }
+        if let problem = line["problem"] { return .failure(EdgeRefusal(problem: problem)) }
+        guard let length = line["length"]?.integer(as: Int.self),
+            (0...RemoteFolder.maxSmallFileBytes).contains(length)
+        else { throw self.malformed() }
+        var content: [UInt8] = []
+        content.reserveCapacity(length)
+        while content.count < length {
+            guard let bytes = await self.read(upTo: length - content.count) else { return nil }
+            content += bytes
+        }
+        return .success(content)
+    }
+
+    /// Reads the line of the only file, and throws if the file is refused or has another length.
+    func begin(expectingBytes length: Int) async throws(FileClientError) {
+        guard let line = try await self.line() else { return }
+        guard let refusal = line["problem"].map({ EdgeRefusal(problem: $0) }) else {
+            guard line["length"]?.integer(as: Int.self) == length else { throw self.malformed() }
+            return
+        }
+        guard refusal.status >= Status.internalError.rawValue else {
+            throw .refused(refusal, subject: self.request.subject)
+        }
+        self.outage = refusal
+    }
+
+    /// Returns between 1 and `limit` bytes.
+    func read(upTo limit: Int) async -> ArraySlice<UInt8>? {
+        guard await self.fill() else { return nil }
+        let bytes = self.buffer.prefix(limit)
+        self.buffer.removeFirst(bytes.count)
+        return bytes
+    }
+
+    /// Releases the connection. If the response failed, waits for the next attempt or throws.
+    func finish(_ attempts: inout EdgeAttempts) async throws(FileClientError) {
+        if let error {
+            self.close()
+            return try await self.edges.prepareNext(&attempts, after: error, of: self.request)
+        }
+        await EdgeClient.drain(self.response)
+        guard let outage else { return }
+        try await self.edges.prepareNext(
+            &attempts, after: .failed(status: outage.status), outage, of: self.request)
+    }
+
+    func close() { self.response.close() }
+
+    private func line() async throws(FileClientError) -> JSONValue? {
+        var line: [UInt8] = []
+        while await self.fill() {
+            let part = self.buffer.prefix { $0 != UInt8(ascii: "\n") }
+            line += part
+            guard line.count <= Self.maxLineBytes else { throw self.malformed() }
+            self.buffer.removeFirst(part.count)
+            guard self.buffer.popFirst() != nil else { continue }
+            guard let value = JSONValue(line) else { throw self.malformed() }
+            return value
+        }
+        return nil
+    }
+
+    private func fill() async -> Bool {
+        guard self.error == nil, self.outage == nil else { return false }
+        guard self.buffer.isEmpty else { return true }
+        do throws(HTTPClientError) {
+            self.buffer = try await self.response.read(upTo: TransferLimits.readBytes)[...]
+            if self.buffer.isEmpty { throw .responseTruncated }
+        } catch { self.error = error }
+        return self.error == nil
+    }
+
+    private func malformed() -> FileClientError {
+        self.close()
+        return .malformedResponse(subject: self.request.subject)
+    }
+}

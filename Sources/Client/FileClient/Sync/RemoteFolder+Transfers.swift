@@ -1,0 +1,68 @@
+import Formats
+import HTTPSyntax
+import IORuntime
+
+extension RemoteFolder {
+    /// Stores a file of any size. It sends nothing that the replaced version has, nothing if the
+    /// drive has the file, and only the rest after an interrupted call.
+    ///
+    /// - Throws: `.changedWhileSent` if the file doesn't match `hashes`; `.refused` with 412 if the
+    ///   destination's condition fails. After a lost response, the cause of a 412 can be that this
+    ///   upload was stored.
+    package func upload(
+        _ file: any File, _ hashes: BlockHashes, _ attributes: FileAttributes,
+        to destination: Destination, progress: TransferProgress = TransferProgress()
+    ) async throws(FileClientError) -> RemoteItem {
+        let (base, subject): (DriveVersion?, String) =
+            switch destination {
+            case .new(let place): (nil, place.name)
+            case .version(let number, let version): (self.file(number, version), self.id(number))
+            }
+        let upload = BlockUpload(
+            client: self.client, file: file, hashes: hashes, base: base, subject: subject,
+            tally: PartTally(progress))
+        let members = self.members(destination, idName: "file_id") + Self.members(attributes)
+        let document = try await upload.run(to: members + [.init("life", .text(self.life))])
+        guard let item = RemoteItem(document), let stored = item.file else {
+            throw .malformedResponse(subject: subject)
+        }
+        guard stored.sizeBytes == hashes.sizeBytes,
+            stored.contentHash.map({ $0 == hashes.contentHash }) ?? true
+        else {
+            let refusal = EdgeRefusal(
+                status: Status.preconditionFailed.rawValue, code: "changed",
+                message: "The file was replaced right after the upload")
+            throw .refused(refusal, subject: subject)
+        }
+        return item
+    }
+
+    /// Returns the block hashes of a version, whichever API wrote it.
+    package func hashes(
+        of file: UInt64, version: String
+    ) async throws(FileClientError) -> BlockHashes {
+        try await self.file(file, version).hashes()
+    }
+
+    /// Gives `partial` the verified content and the size of a version, without syncing it.
+    ///
+    /// - Parameters:
+    ///   - partial: Open for reading and writing. Correct blocks that it has are kept.
+    ///   - base: A file from which unchanged data is taken. It may change meanwhile.
+    /// - Throws: `.refused` with 404 if the version no longer exists.
+    package func download(
+        _ file: UInt64, version: String, into partial: any File, base: (any File)?,
+        progress: TransferProgress = TransferProgress()
+    ) async throws(FileClientError) -> BlockHashes {
+        try await BlockDownload(
+            remote: self.file(file, version), partial: partial, base: base,
+            tally: PartTally(progress)
+        ).run()
+    }
+
+    private func file(_ number: UInt64, _ version: String) -> DriveVersion {
+        DriveVersion(
+            client: self.client, file: self.id(number), version: version, life: self.life,
+            subject: self.id(number))
+    }
+}
