@@ -261,6 +261,7 @@ let all: [Target] = [
         """, data: ["Recordings"]),
     tests("Tests/Core/ChunkProtocolTests", "ChunkProtocol Placement Primitives Wire"),
     tests("Tests/Core/ConsensusTests", "Consensus Primitives TestSupport Wire", data: ["Scripts"]),
+    tests("Tests/Core/DeltaTests", "Cryptography Delta Primitives"),
     tests("Tests/Core/FormatsTests", "Formats Primitives", data: ["Archives"]),
     tests("Tests/Core/HTTPSyntaxTests", "HTTPSyntax Primitives"),
     tests("Tests/Core/PlacementTests", "Placement Primitives Wire"),

@@ -25,8 +25,8 @@ struct HelpTopic: Sendable {
               --upload-limit RATE, --download-limit RATE
                                   bytes per second for all transfers together, such as 500K
                                   or 2M, and at least 8K (default: off)
-              --part-mib N        part size for large files, 5 to 5120 (default 16, or more
-                                  if a file would have over 10,000 parts)
+              --part-mib N        part size in buckets, 5 to 5120 (default 16, or more if a
+                                  file would have over 10,000 parts)
               --config FILE       read settings from FILE, one "name = value" per line
 
             Each option has an environment variable: HOLDFAST_EDGES, HOLDFAST_KEY,
@@ -93,16 +93,19 @@ struct HelpTopic: Sendable {
             To resume a put or get that was interrupted by Ctrl-C, a crash or a network
             failure, run the same command again.
 
-            Files over 32 MiB are transferred in parts (--part-mib). put records its uploads
-            in $XDG_STATE_HOME/holdfast/uploads (by default in ~/.local/state). The next run
-            lists the uploaded parts, skips those whose SHA-256 matches the file, and sends
-            the rest. If the file's size or modification time has changed, the upload starts
-            over. The cluster deletes an unfinished upload 7 days after its last part.
-            Uploads to drives need no local record: they are found by their parts' SHA-256.
+            In a drive, files over 1 MiB are compared with what the other side has: the
+            data of an interrupted run, and the file that is replaced. Only the rest is
+            transferred. put sends nothing if the drive has the content under any name.
 
-            get writes to .holdfast-….part next to the target, and records which parts are
-            complete. The next run downloads the rest if the object hasn't changed. It
-            verifies the checksum of the whole file before renaming it.
+            In a bucket, files over 32 MiB are transferred in parts (--part-mib). put records
+            its uploads in $XDG_STATE_HOME/holdfast/uploads (by default in ~/.local/state).
+            The next run lists the uploaded parts, skips those whose SHA-256 matches the
+            file, and sends the rest. If the file's size or modification time has changed,
+            the upload starts over. get downloads the rest if the object hasn't changed.
+
+            get writes to .holdfast-….part next to the target, and verifies the whole file
+            before renaming it. The cluster deletes an unfinished upload 7 days after its
+            last part.
 
             For many small files, use --skip-same, which skips files with identical content.
             --skip-unchanged is faster, because it doesn't read files whose size and

@@ -10,7 +10,7 @@ import Testing
 
 extension APIClient {
     /// Runs a test with a client of the root of a drive, on the client's machine.
-    fileprivate func withRoot(
+    func withRoot(
         of drive: String, _ test: @escaping @Sendable (RemoteFolder) async throws -> Void
     ) async throws {
         let root = try await self.get("files/\(drive):1")

@@ -24,30 +24,12 @@ import Testing
         ]
     }
 
-    /// Stores a file by an S3 multipart upload, and returns it.
-    private static func multipart(
-        _ path: String, partBytes: Int, _ user: APIClient
-    ) async throws -> JSONValue {
-        let opened = try await user.send("POST", "/\(path)?uploads")
-        let id = try #require(try XMLElement.read(opened.body).first("UploadId")?.text)
-        var list = ""
-        for (number, part) in zip(1..., Self.content.chunks(of: partBytes)) {
-            try await user.expect(
-                200, "PUT /\(path)?uploadId=\(id)&partNumber=\(number)", body: part)
-            list += "<Part><PartNumber>\(number)</PartNumber><ETag>\(part.md5)</ETag></Part>"
-        }
-        try await user.expect(
-            200, "POST /\(path)?uploadId=\(id)",
-            text: "<CompleteMultipartUpload>\(list)</CompleteMultipartUpload>")
-        return try await user.get("files?path=\(path)").json
-    }
-
     @Test(arguments: [5 << 20, 8 << 20])
     func `a file from S3 has hashes, and keeps the blocks that its parts didn't split`(
         partBytes: Int
     ) throws {
         try APIClient.run { _, ben in
-            let file = try await Self.multipart("ben/a", partBytes: partBytes, ben)
+            let file = try await ben.putMultipart("ben/a", Self.content.chunks(of: partBytes))
             file.has(["content_hash": .text(Self.content.contentHash)])
             try await ben.get("files/\(file.string("id"))/sums").has([
                 "blocks": Self.hashes(Self.content), "next_offset": .null,
@@ -162,5 +144,26 @@ import Testing
             try await put(other, 400, by: ada).hasCode("content-mismatch")
             try await put(copy, 200, by: ada).value("file").has(["name": "b"])
         }
+    }
+}
+
+extension APIClient {
+    /// Stores a file by an S3 multipart upload, and returns it.
+    @discardableResult
+    func putMultipart(
+        _ path: String, _ parts: [[UInt8]]
+    ) async throws -> JSONValue {
+        let opened = try await self.send("POST", "/\(path)?uploads")
+        let id = try #require(try XMLElement.read(opened.body).first("UploadId")?.text)
+        var list = ""
+        for (number, part) in zip(1..., parts) {
+            try await self.expect(
+                200, "PUT /\(path)?uploadId=\(id)&partNumber=\(number)", body: part)
+            list += "<Part><PartNumber>\(number)</PartNumber><ETag>\(part.md5)</ETag></Part>"
+        }
+        try await self.expect(
+            200, "POST /\(path)?uploadId=\(id)",
+            text: "<CompleteMultipartUpload>\(list)</CompleteMultipartUpload>")
+        return try await self.get("files?path=\(path)").json
     }
 }

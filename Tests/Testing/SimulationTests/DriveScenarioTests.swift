@@ -275,8 +275,11 @@ private final class DriveFixture {
                 let result = await self.testbed.client.withAccess(on: machine) {
                     access, loop, deadline throws(AccessError) in
                     do throws(DriveError) {
-                        _ = try await FileUploads(DriveAccess(access)).store(
-                            number, of: name, BytesSource(part), stated: DeclaredBody(),
+                        let uploads = FileUploads(DriveAccess(access))
+                        let upload = try await uploads.upload(
+                            name, of: Subject(user), deadline: deadline)
+                        _ = try await uploads.store(
+                            number, of: upload, name, BytesSource(part), stated: DeclaredBody(),
                             by: Subject(user), on: loop, deadline: deadline)
                         return true
                     } catch {

@@ -157,7 +157,8 @@ extension FileClient {
         }
         if options.verifies, metadata.check.isNone { throw .noChecksum(remote) }
         try await self.download(
-            remote, metadata, sizeBytes: sizeBytes, as: name, in: directory, options.syncs, progress)
+            remote, metadata, sizeBytes: sizeBytes, as: name, in: directory, options.syncs, progress
+        )
         if options.verifies, try await !metadata.isContent(ofFile: path, self.environment) {
             throw .verificationFailed(path: path, remote)
         }
