@@ -143,3 +143,21 @@ def test_a_killed_upload_is_resumed(ada):
     assert uploads() == []
     ada.run("get", "--verify", f"{ada}/large", "back")
     assert filecmp.cmp(large, ada.home / "back/large", shallow=False)
+
+
+def test_an_edge_applies_a_patch_from_rdiff(ada):
+    old = os.urandom(1_500_000)
+    new = old[700_000:] + b"inserted" + old[:600_000]
+    (ada.home / "old").write_bytes(old)
+    (ada.home / "new").write_bytes(new)
+    ada.run("put", "old", f"{ada}/file")
+    for arguments in ("signature", "old", "signature"), ("delta", "signature", "new", "patch"):
+        subprocess.run(["rdiff", *arguments], cwd=ada.home, check=True)
+    file = ada.api.send("GET", f"files?path={ada}/file")
+    base = {"file_id": file["id"], "version_id": file["version_id"]}
+    upload = ada.api.send("POST", "uploads", {"file_id": file["id"], "size": len(new), "base": base}, status=201)
+    ada.api.send("PUT", f"uploads/{upload['id']}/chunks/1", (ada.home / "patch").read_bytes(),
+                 Content_Type="application/x-rdiff-delta")
+    (ada.home / "old").rename(ada.home / "file")
+    assert "already at the destination" in ada.stderr(0, "get", f"{ada}/file", ".")
+    assert (ada.home / "file").read_bytes() == new
