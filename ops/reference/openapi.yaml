@@ -811,6 +811,7 @@ paths:
                       properties:
                         version_id: {type: string}
                         size: {$ref: "#/components/schemas/Size"}
+                        content_hash: {type: string, nullable: true}
                         uploaded_by: {type: string}
                         uploaded_at: {type: string, format: date-time}
                         replaced_at: {type: string, format: date-time}
@@ -1610,6 +1611,79 @@ paths:
       responses:
         "204": {description: The item is permanently deleted}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/tree/{id}:
+    get:
+      summary: List everything below a folder, or get its digest
+      description: >
+        Each folder comes before its contents. An entry's `path` has only its name, so use `parent_id`. If
+        `folder.change` is the same on all pages, they are a snapshot. Otherwise items may be missing or repeated,
+        which `/v1/changes` repairs, given a cursor from before the listing. When it reports a folder that was
+        `interrupted`, list that folder again.
+      parameters:
+        - {$ref: "#/components/parameters/id"}
+        - {$ref: "#/components/parameters/cursor"}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000, default: 1000}}
+        - {$ref: "#/components/parameters/fields"}
+        - {$ref: "#/components/parameters/life"}
+        - name: digest
+          in: query
+          schema: {type: boolean, default: false}
+          description: Return `digest` instead of `files`
+      responses:
+        "200":
+          description: One page
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [folder, interrupted, next_cursor]
+                properties:
+                  folder: {$ref: "#/components/schemas/File"}
+                  files: {type: array, items: {$ref: "#/components/schemas/Entry"}}
+                  digest:
+                    type: string
+                    description: >-
+                      The XOR of the SHA-256 of `NUMBER/PARENT/NAME/VERSION` for each item of the page, in hexadecimal.
+                      The numbers are the parts of `id` and `parent_id` after the colon, the name is in NFC, and a
+                      folder's `version_id` is empty. XOR the pages' digests to get the tree's
+                  interrupted:
+                    type: array
+                    items: {type: string}
+                    description: The IDs of folders that were moved or deleted before all their contents were listed
+                  next_cursor: {type: string, nullable: true}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/mounts:
+    get:
+      summary: List the shares and team drives that the user can sync
+      description: The lists are complete, or the request fails. It needs a session without a scope.
+      responses:
+        "200":
+          description: The mounts, under the names that they have over WebDAV
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [own_drive, mounts, hidden, revoked]
+                properties:
+                  own_drive: {type: string, description: The name of the user's own drive}
+                  mounts:
+                    type: array
+                    items:
+                      type: object
+                      required: [id, name, origin]
+                      properties:
+                        id: {type: string}
+                        name: {type: string, example: Plans (anna)}
+                        origin: {type: string, enum: [share, team-share, team-drive]}
+                  hidden:
+                    type: array
+                    items: {type: string}
+                    description: The IDs of shares without a mount, such as those that the user has hidden
+                  revoked:
+                    type: array
+                    items: {type: string}
+                    description: The IDs of shares that were revoked in the last 90 days
+        default: {$ref: "#/components/responses/Problem"}
   /v1/changes:
     get:
       summary: List the changes below a folder
@@ -1619,7 +1693,8 @@ paths:
         current name and folder, including after a move. A `left` entry means that the item is no longer anywhere
         below the folder. Apply entries in order; an item may be reported more than once, and before its folder. When
         `has_more` is false, the result equals the tree at that moment. Only then delete the items that have left,
-        along with anything still in them. After `reset`, list everything again.
+        along with anything still in them. After `reset`, list everything again. With `life`, a reset means only that the
+        cursor has expired; if the drive was restored from a backup or rolled back, the request gets 409 instead.
       parameters:
         - name: folder
           in: query
@@ -1631,6 +1706,12 @@ paths:
           schema: {type: integer, minimum: 0, maximum: 60, default: 0}
           description: Seconds to wait for a change
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 1000}}
+        - name: ancestors
+          in: query
+          schema: {type: boolean, default: false}
+          description: Also report the folders above a change, with their new totals and `change`
+        - {$ref: "#/components/parameters/fields"}
+        - {$ref: "#/components/parameters/life"}
       responses:
         "200":
           description: The changes, and the next cursor
@@ -1638,8 +1719,11 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [reset, changes, cursor, has_more, role]
+                required: [reset, changes, cursor, has_more, role, folder, life, time]
                 properties:
+                  folder: {$ref: "#/components/schemas/File"}
+                  life: {type: string, description: Changes when the drive is restored from a backup}
+                  time: {type: string, format: date-time, description: The edge's clock}
                   reset: {type: boolean}
                   role: {type: string, enum: [viewer, editor, manager], description: The session's role on the folder}
                   has_more: {type: boolean}
@@ -1651,7 +1735,7 @@ paths:
                       required: [kind]
                       properties:
                         kind: {type: string, enum: [changed, left]}
-                        file: {$ref: "#/components/schemas/File"}
+                        file: {$ref: "#/components/schemas/Entry"}
                         id: {type: string}
                         parent_id: {type: string, description: A folder that the item has left}
         default: {$ref: "#/components/responses/Problem"}
@@ -1695,12 +1779,17 @@ components:
   parameters:
     id: {name: id, in: path, required: true, schema: {type: string}, example: "ada:2"}
     cursor: {name: cursor, in: query, schema: {type: string}, description: The next_cursor of the previous page}
+    life:
+      name: life
+      in: query
+      schema: {type: string}
+      description: The `life` from `/v1/changes`. If the drive now has another, the request gets 409 `drive-restored`
     fields:
       name: fields
       in: query
       schema: {type: string}
       example: id,name,size
-      description: The members to include for each child. Defaults to all
+      description: The members to include for each entry. Defaults to all
     prefer:
       name: Prefer
       in: header

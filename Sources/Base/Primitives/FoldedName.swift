@@ -15,6 +15,11 @@ package enum FoldedName {
         return Self.nfc(folded).flatMap(\.utf8)
     }
 
+    /// Returns the UTF-8 of a name or path after NFC, with its case unchanged.
+    package static func normalized(_ text: String) -> [UInt8] {
+        text.utf8.allSatisfy { $0 < 0x80 } ? Array(text.utf8) : Self.nfc(text).flatMap(\.utf8)
+    }
+
     private static func nfc(_ text: String) -> [Unicode.Scalar] {
         // utf8proc 2.8 drops U+11A7 after a Hangul syllable. It combines with nothing.
         text.unicodeScalars.split(separator: "\u{11A7}", omittingEmptySubsequences: false)

@@ -17,7 +17,7 @@ package struct WebSocketFrame: Equatable, Sendable {
         case refused
     }
 
-    /// The maximum payload size accepted from a client.
+    /// The maximum payload size accepted.
     package static let payloadLimitBytes = 16 << 10
 
     package let kind: Kind
@@ -43,11 +43,20 @@ package struct WebSocketFrame: Equatable, Sendable {
         return bytes + self.payload
     }
 
-    /// Parses a client's frame, which must be masked (§5.3).
-    package static func parse(_ bytes: UnsafeRawBufferPointer) -> Parsed {
+    /// Returns the encoded frame as a client sends it, masked with four random bytes (§5.3).
+    package func bytes(maskedWith mask: [UInt8]) -> [UInt8] {
+        var head = Array(self.bytes.dropLast(self.payload.count))
+        head[1] |= 0x80
+        return head + mask + self.payload.enumerated().map { $1 ^ mask[$0 % 4] }
+    }
+
+    /// Parses a frame, which must be masked if it is from a client, and only then (§5.1).
+    package static func parse(
+        _ bytes: UnsafeRawBufferPointer, isFromClient: Bool = true
+    ) -> Parsed {
         guard bytes.count >= 2 else { return .needMore }
         guard bytes[0] & 0xf0 == 0x80, let kind = Kind(rawValue: bytes[0] & 0x0f),
-            bytes[1] & 0x80 != 0
+            (bytes[1] & 0x80 != 0) == isFromClient
         else { return .refused }
         var count = Int(bytes[1] & 0x7f)
         var start = 2
@@ -58,9 +67,12 @@ package struct WebSocketFrame: Equatable, Sendable {
             start = 4
         }
         guard count <= Self.payloadLimitBytes else { return .refused }
-        let end = start + 4 + count
+        let end = start + (isFromClient ? 4 : 0) + count
         guard bytes.count >= end else { return .needMore }
-        let payload = (0..<count).map { bytes[start + 4 + $0] ^ bytes[start + $0 % 4] }
+        var payload = Array(bytes[(end - count)..<end])
+        if isFromClient {
+            for index in payload.indices { payload[index] ^= bytes[start + index % 4] }
+        }
         return .frame(WebSocketFrame(kind, payload), consumed: end)
     }
 }

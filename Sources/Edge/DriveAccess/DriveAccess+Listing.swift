@@ -6,8 +6,10 @@ import Primitives
 /// Listing a user's drives and shares, looking up many items at once, and watching for changes.
 extension DriveAccess {
     /// Returns the current shares with the user and their teams, including hidden ones.
+    ///
+    /// - Parameter includesRevoked: Whether to add those that were revoked in the last 90 days.
     package func shares(
-        with subject: Subject, deadline: Instant
+        with subject: Subject, includesRevoked: Bool = false, deadline: Instant
     ) async throws(DriveError) -> [Share] {
         var shares: [Share] = []
         for recipient in [subject.user] + subject.teams.map(\.team) {
@@ -17,7 +19,7 @@ extension DriveAccess {
                     SharesQuery(with: recipient, after: last), deadline: deadline)
                 // Skip what the user has shared with their own teams.
                 shares += page.filter {
-                    $0.revoked == nil && $0.notice.sharedBy != subject.user
+                    ($0.revoked == nil || includesRevoked) && $0.notice.sharedBy != subject.user
                 }
                 last = page.last?.notice.item
                 if page.count < CatalogLimits.listPage { break }

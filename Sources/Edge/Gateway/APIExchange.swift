@@ -350,7 +350,7 @@ package final class APIExchange {
         else { throw Refusal(.invalidRequest, "This endpoint requires WebSocket version 13") }
         var response = HeaderBlock()
         response.addChecked("Upgrade", "websocket")
-        response.addChecked("Sec-WebSocket-Accept", Self.webSocketAccept(of: key))
+        response.addChecked("Sec-WebSocket-Accept", WebSocketConnection.accept(of: key))
         self.status = .switchingProtocols
         do throws(HTTPExchangeError) {
             return try await self.exchange.switchToWebSocket(response)
@@ -358,11 +358,6 @@ package final class APIExchange {
             self.cause = "\(error)"
             return nil
         }
-    }
-
-    /// Returns the `Sec-WebSocket-Accept` value for a key (RFC 6455 §4.2.2).
-    private static func webSocketAccept(of key: String) -> String {
-        Base64.encode(SHA1.hash(Array("\(key)258EAFA5-E914-47DA-95CA-C5AB0DC85B11".utf8)))
     }
 
     private func write(_ bytes: consuming ArraySlice<UInt8>) async throws(HTTPExchangeError) {

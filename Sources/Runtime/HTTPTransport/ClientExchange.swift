@@ -78,6 +78,15 @@ final class ClientExchange {
         return try await self.finalHead(by: deadline)
     }
 
+    /// Sends a request to switch protocols, and waits for 101 or a final response.
+    func upgrade(by deadline: Instant) async throws(HTTPClientError) -> ResponseHead {
+        self.request.append(
+            to: &self.messages.pending, framing: .none, connection: .upgrade,
+            expectsContinue: false)
+        try await self.flush(by: deadline)
+        return try await self.finalHead(by: deadline)
+    }
+
     private var framing: OutgoingFraming {
         switch self.body {
         case .none:
@@ -245,7 +254,9 @@ final class ClientExchange {
         case .refused(let refusal): throw .responseRefused(refusal)
         case .head(let head, let consumed):
             received.consume(consumed)
-            return head.status.isInterim ? .interim(head.status) : .final(head)
+            // No HTTP follows a 101.
+            let isFinal = !head.status.isInterim || head.status == .switchingProtocols
+            return isFinal ? .final(head) : .interim(head.status)
         }
     }
 }

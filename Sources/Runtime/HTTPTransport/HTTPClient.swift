@@ -71,6 +71,32 @@ package final class HTTPClient: Sendable {
         }
     }
 
+    /// Opens a WebSocket on a new connection (RFC 6455 §4.1), which the caller must close.
+    ///
+    /// - Returns: `nil` if the server declines.
+    package func openWebSocket(
+        _ request: OutgoingRequest, to endpoint: HTTPEndpoint, deadline: Instant
+    ) async throws(HTTPClientError) -> WebSocketConnection? {
+        let key = Base64.encode(self.environment.randomBytes(16))
+        var request = request
+        do throws(HeaderError) {
+            try request.headers.add("Upgrade", "websocket")
+            try request.headers.add("Sec-WebSocket-Version", "13")
+            try request.headers.add("Sec-WebSocket-Key", key)
+        } catch { brokenInvariant("the headers of the handshake are valid") }
+        let stream = try await self.connect(endpoint, by: deadline)
+        var socket: WebSocketConnection?
+        defer { if socket == nil { stream.close() } }
+        let exchange = self.exchange(request, .none, on: stream, false)
+        let head = try await exchange.upgrade(by: deadline)
+        if head.status == .switchingProtocols,
+            head.headers.text("sec-websocket-accept") == WebSocketConnection.accept(of: key)
+        {
+            socket = WebSocketConnection(exchange.messages, as: .client(self.environment))
+        }
+        return socket
+    }
+
     /// Closes the idle connections.
     package func closeUnused() { self.pool.closeUnused() }
 

@@ -276,7 +276,7 @@ package final class HTTPExchange {
         OutgoingResponse(.switchingProtocols, headers: headers).append(
             to: &self.messages.pending, date: [], framing: .none, connection: .upgrade)
         try await self.flush()
-        return WebSocketConnection(self.messages, server: self.server)
+        return WebSocketConnection(self.messages, as: .server(self.server))
     }
 
     private func begin(

@@ -1,3 +1,4 @@
+import Cryptography
 import HTTPSyntax
 import IORuntime
 import Primitives
@@ -5,24 +6,42 @@ import Synchronization
 
 /// A connection that was upgraded to WebSocket. It is owned by the connection's task.
 package final class WebSocketConnection {
+    /// Which end of the connection this is.
+    enum Side {
+        case server(ServerState)
+        /// A client, with the source of its masks.
+        case client(any Environment)
+    }
+
     /// The timeout for sending a frame.
     private static let sendTimeout: Duration = .seconds(10)
 
     private let messages: MessageStream
-    private let server: ServerState
+    private let side: Side
+    /// When the last frame of any kind arrived, or else when the connection was opened.
+    package private(set) var lastReceived: Instant
     private var isOver = false
     /// Received text messages that have not been read. Most clients send none.
     private var texts: [String] = []
     private static let maxTexts = 16
 
-    init(_ messages: MessageStream, server: ServerState) {
+    init(_ messages: MessageStream, as side: Side) {
         self.messages = messages
-        self.server = server
+        self.side = side
+        self.lastReceived = messages.loop.now
     }
+
+    /// Returns the `Sec-WebSocket-Accept` value for a key (RFC 6455 §4.2.2).
+    package static func accept(of key: String) -> String {
+        Base64.encode(SHA1.hash(Array("\(key)258EAFA5-E914-47DA-95CA-C5AB0DC85B11".utf8)))
+    }
+
+    /// Closes the connection without a closing handshake.
+    package func close() { self.messages.stream.close() }
 
     /// Sends a text message.
     ///
-    /// - Throws: `StreamError` if the client has disconnected or does not read within 10 seconds.
+    /// - Throws: `StreamError` if the peer has disconnected or does not read within 10 seconds.
     package func send(_ text: String) async throws(StreamError) {
         try await self.send(WebSocketFrame(.text, Array(text.utf8)))
     }
@@ -33,23 +52,32 @@ package final class WebSocketConnection {
     package func ping() async throws(StreamError) { try await self.send(WebSocketFrame(.ping)) }
 
     private func send(_ frame: WebSocketFrame) async throws(StreamError) {
-        try await self.messages.send(
-            frame.bytes[...], by: self.messages.loop.now + Self.sendTimeout)
+        let bytes =
+            switch self.side {
+            case .server: frame.bytes
+            case .client(let environment): frame.bytes(maskedWith: environment.randomBytes(4))
+            }
+        try await self.messages.send(bytes[...], by: self.messages.loop.now + Self.sendTimeout)
     }
 
     /// Handles the frames received so far, and closes the connection if the server is draining.
     /// Returns false once the connection is closed.
     ///
+    /// - Parameter untilText: Whether to stop once there is a text message to read. Otherwise
+    ///   those beyond `maxTexts` are dropped.
     /// - Throws: `StreamError` if a reply can't be sent.
-    package func processIncoming() async throws(StreamError) -> Bool {
-        if !self.isOver, self.server.isDraining.load(ordering: .relaxed) {
+    package func processIncoming(untilText: Bool = false) async throws(StreamError) -> Bool {
+        let server: ServerState? = if case .server(let state) = self.side { state } else { nil }
+        if !self.isOver, let server, server.isDraining.load(ordering: .relaxed) {
             self.isOver = true
             // Status 1001 is "going away" (RFC 6455 §7.4.1).
             try await self.send(WebSocketFrame(.close, [0x03, 0xe9]))
         }
         while !self.isOver {
-            switch WebSocketFrame.parse(self.messages.received.bytes) {
+            if untilText, !self.texts.isEmpty { return true }
+            switch WebSocketFrame.parse(self.messages.received.bytes, isFromClient: server != nil) {
             case .frame(let frame, let consumed):
+                self.lastReceived = self.messages.loop.now
                 self.messages.received.consume(consumed)
                 switch frame.kind {
                 case .ping: try await self.send(WebSocketFrame(.pong, frame.payload))
@@ -78,7 +106,7 @@ package final class WebSocketConnection {
     ///
     /// - Throws: `StreamError.deadlineExceeded` if none arrives by `deadline`.
     package func nextText(by deadline: Instant) async throws(StreamError) -> String? {
-        while try await self.processIncoming() {
+        while try await self.processIncoming(untilText: true) {
             if !self.texts.isEmpty { return self.texts.removeFirst() }
             try await self.messages.readable(by: deadline)
         }

@@ -316,6 +316,7 @@ enum DriveSamples {
                     deleted: Timestamp(milliseconds: 5), item: ItemNumber(rawValue: 4)))),
         AnyQuery(FileVersionsQuery(of: deep, in: drive, for: ada)),
         AnyQuery(ItemChangesQuery(below: deep, since: revision, in: drive, for: ada)),
+        AnyQuery(TreeQuery(below: deep, in: drive, for: ada)),
         AnyQuery(SearchQuery(for: [1], below: deep, in: drive, for: ada)),
         AnyQuery(GrantsQuery(on: deep, in: drive, for: ada)),
         AnyQuery(GrantsQuery(on: nil, in: drive, for: ada)),
@@ -378,6 +379,7 @@ enum DriveSamples {
                 AnyQuery(TrashQuery(of: world.drive, for: ada)),
                 AnyQuery(FileVersionsQuery(of: path("Ä/b"), in: world.drive, for: ada)),
                 AnyQuery(changes),
+                AnyQuery(TreeQuery(below: path(""), in: world.drive, for: ada, limit: 1)),
                 AnyQuery(
                     SearchQuery(
                         for: FoldedName.of("B"), below: path(""), in: world.drive, for: ada,

@@ -23,7 +23,7 @@ import Testing
         try world.change(world.put(path("open/a"), createsParents: true))
         try self.share("open", world, as: .viewer)
         func search(
-            _ folder: String, as user: UserName, from start: [SearchPosition], limit: Int
+            _ folder: String, as user: UserName, from start: [TreePosition], limit: Int
         ) throws -> SearchPage {
             unwrap(
                 try world.ask(

@@ -227,7 +227,7 @@ import Testing
         for file in paths { try world.change(world.put(path(file), createsParents: true)) }
         func search(_ text: String, below folder: String) throws -> Set<String> {
             var found: Set<String> = []
-            var start: [SearchPosition] = []
+            var start: [TreePosition] = []
             repeat {
                 let page = unwrap(
                     try world.ask(

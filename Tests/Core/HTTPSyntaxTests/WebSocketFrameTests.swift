@@ -20,6 +20,15 @@ import Testing
         #expect(frame.bytes == [0x81, 0x05] + Array("Hello".utf8))
     }
 
+    @Test func `a client masks its frames, and accepts only unmasked ones`() {
+        let frame = WebSocketFrame(.text, Array("Hello".utf8))
+        #expect(frame.bytes(maskedWith: Array(self.hello[2..<6])) == self.hello)
+        let parsed = [frame.bytes, self.hello].map { bytes in
+            bytes.withUnsafeBytes { WebSocketFrame.parse($0, isFromClient: false) }
+        }
+        #expect(parsed == [.frame(frame, consumed: 7), .refused])
+    }
+
     @Test(
         arguments: [
             [0x81, 0x05, 0x48, 0x65, 0x6c, 0x6c, 0x6f], [0x01, 0x80, 0, 0, 0, 0],

@@ -1,34 +1,11 @@
 import FileClient
 import Formats
-import IORuntime
 import Primitives
 import SimulatedAPI
 import SimulatedRuntime
-import Simulation
-import Telemetry
 import Testing
 
 extension APIClient {
-    /// Runs a test with a client of the root of a drive, on the client's machine.
-    func withRoot(
-        of drive: String, _ test: @escaping @Sendable (RemoteFolder) async throws -> Void
-    ) async throws {
-        let root = try await self.get("files/\(drive):1")
-        let created = try #require(ISOTime.nanoseconds(of: root.string("created_at")))
-        let machine = self.testbed.cluster.clientMachine
-        let environment = machine.environment
-        let edges = self.testbed.cluster.machines.map { EdgeAddress(SimulatedClient.edge(of: $0)) }
-        let options = FileClientOptions(edges: edges, .session(Redacted(self.token)))
-        _ = await self.testbed.cluster.run(on: machine) {
-            let client = FileClient(environment, loop: environment.loops[0], options: options)
-            defer { client.close() }
-            let life = String(created / 1_000_000, radix: 36)
-            do {
-                try await test(RemoteFolder(client: client, drive: drive, number: 1, life: life))
-            } catch { Issue.record(error) }
-        }
-    }
-
     /// Sends a batch, and returns the status of each change.
     fileprivate func statuses(_ changes: JSONValue, content: String = "") async throws -> [Int] {
         let body = (["changes": changes] as JSONValue).line + Array(content.utf8)
@@ -68,7 +45,7 @@ extension RemoteItem {
 
     @Test func `files that go up in one batch come down in one fetch`() throws {
         try APIClient.run { _, ben in
-            try await ben.withRoot(of: "ben") { root in
+            try await ben.withFolder("ben") { root in
                 let contents = [[], bytes(40_000)] + (0..<260).map { Array("\($0)\n".utf8) }
                 let link = FileAttributes(modifiedNanoseconds: 5, isSymbolicLink: true)
                 let results = try await root.apply(
@@ -89,7 +66,7 @@ extension RemoteItem {
 
     @Test func `a put by ID follows a rename, can be retried, and loses to another edit`() throws {
         try APIClient.run { _, ben in
-            try await ben.withRoot(of: "ben") { root in
+            try await ben.withFolder("ben") { root in
                 let create = RemoteChange.put(.new(Self.place("a")), bytes: [1], Self.plain)
                 let first = try await root.item(create)
                 expectEqual(try await root.item(create), first)
@@ -115,7 +92,7 @@ extension RemoteItem {
 
     @Test func `moves and deletions are refused unless the item is as expected`() throws {
         try APIClient.run { _, ben in
-            try await ben.withRoot(of: "ben") { root in
+            try await ben.withFolder("ben") { root in
                 let folder = try await root.item(.createFolder(Self.place("f")))
                 let file = try await root.item(
                     .put(.new(Self.place("a", in: folder.number)), bytes: [1], Self.plain))
@@ -147,7 +124,7 @@ extension RemoteItem {
                 let id = try await ben.create("ben/\(name)")
                 try await ben.expect(200, "PATCH files/\(id)", ["name": "\(name)~"])
             }
-            try await ben.withRoot(of: "ben") { root in
+            try await ben.withFolder("ben") { root in
                 let new = try await root.item(.put(.new(Self.place("a")), bytes: [1], Self.plain))
                 let moved = try await root.item(
                     .move(new.number, from: new.place, to: Self.place("b")))

@@ -22,7 +22,7 @@ import Testing
         try APIClient.run(nodeCount: 1) { _, ben in
             try await before(ben)
             let environment = ben.testbed.cluster.clientMachine.environment
-            try await ben.withRoot(of: "ben") {
+            try await ben.withFolder("ben") {
                 try await test(Device(root: $0, environment: environment))
             }
         }

@@ -32,7 +32,8 @@ final class EdgeClient: Sendable {
     let line: Line
     private let signer: RequestSigner
     private let environment: any Environment
-    private let loop: any EventLoop
+    let loop: any EventLoop
+    private let security: (any ChannelSecurity)?
     private let http: HTTPClient
     private let monitor: EdgeMonitor
     private let turns: Mutex<EdgeRotation>
@@ -58,6 +59,7 @@ final class EdgeClient: Sendable {
         self.signer = signer
         self.environment = environment
         self.loop = loop
+        self.security = security
         self.line = Line(environment, loop: loop, options: options)
         var settings = HTTPClientSettings()
         settings.minBytesPerSecond = TransferLimits.minBytesPerSecond
@@ -198,6 +200,7 @@ final class EdgeClient: Sendable {
         _ attempts: inout EdgeAttempts, after failure: EdgeFailure, _ reason: EdgeRefusal? = nil,
         of request: EdgeRequest
     ) async throws(FileClientError) {
+        guard !Task.isCancelled else { throw .cancelled }
         let (edge, count) = (attempts.edge, attempts.attemptCount)
         let now = self.loop.now
         // An edge that returned one corrupt object may still serve others correctly.
@@ -217,6 +220,30 @@ final class EdgeClient: Sendable {
             throw .retriesExhausted(
                 subject: request.subject, edge: shown.edge, last: shown.failure,
                 reason: shown.reason, attempts: count)
+        }
+    }
+
+    /// Runs `work` with a connection of its own, which is closed when it returns or is cancelled.
+    /// It is for a request that waits: unlike on pooled connections, silence causes no probes.
+    ///
+    /// - Parameter work: Sends the signed request, once.
+    func withOwnConnection(
+        for request: EdgeRequest, to edge: EdgeAddress,
+        _ work: (HTTPClient, OutgoingRequest) async throws -> Void
+    ) async throws {
+        let outgoing = try self.signer.sign(request, for: edge, at: self.environment.wallClock)
+        let opened = Mutex<(any ByteStream)?>(nil)
+        let http = HTTPClient(self.environment, loop: self.loop, security: self.security) {
+            stream, _ in
+            opened.withLock { $0 = stream }
+            if Task.isCancelled { stream.close() }
+            return stream
+        }
+        defer { http.closeUnused() }
+        try await withTaskCancellationHandler {
+            try await work(http, outgoing)
+        } onCancel: {
+            opened.withLock { $0 }?.close()
         }
     }
 

@@ -2,7 +2,8 @@ import IORuntime
 import Primitives
 import Synchronization
 
-/// A stream that asks, while it waits in silence, whether its peer has failed.
+/// A stream that asks, while it waits in silence, whether its peer has failed. Its waits also end
+/// when their task is cancelled.
 final class WatchedStream: ByteStream {
     private static let checkInterval: Duration = .milliseconds(250)
 
@@ -45,6 +46,7 @@ final class WatchedStream: ByteStream {
                 since = since ?? now
                 return since ?? now
             }
+            if Task.isCancelled { throw .closed }
             if self.hasFailed(now - since) { throw .unresponsive(self.remoteAddress) }
             let limit = min(deadline, now + Self.checkInterval)
             do throws(StreamError) { return try await ready(limit) } catch {

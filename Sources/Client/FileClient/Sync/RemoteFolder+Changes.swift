@@ -1,3 +1,4 @@
+import Formats
 import Primitives
 
 /// A remote folder at one moment.
@@ -40,37 +41,127 @@ package enum RemoteEvent: Equatable, Sendable {
     case left(UInt64)
 }
 
-package struct TreeDigest: Equatable, Sendable {
-    package init() {}
-    package mutating func add(number: UInt64, parent: UInt64, name: String, version: String?) {}
-}
-
-package final class RemoteWatcher: Sendable {
-    package init(_ folder: RemoteFolder) {}
-    package func wait(after change: UInt64, isActive: Bool) async {}
-    package func close() {}
-}
-
 extension RemoteFolder {
-    package static func open(
-        _ path: String, createsMissing: Bool, client: FileClient
-    ) async throws(FileClientError) -> RemoteFolder { throw .cancelled }
+    /// The API's limit for a page of the change feed.
+    private static let maxFeedItems = 1_000
+    /// How often `changes` lists new folders and reads the feed again before it gives up.
+    private static let maxRounds = 16
 
-    package func items(
-        below folder: UInt64, _ take: ([RemoteItem]) async -> Void
-    ) async throws(FileClientError) -> FolderState { throw .cancelled }
-
+    /// Returns the changes that turn the tree at `cursor` into the tree at the returned state,
+    /// exactly, and including each folder's `change`. It sees all writes that preceded the call.
+    ///
+    /// There is one event per item: first the changed ones, each after its parent, then those that
+    /// left. The caller may never have seen one of the latter.
+    ///
+    /// - Parameter isKnown: Returns whether a folder is in the caller's tree at `cursor`. The
+    ///   contents of the others are included.
+    /// - Throws: `.refused` with 404 if the folder is in the trash or no longer accessible, and
+    ///   `.changedWhileRead` if folders keep being moved in.
     package func changes(
         since cursor: String, isKnown: (UInt64) async -> Bool
-    ) async throws(FileClientError) -> ChangePass { throw .cancelled }
-
-    package func digest() async throws(FileClientError) -> (digest: TreeDigest, change: UInt64)? {
-        throw .cancelled
+    ) async throws(FileClientError) -> ChangePass {
+        let start = FeedCursor(cursor)
+        var listed = ListedFolders(incomplete: Set(start.incomplete))
+        do throws(FileClientError) {
+            for _ in 0..<Self.maxRounds {
+                // Each round starts from the same cursor, and so also repairs the earlier listings.
+                // A later cursor would miss what happened to a folder while it was outside.
+                guard let (reported, state) = try await self.pass(since: start.position) else {
+                    return .expired
+                }
+                let missing = await listed.foldersToList(in: reported, below: self.number, isKnown)
+                guard !missing.isEmpty else {
+                    let all = listed.items.merging(reported)
+                    return .changes(all.events(below: self.number), state)
+                }
+                for folder in missing where !listed.isComplete(folder) {
+                    try await self.list(folder, into: &listed)
+                }
+            }
+        } catch {
+            guard case .refused(let refusal, _) = error, refusal.code == "drive-restored" else {
+                throw error
+            }
+            return .restored
+        }
+        throw .changedWhileRead(RemotePath(bucket: self.id(self.number)))
     }
 
-    package func contentHashes(
-        ofVersionsOf file: UInt64
-    ) async throws(FileClientError) -> [(version: String, hash: [UInt8]?)] { throw .cancelled }
+    private func list(
+        _ folder: UInt64, into listed: inout ListedFolders
+    ) async throws(FileClientError) {
+        var items: [RemoteItem] = []
+        do throws(FileClientError) {
+            let interrupted = try await self.list(folder) { items += $0 }
+            listed.add(items, below: folder, interrupted: interrupted)
+        } catch {
+            // The folder has just left, which the next round reports.
+            guard error.isNotFound else { throw error }
+        }
+    }
 
-    package func isRevoked() async throws(FileClientError) -> Bool { throw .cancelled }
+    /// Reads the feed to its end. Returns `nil` if the cursor has expired.
+    private func pass(
+        since cursor: String
+    ) async throws(FileClientError) -> (EventSet, FolderState)? {
+        var events = EventSet()
+        var cursor = cursor
+        let query = [
+            ("ancestors", "true"), ("fields", RemoteItem.fields + ",files,folders"),
+            ("limit", "\(min(self.pageItems, Self.maxFeedItems))"),
+        ]
+        while true {
+            let (page, state) = try await self.feed(query + [("since", cursor)])
+            guard page["reset"] == .bool(false) else { return nil }
+            guard case .array(let entries)? = page["changes"] else { throw self.malformedResponse }
+            for entry in entries {
+                if entry["kind"] == .text("left"), let number = RemoteItem.number(in: entry["id"]) {
+                    events.add(.left(number))
+                } else if let file = entry["file"], let item = RemoteItem(file) {
+                    events.add(.changed(item), totals: FolderTotals(file))
+                } else {
+                    throw self.malformedResponse
+                }
+            }
+            if page["has_more"] == .bool(false) { return (events, state) }
+            guard state.cursor != cursor else { throw self.malformedResponse }
+            cursor = state.cursor
+        }
+    }
+
+    /// Requests one page of the change feed. Without `since`, it has only the current state.
+    func feed(
+        _ query: [(String, String)] = []
+    ) async throws(FileClientError) -> (page: JSONValue, state: FolderState) {
+        let id = self.id(self.number)
+        let page = try await self.get(["changes"], [("folder", id)] + query)
+        guard let cursor = page["cursor"]?.text, let folder = page["folder"],
+            let change = folder["change"].flatMap(DriveFile.size),
+            let totals = FolderTotals(folder), let time = DriveFile.time(page["time"]?.text)
+        else { throw self.malformedResponse }
+        guard folder["status"] != .text("deleted") else { throw .inTrash(id) }
+        let state = FolderState(
+            cursor: cursor, change: change, totals: totals,
+            isWritable: page["role"] != .text("viewer"), serverTime: time)
+        return (page, state)
+    }
+}
+
+/// The content of `FolderState.cursor`.
+struct FeedCursor {
+    /// The API's cursor, which contains no dot.
+    var position: String
+    /// The folders that moved while they were being listed. The caller of `items(below:)` knows
+    /// them, but may lack some of their contents.
+    var incomplete: [UInt64]
+
+    var text: String { ([self.position] + self.incomplete.map { "\($0)" }).joined(separator: ".") }
+}
+
+extension FeedCursor {
+    init(_ text: String) {
+        let words = text.splitBytes(separator: ".")
+        self.position = words.first.map(String.init) ?? ""
+        self.incomplete = words.dropFirst().compactMap { UInt64($0) }
+    }
 }

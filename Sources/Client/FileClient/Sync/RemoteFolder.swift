@@ -1,3 +1,7 @@
+import Formats
+import HTTPSyntax
+import Primitives
+
 /// A folder in a drive, as a sync client sees it: items are addressed by number, and every write is
 /// conditional.
 ///
@@ -11,6 +15,8 @@ package struct RemoteFolder: Sendable {
     /// An opaque token that changes when the drive is restored from a backup, which reuses item
     /// numbers. A write that sends an outdated one is refused with `drive-restored`.
     package let life: String
+    /// The maximum number of items to request per page.
+    package var pageItems = 5_000
 
     package init(client: FileClient, drive: String, number: UInt64, life: String) {
         self.client = client
@@ -19,8 +25,129 @@ package struct RemoteFolder: Sendable {
         self.life = life
     }
 
+    /// Looks up a folder.
+    ///
+    /// - Parameters:
+    ///   - path: A drive's name, a folder's ID or a mount's name, and optionally a path below it.
+    ///   - createsMissing: Whether to create the folder and its ancestors if they don't exist.
+    /// - Throws: `.noSuchDrive`, or `.refused` if the folder is missing, in the trash, or a file.
+    package static func open(
+        _ path: String, createsMissing: Bool, client: FileClient
+    ) async throws(FileClientError) -> RemoteFolder {
+        let api = DriveClient(edges: client.edges)
+        let resolved = try await Self.resolvingMount(in: path, api)
+        let file: DriveFile
+        do throws(FileClientError) {
+            file = try await api.existing(resolved)
+        } catch {
+            guard createsMissing, error.isNotFound else { throw error }
+            // Another device, or an attempt whose response was lost, may have just created it.
+            _ = try await api.send(
+                .post, ["folders"], ["path": .text(resolved), "parents": true], about: path,
+                accepting: [.conflict])
+            file = try await api.existing(resolved)
+        }
+        guard file.isFolder else {
+            let refusal = EdgeRefusal(status: 409, code: "wrong-kind", message: "Not a folder")
+            throw .refused(refusal, subject: path)
+        }
+        guard !file.isDeleted else { throw .inTrash(path) }
+        let feed = try await api.send(.get, ["changes"], query: [("folder", file.id)], about: path)
+        guard let life = JSONValue(feed.body)?["life"]?.text, let drive = DrivePath(file.id).drive,
+            let number = RemoteItem.number(in: .text(file.id))
+        else { throw .malformedResponse(subject: path) }
+        return RemoteFolder(client: client, drive: drive, number: number, life: life)
+    }
+
+    /// Replaces a mount's name at the start of a path with its ID.
+    private static func resolvingMount(
+        in path: String, _ api: DriveClient
+    ) async throws(FileClientError) -> String {
+        let words = path.splitBytes(separator: "/").map(String.init)
+        // Unlike IDs and the names of drives, a mount's name has its owner in parentheses.
+        guard let name = words.first, name.utf8.contains(UInt8(ascii: "(")) else { return path }
+        let response = try await api.send(.get, ["mounts"], about: path)
+        let mounts = try DriveClient.list("mounts", in: response, about: path) { $0 }
+        let mount = mounts.first { $0["name"]?.text.map(FoldedName.of) == FoldedName.of(name) }
+        guard let id = mount?["id"]?.text else { throw .noSuchDrive(path: path) }
+        return ([id] + words.dropFirst()).joined(separator: "/")
+    }
+
+    /// Returns whether the user has lost the folder because its share was revoked or they left its
+    /// team. If it may be missing for another reason, such as a deletion, the result is `false`.
+    package func isRevoked() async throws(FileClientError) -> Bool {
+        let id = self.id(self.number)
+        do throws(FileClientError) {
+            _ = try await self.get(["changes"], [("folder", id)])
+            return false
+        } catch {
+            guard case .refused = error else { throw error }
+            guard error.isNotFound else { return false }
+        }
+        // A session that is limited to a folder may not list mounts.
+        let response = try await self.api.send(.get, ["mounts"], about: id, accepting: [.forbidden])
+        guard response.head.status.isSuccess else { return false }
+        let revoked = try DriveClient.list("revoked", in: response, about: id) { $0.text }
+        let current =
+            try DriveClient.list("mounts", in: response, about: id) { $0["id"]?.text }
+            + DriveClient.list("hidden", in: response, about: id) { $0.text }
+            + [JSONValue(response.body)?["own_drive"]?.text ?? self.drive]
+        return revoked.contains(id) || !current.contains { DrivePath($0).drive == self.drive }
+    }
+
+    /// Returns a file's current version and up to 1,000 older ones, newest first, each with its
+    /// content hash if the server has it.
+    package func contentHashes(
+        ofVersionsOf file: UInt64
+    ) async throws(FileClientError) -> [(version: String, hash: [UInt8]?)] {
+        let id = self.id(file)
+        let current = try await self.get(["files", id])
+        guard
+            case .array(var versions)? = try await self.get(["files", id, "versions"])["versions"]
+        else { throw self.malformedResponse }
+        // It may have been replaced between the two requests.
+        if !versions.contains(where: { $0["version_id"] == current["version_id"] }) {
+            versions.insert(current, at: 0)
+        }
+        return versions.compactMap { value in
+            value["version_id"]?.text.map {
+                (version: $0, hash: value["content_hash"]?.text.flatMap { Hex.decode($0) })
+            }
+        }
+    }
+
+    /// Requests a JSON document. The listing and the change feed check the `life` that it adds.
+    func get(
+        _ path: [String], _ query: [(String, String)] = []
+    ) async throws(FileClientError) -> JSONValue {
+        var request = EdgeRequest(
+            .get, filesAPI: path, query: query + [("life", self.life)],
+            subject: self.id(self.number))
+        request.acceptsCompression = true
+        request.acceptedRefusals = [.unauthorized]
+        let response = try await self.client.edges.fetch(request)
+        guard response.head.status != .unauthorized else { throw .sessionExpired }
+        guard let document = JSONValue(response.body) else { throw self.malformedResponse }
+        return document
+    }
+
+    var malformedResponse: FileClientError { .malformedResponse(subject: self.id(self.number)) }
+
     var api: DriveClient { DriveClient(edges: self.client.edges) }
 
     /// Returns the API's ID of an item in the drive, such as `ada:1k9x`.
     package func id(_ number: UInt64) -> String { "\(self.drive):\(String(number, radix: 36))" }
+}
+
+extension FileClientError {
+    /// Whether an edge has answered that an item doesn't exist or isn't accessible.
+    var isNotFound: Bool {
+        if case .refused(let refusal, _) = self { refusal.code == "no-such-file" } else { false }
+    }
+
+    static func inTrash(_ subject: String) -> Self {
+        .refused(
+            EdgeRefusal(status: 404, code: "no-such-file", message: "The folder is in the trash"),
+            subject: subject)
+    }
 }

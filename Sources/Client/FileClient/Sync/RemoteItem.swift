@@ -86,7 +86,23 @@ package struct RemoteItem: Equatable, Sendable {
     }
 }
 
+extension FolderTotals {
+    /// Decodes the totals in a folder's document. Returns `nil` if it has none.
+    init?(_ value: JSONValue) {
+        guard let files = value["files"].flatMap(DriveFile.size),
+            let folders = value["folders"].flatMap(DriveFile.size),
+            let bytes = value["size"].flatMap(DriveFile.size)
+        else { return nil }
+        self.init(files: files, folders: folders, bytes: bytes)
+    }
+}
+
 extension RemoteItem {
+    /// The members of a file document that an item needs.
+    static let fields =
+        "id,kind,name,parent_id,size,change,updated_at,uploaded_by,version_id,content_hash,"
+        + "modified_at,executable"
+
     /// Decodes the API's file document. Returns `nil` if a required member is missing.
     ///
     /// The topmost folder that the user can see has the parent 0.

@@ -24,12 +24,14 @@ package struct ItemChangesQuery: Query {
     package let start: [ChangePosition]
     /// At most `CatalogLimits.listPage`.
     package let limit: Int
+    /// Whether to also report folders that have only a changed descendant.
+    package let includesAncestors: Bool
 
     package init(
         below folder: ItemPath, since: VersionID, driveCreated: Timestamp? = nil,
         in drive: BucketName,
         for subject: some SubjectConvertible, start: [ChangePosition] = [],
-        limit: Int = CatalogLimits.listPage
+        limit: Int = CatalogLimits.listPage, includesAncestors: Bool = false
     ) {
         self.drive = drive
         self.subject = subject.subject
@@ -38,6 +40,7 @@ package struct ItemChangesQuery: Query {
         self.driveCreated = driveCreated
         self.start = start
         self.limit = limit
+        self.includesAncestors = includesAncestors
     }
 
     package var slot: Slot? { self.drive.slot }
@@ -57,14 +60,16 @@ package struct ItemChangesQuery: Query {
         else { return .absent }
         // Changes from before the user got access are hidden.
         let first = max(row.changeHorizon, access.since?.change ?? row.changeHorizon)
+        // The last change to a quiet folder may be older than that.
+        let hasHistory = self.since >= min(first, folder.change)
         let driveCreated = (found.folders.first ?? folder).created
         var changes = ItemChanges(
             folder: LocatedItem(folder, in: found.folders, for: access), driveCreated: driveCreated,
-            isComplete: self.since >= first && self.driveCreated ?? driveCreated == driveCreated)
+            isComplete: hasHistory && self.driveCreated ?? driveCreated == driveCreated)
         guard changes.isComplete else { return .found(changes) }
         let steps = try drive.validDepth(self.start.lazy.map(\.folder), from: folder.number)
         var walk = ChangeWalk(
-            view: drive, top: folder, since: self.since,
+            view: drive, top: folder, since: self.since, includesAncestors: self.includesAncestors,
             positions: steps == 0
                 ? [ChangePosition(entering: folder, since: self.since)]
                 : self.start[..<steps].map { $0.notBefore(self.since) })
@@ -148,6 +153,7 @@ private struct ChangeWalk {
     let top: Item
     /// The client's change number at the start of the pass.
     let since: VersionID
+    let includesAncestors: Bool
     /// The positions from `top` down to the current folder. Empty at the end of the pass.
     var positions: [ChangePosition]
 
@@ -183,7 +189,7 @@ private struct ChangeWalk {
             self.positions.append(
                 ChangePosition(entering: item, since: isChanged ? self.since : position.since))
         }
-        return isChanged ? .item(item) : nil
+        return isChanged || self.includesAncestors ? .item(item) : nil
     }
 
     /// Returns the item, or `nil` if it is deleted or not below `top`.
@@ -238,6 +244,7 @@ extension ItemChangesQuery: WireMessage {
         writer.writeOptional(self.driveCreated) { $0.write($1) }
         writer.writeMessages(self.start)
         writer.write(UInt32(self.limit))
+        writer.write(self.includesAncestors)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -251,7 +258,8 @@ extension ItemChangesQuery: WireMessage {
         self.init(
             below: folder, since: since, driveCreated: driveCreated, in: drive, for: subject,
             start: try reader.readMessages(field: "positions", limit: CatalogLimits.itemDepth),
-            limit: try reader.readPageLimit(CatalogLimits.listPage))
+            limit: try reader.readPageLimit(CatalogLimits.listPage),
+            includesAncestors: try reader.readBool())
     }
 }
 

@@ -15,7 +15,7 @@ package struct SearchQuery: Query {
     /// The search string, folded with `FoldedName.of`.
     package let text: [UInt8]
     /// The previous page's `next`, or empty for the first page.
-    package let start: [SearchPosition]
+    package let start: [TreePosition]
     /// At most `CatalogLimits.listPage`.
     package let limit: Int
 
@@ -24,7 +24,7 @@ package struct SearchQuery: Query {
     package init(
         for text: [UInt8], below folder: ItemPath, in drive: BucketName,
         for subject: some SubjectConvertible,
-        start: [SearchPosition] = [], limit: Int = CatalogLimits.listPage
+        start: [TreePosition] = [], limit: Int = CatalogLimits.listPage
     ) {
         self.drive = drive
         self.subject = subject.subject
@@ -44,40 +44,15 @@ package struct SearchQuery: Query {
             let access = try drive.access(of: self.subject, to: found.items, ownedBy: owner)
         else { return .absent }
         var page = SearchPage()
-        let steps = try drive.validDepth(self.start.lazy.map(\.folder), from: folder.number)
-        var positions =
-            steps == 0 ? [SearchPosition(folder: folder.number)] : Array(self.start[..<steps])
-        var read = 0
-        while let position = positions.last, page.items.count < self.limit, read < Self.maxItems {
-            // Skip a folder that was moved or deleted since the previous page.
-            guard let item = try drive.item(position.folder), item.isPresent,
-                let above = try drive.folders(above: item)
-            else {
-                positions.removeLast()
-                continue
-            }
-            let prefix = CatalogKeys.children(of: position.folder, in: self.drive)
-            let cursor = view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
-            if let after = position.after { cursor.seek(prefix + after + [0]) }
-            var entered = false
-            while page.items.count < self.limit, read < Self.maxItems, !entered {
-                guard let row = try cursor.next() else { break }
-                read += 1
-                let child: Item = try CatalogView.decode(
-                    row.value, of: CatalogFamilies.rows, row.key)
-                positions[positions.count - 1].after = child.name.key
-                if child.name.key.contains(self.text) {
-                    page.items.append(LocatedItem(child, in: above + [item], for: access))
-                }
-                if child.isFolder, positions.count < CatalogLimits.itemDepth {
-                    positions.append(SearchPosition(folder: child.number))
-                    entered = true
-                }
-            }
-            let isFull = page.items.count >= self.limit || read >= Self.maxItems
-            if !entered, !isFull { positions.removeLast() }
+        var walk = try TreeWalk(below: folder.number, in: drive, from: self.start)
+        var above = found.items
+        for _ in 0..<Self.maxItems {
+            guard page.items.count < self.limit, let item = try walk.next() else { break }
+            guard item.name.key.contains(self.text) else { continue }
+            if above.last?.number != item.folder { above = try drive.folders(above: item) ?? [] }
+            page.items.append(LocatedItem(item, in: above, for: access))
         }
-        page.next = positions
+        page.next = walk.positions
         return .found(page)
     }
 }
@@ -86,16 +61,7 @@ package struct SearchQuery: Query {
 package struct SearchPage: Equatable, Sendable {
     package fileprivate(set) var items: [LocatedItem] = []
     /// The start of the next page, or empty if this is the last one.
-    package fileprivate(set) var next: [SearchPosition] = []
-}
-
-/// The position of a search in one folder.
-package struct SearchPosition: Equatable, Sendable {
-    package let folder: ItemNumber
-    /// The `ItemName.key` of the last child examined, or `nil` if there is none yet.
-    package fileprivate(set) var after: [UInt8]?
-
-    fileprivate init(folder: ItemNumber) { self.folder = folder }
+    package fileprivate(set) var next: [TreePosition] = []
 }
 
 extension SearchQuery: WireMessage {
@@ -130,21 +96,5 @@ extension SearchPage: WireMessage {
     package init(from reader: inout ByteReader) throws(FormatError) {
         self.items = try reader.readMessages(field: "items", limit: CatalogLimits.listPage)
         self.next = try reader.readMessages(field: "positions", limit: CatalogLimits.itemDepth)
-    }
-}
-
-extension SearchPosition: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(self.folder.rawValue)
-        writer.writeOptional(self.after) { $0.writeBytes($1) }
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(folder: ItemNumber(rawValue: try reader.read()))
-        self.after = try reader.readOptional { (reader) throws(FormatError) in
-            Array(
-                try reader.readBytes(
-                    field: "name key", limit: CatalogLimits.itemKeyBytes.upperBound))
-        }
     }
 }

@@ -33,6 +33,7 @@ enum QueryTable {
         DriveQuery.self,
         ItemQuery.self,
         ChildrenQuery.self,
+        TreeQuery.self,
         FilesQuery.self,
         ContentsQuery.self,
         UploadPreflightQuery.self,

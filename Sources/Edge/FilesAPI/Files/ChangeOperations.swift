@@ -24,15 +24,15 @@ enum ChangeOperations {
         }
         let limit = try request.number("limit", in: 1...CatalogLimits.listPage, default: 1_000)
         let wait = try request.number("wait", in: 0...Self.maxWaitSeconds, default: 0)
+        let life = request.parameter("life")
+        try await request.checkLife(life, of: folder.drive)
         guard let text = request.parameter("since") else {
             // No change is this new, so the result has only the folder.
             let latest = ChangeCursor(since: VersionID(rawValue: .max), driveCreated: nil)
             let found = try await self.changes(of: folder, latest, 1, for: subject, request)
-            let cursor = ChangeCursor(
-                since: found.folder.item.change, driveCreated: found.driveCreated)
-            return await self.respond([], cursor, hasMore: false, as: found.folder.role, request)
+            return await self.respond(found, in: folder.drive, ChangeCursor(after: found), request)
         }
-        guard let cursor = ChangeCursor(text: text) else {
+        guard var cursor = ChangeCursor(text: text) else {
             throw .invalidCursor("since")
         }
         if cursor.places.isEmpty, wait > 0,
@@ -41,21 +41,14 @@ enum ChangeOperations {
             return
         }
         let changes = try await self.changes(of: folder, cursor, limit, for: subject, request)
-        guard changes.isComplete else {
-            let latest = ChangeCursor(
-                since: changes.folder.item.change, driveCreated: changes.driveCreated)
-            return await self.respond(
-                [], latest, isReset: true, hasMore: false, as: changes.folder.role, request)
-        }
-        var next = ChangeCursor(
-            since: changes.next.isEmpty ? changes.folder.item.change : cursor.since,
-            driveCreated: cursor.driveCreated)
-        next.places = changes.next
-        let entries = changes.entries.map {
-            self.describe($0, in: folder.drive, of: changes.folder.owner)
-        }
-        await self.respond(
-            entries, next, hasMore: !next.places.isEmpty, as: changes.folder.role, request)
+        // A cursor is ahead of its folder if the cluster's disks were rolled back.
+        let isRestored =
+            cursor.driveCreated != changes.driveCreated || cursor.since > changes.folder.item.change
+        if isRestored, life != nil { throw DriveLife.refusal }
+        let isReset = isRestored || !changes.isComplete
+        cursor.places = changes.next
+        if isReset || changes.next.isEmpty { cursor = ChangeCursor(after: changes) }
+        await self.respond(changes, in: folder.drive, cursor, isReset: isReset, request)
     }
 
     private static func changes(
@@ -64,9 +57,8 @@ enum ChangeOperations {
     ) async throws(Refusal) -> ItemChanges {
         let query = ItemChangesQuery(
             below: folder.path, since: cursor.since, driveCreated: cursor.driveCreated,
-            in: folder.drive,
-            for: subject,
-            start: cursor.places, limit: limit)
+            in: folder.drive, for: subject, start: cursor.places, limit: limit,
+            includesAncestors: try request.flag("ancestors"))
         let deadline = request.exchange.loop.now + .seconds(10)
         return try await mappingErrors { () throws(DriveError) in
             try await request.drives.query(query, deadline: deadline)
@@ -96,35 +88,39 @@ enum ChangeOperations {
             watchers.end(watch)
             throw Refusal(of: error)
         }
-        if found.item.change <= change, request.hold(watch, seconds: seconds) { return true }
+        if found.item.change == change, request.hold(watch, seconds: seconds) { return true }
         watchers.end(watch)
         return false
     }
 
     private static func respond(
-        _ entries: [JSONValue], _ cursor: ChangeCursor, isReset: Bool = false, hasMore: Bool,
-        as role: DriveRole, _ request: FilesRequest
+        _ changes: ItemChanges, in drive: BucketName, _ cursor: ChangeCursor,
+        isReset: Bool = false, _ request: FilesRequest
     ) async {
+        let (folder, fields) = (changes.folder, FileDocument.fields(of: request))
+        let entries = changes.entries.map { self.describe($0, in: drive, of: folder.owner, fields) }
         await request.respond(
             .ok,
             .object([
                 Member("reset", .bool(isReset)), Member("changes", .array(entries)),
-                Member("cursor", .text(cursor.text)), Member("has_more", .bool(hasMore)),
-                Member("role", .text("\(role)")),
+                Member("cursor", .text(cursor.text)),
+                Member("has_more", .bool(!cursor.places.isEmpty)),
+                Member("role", .text("\(folder.role)")),
+                Member("folder", FileDocument.make(folder, in: drive)),
+                Member("life", .text(DriveLife.token(created: changes.driveCreated))),
+                Member("time", .text(ISOTime.text(request.drives.environment.wallClock))),
             ]))
     }
 
     private static func describe(
-        _ entry: ItemChanges.Entry, in drive: BucketName, of owner: OwnerID
+        _ entry: ItemChanges.Entry, in drive: BucketName, of owner: OwnerID, _ fields: Set<String>?
     ) -> JSONValue {
         switch entry {
         case .item(let item):
             // The folder's path may have changed too, so clients identify it by its ID.
             return .object([
                 Member("kind", .text("changed")),
-                Member(
-                    "file",
-                    FileDocument.make(item, in: drive, folderPath: "", owner: owner, role: nil)),
+                Member("file", FileDocument.make(withoutPath: item, of: owner, drive, fields)),
             ])
         case .left(let item, let folder):
             return .object([
@@ -147,6 +143,11 @@ private struct ChangeCursor {
     init(since: VersionID, driveCreated: Timestamp?) {
         self.since = since
         self.driveCreated = driveCreated
+    }
+
+    /// Creates the cursor for what happens after a page was read.
+    init(after changes: ItemChanges) {
+        self.init(since: changes.folder.item.change, driveCreated: changes.driveCreated)
     }
 
     var text: String {

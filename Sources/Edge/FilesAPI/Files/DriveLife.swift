@@ -11,6 +11,13 @@ import Primitives
 /// the token with each write.
 enum DriveLife {
     static func token(created: Timestamp) -> String { String(created.milliseconds, radix: 36) }
+
+    static var refusal: Refusal {
+        Refusal(
+            .conflict, code: "drive-restored",
+            "The drive was restored from a backup, and its IDs have changed. List it again",
+            field: "life")
+    }
 }
 
 extension FilesRequest {
@@ -24,9 +31,6 @@ extension FilesRequest {
             // A missing drive gets the same answer, which hides whether it exists.
             guard case .refused = error else { throw Refusal(of: error) }
         }
-        throw Refusal(
-            .conflict, code: "drive-restored",
-            "The drive was restored from a backup, and its IDs have changed. List it again",
-            field: "life")
+        throw DriveLife.refusal
     }
 }

@@ -15,6 +15,18 @@ enum FileDocument {
             owner: place.owner, role: place.role, top: place.top, isPresent: place.isPresent)
     }
 
+    /// Returns the members that a request's `fields` parameter names, or `nil` for all.
+    static func fields(of request: FilesRequest) -> Set<String>? {
+        request.parameter("fields").map { Set($0.splitBytes(separator: ",").map(String.init)) }
+    }
+
+    /// Describes an item whose ancestors aren't known. Its `path` has only its name.
+    static func make(
+        withoutPath item: Item, of owner: OwnerID, _ drive: BucketName, _ fields: Set<String>?
+    ) -> JSONValue {
+        self.make(item, in: drive, folderPath: "", owner: owner, role: nil, fields: fields)
+    }
+
     /// Describes a shared item with the little that an uploader may see.
     static func make(_ notice: ShareNotice) -> JSONValue {
         let id = self.id(notice.item.number, in: notice.item.drive)

@@ -89,9 +89,7 @@ enum FileOperations {
         _ page: FolderPage, in drive: BucketName, _ request: FilesRequest
     ) -> JSONValue {
         let path = FileDocument.path(ofFolder: page.folder, in: drive)
-        let fields = request.parameter("fields").map {
-            Set($0.split(separator: ",").map(String.init))
-        }
+        let fields = FileDocument.fields(of: request)
         let locks = page.locks(at: request.drives.environment.wallClock)
         let children = page.children.map {
             FileDocument.make(

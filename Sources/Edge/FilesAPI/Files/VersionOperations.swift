@@ -19,6 +19,9 @@ enum VersionOperations {
         .object([
             Member("version_id", .text(version.file.head.version.description)),
             Member("size", .size(version.file.head.size)),
+            Member(
+                "content_hash",
+                version.file.details.contentHash.map { .text(Hex.encode($0)) } ?? .null),
             Member("uploaded_by", .text(version.updatedBy.text)),
             Member("uploaded_at", .text(ISOTime.text(version.file.head.modified))),
             Member("replaced_at", .text(ISOTime.text(version.replaced))),

@@ -59,7 +59,7 @@ struct TreeSearch {
         let text = FoldedName.of(criteria.condition.namePart)
         var left = Self.maxItems
         for (drive, folder) in folders {
-            var start: [SearchPosition] = []
+            var start: [TreePosition] = []
             repeat {
                 let query = SearchQuery(
                     for: text, below: folder, in: drive, for: self.request.subject, start: start)

@@ -1,0 +1,157 @@
+import Formats
+import HTTPSyntax
+import HTTPTransport
+import IORuntime
+import Primitives
+import Synchronization
+
+/// Waits for changes to a remote folder: on a WebSocket while the client is active, by long polling
+/// while it is idle or the WebSocket fails, and by a timer if that fails too.
+///
+/// A background task does the listening, so cancelling a wait keeps the connection and loses no
+/// notification. A watcher must be used from its client's event loop, by one task at a time.
+package final class RemoteWatcher: Sendable {
+    /// The minimum time between two attempts to open a WebSocket.
+    private static let reconnectInterval: Duration = .seconds(30)
+    /// An edge pings an idle WebSocket every 30 to 35 s.
+    private static let maxSilence: Duration = .seconds(45)
+    /// It is below the idle timeout of most proxies.
+    private static let pollSeconds = 55
+    /// The time that an edge has to respond, besides the duration of a long poll.
+    private static let responseTimeout: Duration = .seconds(10)
+    /// The wait after a long poll has failed.
+    private static let retryInterval: Duration = .seconds(2)
+
+    private struct State {
+        var listener: (task: SpawnedTask, isSocket: Bool)?
+        var lastSocketOpened: Instant?
+        var mayHaveChanged = false
+        var waiter: UnsafeContinuation<Void, Never>?
+    }
+
+    private let folder: RemoteFolder
+    private let edges: EdgeClient
+    private let state = Mutex(State())
+
+    package init(_ folder: RemoteFolder) {
+        self.folder = folder
+        self.edges = folder.client.edges
+    }
+
+    /// Returns when the folder, or the user's access to it, may have changed, or when the task is
+    /// cancelled. The caller should then read the change feed.
+    ///
+    /// - Parameters:
+    ///   - change: The folder's change number, as the caller last read it.
+    ///   - isActive: Whether changes are frequent enough to keep a WebSocket open.
+    package func wait(after change: UInt64, isActive: Bool) async {
+        self.listen(after: change, isActive: isActive)
+        await withTaskCancellationHandler {
+            await withUnsafeContinuation { (waiter: UnsafeContinuation<Void, Never>) in
+                let isDue = self.state.withLock { state in
+                    if !state.mayHaveChanged, !Task.isCancelled { state.waiter = waiter }
+                    return state.waiter == nil
+                }
+                if isDue { waiter.resume() }
+            }
+        } onCancel: {
+            self.state.withLock { $0.waiter.take() }?.resume()
+        }
+        if !Task.isCancelled { self.state.withLock { $0.mayHaveChanged = false } }
+    }
+
+    /// Closes the connection. A later wait opens a new one.
+    package func close() { self.state.withLock { $0.listener.take() }?.task.cancel() }
+
+    /// Starts the right kind of listener, unless it is running or there is nothing to wait for.
+    private func listen(after change: UInt64, isActive: Bool) {
+        let now = self.edges.loop.now
+        let state = self.state.withLock { $0 }
+        let mayOpen = state.lastSocketOpened.map { now - $0 >= Self.reconnectInterval } ?? true
+        let isSocket = isActive && (mayOpen || state.listener?.isSocket == true)
+        guard !state.mayHaveChanged, state.listener?.isSocket != isSocket else { return }
+        self.close()
+        let task = self.edges.loop.spawn {
+            if isSocket { await self.readSocket() } else { await self.poll(after: change) }
+            guard !Task.isCancelled else { return }
+            self.state.withLock { $0.listener = nil }
+            self.notify()
+        }
+        self.state.withLock { state in
+            state.listener = (task, isSocket)
+            if isSocket { state.lastSocketOpened = now }
+        }
+    }
+
+    private func notify() {
+        let waiter = self.state.withLock { state in
+            state.mayHaveChanged = true
+            return state.waiter.take()
+        }
+        waiter?.resume()
+    }
+
+    /// Passes on the notifications for the folder's drive, until the WebSocket fails.
+    private func readSocket() async {
+        let edge = self.folder.client.options.edges[self.edges.attempts().edge]
+        let request = EdgeRequest(.get, filesAPI: ["notifications"], subject: "notifications")
+        let loop = self.edges.loop
+        do {
+            try await self.edges.withOwnConnection(for: request, to: edge) { http, request in
+                let socket = try await http.openWebSocket(
+                    request, to: edge.endpoint, deadline: loop.now + Self.responseTimeout)
+                guard let socket else { return }
+                defer { socket.close() }
+                // A WebSocket reports only what happens after it was opened.
+                self.notify()
+                while let text = try await self.nextText(from: socket) {
+                    let id = JSONValue(Array(text.utf8))?["id"]?.text ?? ""
+                    if DrivePath(id).drive == self.folder.drive { self.notify() }
+                }
+            }
+        } catch {
+            // The next wait polls, or tries another edge.
+        }
+    }
+
+    /// Returns `nil` once the WebSocket is closed, or has been silent for too long.
+    private func nextText(from socket: WebSocketConnection) async throws(StreamError) -> String? {
+        while case let deadline = socket.lastReceived + Self.maxSilence,
+            self.edges.loop.now < deadline
+        {
+            do throws(StreamError) { return try await socket.nextText(by: deadline) } catch {
+                guard error == .deadlineExceeded else { throw error }
+            }
+        }
+        return nil
+    }
+
+    /// Returns once the folder has changed, or after one long poll.
+    private func poll(after change: UInt64) async {
+        let id = self.folder.id(self.folder.number)
+        do {
+            // This request fails over, and so finds an edge for the long poll.
+            let latest = try await self.folder.api.send(
+                .get, ["changes"], query: [("folder", id)], about: id)
+            guard let page = JSONValue(latest.body), let cursor = page["cursor"]?.text,
+                let current = page["folder"]?["change"].flatMap(DriveFile.size)
+            else { throw self.folder.malformedResponse }
+            guard current == change else { return }
+            let query = [
+                ("folder", id), ("since", cursor), ("wait", "\(Self.pollSeconds)"), ("limit", "1"),
+            ]
+            let deadline = self.edges.loop.now + .seconds(Self.pollSeconds) + Self.responseTimeout
+            try await self.edges.withOwnConnection(
+                for: EdgeRequest(.get, filesAPI: ["changes"], query: query, subject: id),
+                to: latest.edge
+            ) { http, request in
+                let response = try await http.send(
+                    request, to: latest.edge.endpoint, deadline: deadline)
+                defer { response.close() }
+                guard response.head.status.isSuccess else { throw self.folder.malformedResponse }
+            }
+        } catch {
+            do { try await self.edges.pause(Self.retryInterval) } catch { return }
+        }
+    }
+}

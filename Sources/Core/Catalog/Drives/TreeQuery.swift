@@ -1,0 +1,165 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// Returns one page of everything below a folder, depth first, with each folder before its
+/// contents.
+package struct TreeQuery: Query {
+    package static let rules = QueryRules(tag: 216, answerTag: 216, mayAnswerFromMemory: false)
+
+    package let drive: BucketName
+    package let subject: Subject
+    package let folder: ItemPath
+    /// The previous page's `next`, or empty for the first page.
+    package let start: [TreePosition]
+    /// At most `CatalogLimits.itemPage`.
+    package let limit: Int
+
+    package init(
+        below folder: ItemPath, in drive: BucketName, for subject: some SubjectConvertible,
+        start: [TreePosition] = [], limit: Int = CatalogLimits.itemPage
+    ) {
+        self.drive = drive
+        self.subject = subject.subject
+        self.folder = folder
+        self.start = start
+        self.limit = limit
+    }
+
+    package var slot: Slot? { self.drive.slot }
+
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<TreePage> {
+        let drive = view.drive(self.drive)
+        guard let owner = try drive.owner() else { return .noSuchBucket }
+        let found = try drive.find(self.folder)
+        guard let folder = found.item, folder.isFolder, found.isPresent,
+            let access = try drive.access(of: self.subject, to: found.items, ownedBy: owner)
+        else { return .absent }
+        var walk = try TreeWalk(below: folder.number, in: drive, from: self.start)
+        let interrupted = self.start.dropFirst(walk.positions.count).map(\.folder)
+        var items: [Item] = []
+        while items.count < self.limit, let item = try walk.next() { items.append(item) }
+        return .found(
+            TreePage(
+                folder: LocatedItem(folder, in: found.folders, for: access), items: items,
+                interrupted: interrupted, next: walk.positions))
+    }
+}
+
+/// One page of a `TreeQuery`.
+package struct TreePage: Equatable, Sendable {
+    package let folder: LocatedItem
+    package let items: [Item]
+    /// The folders that the previous page ended in, and whose remaining contents are skipped
+    /// because they or an ancestor have since been moved or deleted.
+    package let interrupted: [ItemNumber]
+    /// The start of the next page, or empty if this is the last one.
+    package let next: [TreePosition]
+}
+
+/// The position of a `TreeWalk` in one folder.
+package struct TreePosition: Equatable, Sendable {
+    package let folder: ItemNumber
+    /// The `ItemName.key` of the last child visited, or `nil` if there is none yet.
+    fileprivate var after: [UInt8]?
+}
+
+/// A depth-first walk over the items below a folder, which can be resumed from its positions.
+struct TreeWalk {
+    private let drive: DriveView
+    /// The positions from the top down to the current folder. Empty at the end.
+    private(set) var positions: [TreePosition]
+    /// The remaining children of the current folder, or `nil` if it has just changed.
+    private var children: (any OrderedCursor)?
+
+    /// - Parameter start: The positions of an earlier walk. Those that are no longer on a path from
+    ///   `folder` are dropped.
+    init(
+        below folder: ItemNumber, in drive: DriveView, from start: [TreePosition]
+    ) throws(StoreError) {
+        let depth = try drive.validDepth(start.lazy.map(\.folder), from: folder)
+        self.drive = drive
+        self.positions = depth == 0 ? [TreePosition(folder: folder)] : Array(start[..<depth])
+    }
+
+    /// Returns the next item, or `nil` at the end.
+    mutating func next() throws(StoreError) -> Item? {
+        while let position = self.positions.last {
+            let children = self.children ?? self.children(after: position)
+            self.children = nil
+            guard let row = try children.next() else {
+                self.positions.removeLast()
+                continue
+            }
+            let item: Item = try CatalogView.decode(row.value, of: CatalogFamilies.rows, row.key)
+            self.positions[self.positions.count - 1].after = item.name.key
+            if item.isFolder, self.positions.count < CatalogLimits.itemDepth {
+                self.positions.append(TreePosition(folder: item.number))
+            } else {
+                self.children = children
+            }
+            return item
+        }
+        return nil
+    }
+
+    private func children(after position: TreePosition) -> any OrderedCursor {
+        let prefix = CatalogKeys.children(of: position.folder, in: self.drive.name)
+        let cursor = self.drive.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
+        if let after = position.after { cursor.seek(prefix + after + [0]) }
+        return cursor
+    }
+}
+
+extension TreeQuery: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.drive)
+        writer.write(self.subject)
+        writer.write(self.folder)
+        writer.writeMessages(self.start)
+        writer.write(UInt32(self.limit))
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        let drive = try BucketName(from: &reader)
+        let subject = try Subject(from: &reader)
+        self.init(
+            below: try ItemPath(from: &reader), in: drive, for: subject,
+            start: try reader.readMessages(field: "positions", limit: CatalogLimits.itemDepth),
+            limit: try reader.readPageLimit(CatalogLimits.itemPage))
+    }
+}
+
+extension TreePage: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.folder)
+        writer.writeMessages(self.items)
+        writer.writeArray(self.interrupted) { $0.write($1.rawValue) }
+        writer.writeMessages(self.next)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.folder = try LocatedItem(from: &reader)
+        self.items = try reader.readMessages(field: "items", limit: CatalogLimits.itemPage)
+        self.interrupted = try reader.readArray(field: "folders", limit: CatalogLimits.itemDepth) {
+            (reader) throws(FormatError) in ItemNumber(rawValue: try reader.read())
+        }
+        self.next = try reader.readMessages(field: "positions", limit: CatalogLimits.itemDepth)
+    }
+}
+
+extension TreePosition: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.folder.rawValue)
+        writer.writeOptional(self.after) { $0.writeBytes($1) }
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.folder = ItemNumber(rawValue: try reader.read())
+        self.after = try reader.readOptional { (reader) throws(FormatError) in
+            Array(
+                try reader.readBytes(
+                    field: "name key", limit: CatalogLimits.itemKeyBytes.upperBound))
+        }
+    }
+}

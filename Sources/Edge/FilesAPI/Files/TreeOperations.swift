@@ -1,0 +1,80 @@
+import Catalog
+import Cryptography
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import IORuntime
+import Primitives
+import Wire
+
+/// Lists everything below a folder, or computes its digest.
+enum TreeOperations {
+    static func list(_ request: FilesRequest) async throws(Refusal) {
+        let folder = try request.file
+        let query = TreeQuery(
+            below: folder.path, in: folder.drive, for: try request.subject,
+            start: try TreeCursor.positions(of: request),
+            limit: try request.number("limit", in: 1...CatalogLimits.itemPage, default: 1_000))
+        let wantsDigest = try request.flag("digest")
+        try await request.checkLife(request.parameter("life"), of: folder.drive)
+        let page = try await request.query(query)
+        let fields = FileDocument.fields(of: request)
+        // A page of 10,000 items would stall the loop.
+        let content = await request.drives.environment.blocking(.compute) { () -> Member in
+            guard !wantsDigest else { return Member("digest", self.digest(of: page.items)) }
+            let files = page.items.map {
+                FileDocument.make(withoutPath: $0, of: page.folder.owner, folder.drive, fields)
+            }
+            return Member("files", .array(files))
+        }
+        let interrupted = page.interrupted.map {
+            JSONValue.text(FileDocument.id($0, in: folder.drive))
+        }
+        await request.respond(
+            .ok,
+            .object([
+                Member("folder", FileDocument.make(page.folder, in: folder.drive)), content,
+                Member("interrupted", .array(interrupted)),
+                Member("next_cursor", TreeCursor.value(page.next)),
+            ]))
+    }
+
+    private static func digest(of items: [Item]) -> JSONValue {
+        var digest = TreeDigest()
+        for item in items {
+            digest.add(
+                number: item.number.rawValue, parent: item.folder.rawValue,
+                name: item.name.description, version: item.file?.head.version.description)
+        }
+        return .text(Hex.encode(digest.bytes))
+    }
+}
+
+/// The cursor of a listing or a search that walks a tree.
+enum TreeCursor {
+    private static let formatVersion: UInt8 = 1
+
+    /// Returns the `next_cursor` for a page's `next`.
+    static func value(_ positions: [TreePosition]) -> JSONValue {
+        guard !positions.isEmpty else { return .null }
+        var writer = ByteWriter()
+        writer.write(Self.formatVersion)
+        writer.writeArray(positions) { $1.encode(into: &$0) }
+        return .text(Base64.encodeForURL(writer.bytes))
+    }
+
+    /// Decodes a request's `cursor`. Returns no positions if it has none.
+    static func positions(of request: FilesRequest) throws(Refusal) -> [TreePosition] {
+        guard let text = request.parameter("cursor") else { return [] }
+        var reader = ByteReader(Base64.decodeForURL(text) ?? [])
+        do throws(FormatError) {
+            try reader.readVersion(Self.formatVersion)
+            let positions = try reader.readArray(
+                field: "positions", limit: CatalogLimits.itemDepth
+            ) { (reader) throws(FormatError) in try TreePosition(from: &reader) }
+            try reader.finish()
+            return positions
+        } catch { throw .invalidCursor() }
+    }
+}
