@@ -193,7 +193,9 @@ let all: [Target] = [
         Telemetry
         """),
     module("Sources/Client/Settings", "FileClient IORuntime Primitives Telemetry"),
-    module("Sources/Client/SyncAgent", "FileClient IORuntime OrderedStorage Primitives"),
+    module(
+        "Sources/Client/SyncAgent",
+        "Cryptography FileClient IORuntime OrderedStorage Primitives SyncPlan"),
 
     module(
         "Sources/Programs/Node",

@@ -115,7 +115,7 @@ package struct RemoteStamp: Equatable, Sendable {
 /// A change that was sent to the server, and may have been applied even if no response came. What
 /// it doesn't change is `nil`.
 package struct SentChange: Equatable, Sendable {
-    var place: Place?
+    package var place: Place?
     var content: Content?
     var isExecutable: Bool?
     /// The version that the content replaces, or `nil` for a new item.

@@ -1,0 +1,131 @@
+import FileClient
+import IORuntime
+import Primitives
+import SyncPlan
+
+extension Engine {
+    /// Records the outcomes of a job, and installs what it has downloaded.
+    func finish(_ result: JobResult) {
+        self.schedule.running[result.job.lane, default: 0] -= 1
+        var clock: Int64?
+        for (work, outcome) in zip(result.job.items, result.outcomes) {
+            let id = work.entry.id
+            self.schedule.busy.remove(id)
+            do throws(ItemError) {
+                switch try outcome.get() {
+                case .hashed(let hashes): self.didHash(work, hashes)
+                case .versions(let versions): self.trees.didCheckHistory(id, versions: versions)
+                case .sent(let item): self.didSend(work, item)
+                case .downloaded(let hash): try self.install(work, hash: hash, clock: &clock)
+                }
+                self.holds.succeed(id, at: self.now)
+            } catch {
+                self.fail(work, error, in: result.job.lane)
+            }
+        }
+    }
+
+    private func didHash(_ work: Work, _ hashes: BlockHashes) {
+        let id = work.entry.id
+        if case .hashRemote(let stamp) = work.action {
+            return self.trees.didHashRemote(id, version: stamp.version, hash: hashes.contentHash)
+        }
+        guard let entry = self.trees[id], entry.localStamp == work.entry.localStamp,
+            entry.local?.content?.sizeBytes == hashes.sizeBytes
+        else { return }
+        self.trees.update(id) { $0.local?.content?.hash = hashes.contentHash }
+        self.blockHashes[id] = hashes.sizeBytes > RemoteFolder.maxSmallFileBytes ? hashes : nil
+    }
+
+    private func didSend(_ work: Work, _ item: RemoteItem?) {
+        let (id, log) = (work.entry.id, self.setup.options.log)
+        if let change = work.sent, let item {
+            self.trees.didSend(id, change, stamp: RemoteNode(item).stamp)
+        }
+        switch work.operation {
+        case .upload:
+            self.blockHashes[id] = nil
+            self.didTransfer(work)
+            log(.uploaded(work.path))
+        case .delete:
+            self.trees.didDeleteRemote(id)
+            log(.deleted(work.path, isLocal: false))
+        case .move(_, let place):
+            let from = work.entry.remote.flatMap { self.trees.path(to: $0.place, on: .remote) }
+            let to = self.trees.path(to: place, on: .remote)
+            log(.moved(from ?? work.path, to: to ?? place.name, isLocal: false))
+        case .copyRemote(let place):
+            log(.conflict(work.path, copy: self.trees.path(to: place, on: .remote) ?? place.name))
+        case .createFolder, .setExecutable, .renameAside, .download, .hash, .checkHistory: break
+        }
+    }
+
+    /// Installs a download, unless the entry has changed in a way that the plan didn't know of.
+    private func install(_ work: Work, hash: [UInt8], clock: inout Int64?) throws(ItemError) {
+        guard case .download(let stamp, _) = work.action, let version = work.entry.remote,
+            var content = version.content
+        else { return }
+        content.hash = hash
+        self.trees.didHashRemote(work.entry.id, version: stamp.version, hash: hash)
+        guard let entry = self.trees[work.entry.id], let remote = entry.remote,
+            entry.remoteStamp?.number == stamp.number, entry.localStamp == work.entry.localStamp,
+            entry.local?.content == work.entry.local?.content,
+            entry.synced?.content == work.entry.synced?.content,
+            entry.local != nil
+                || (!entry.isExcluded && self.trees.entry(at: remote.place, on: .local) == nil)
+        else { return }
+        let time = try onItem { [clock] () throws(FileError) in
+            if let clock { clock } else { try self.folder.tree.touch(StatePath.clock) }
+        }
+        clock = time
+        try self.folder.install(
+            entry, content, isExecutable: version.isExecutable,
+            keepsLocal: work.operation == .download(keepsLocal: true), clock: time)
+        self.didTransfer(work)
+    }
+
+    private func didTransfer(_ work: Work) {
+        self.status.transferredBytes += work.sizeBytes
+        self.status.pendingBytes -= min(work.sizeBytes, self.status.pendingBytes)
+        self.status.pendingItems = max(1, self.status.pendingItems - 1)
+    }
+
+    // MARK: Failures
+
+    private func fail(_ work: Work, _ error: ItemError, in lane: Lane) {
+        self.fail(work.entry.id, error)
+        // A write through a memory mapping can change a file without changing its stamp.
+        if error == .changed, work.operation == .upload {
+            self.trees.update(work.entry.id) { $0.local?.content?.hash = nil }
+        }
+        if error == .diskFull {
+            // If this fails too, the next full scan removes the file.
+            do { try self.folder.tree.remove(StatePath.download(work.entry.id)) } catch {}
+        }
+        guard error.isOverQuota, work.operation == .upload,
+            self.schedule.overQuota[lane].map({ work.sizeBytes < $0.sizeBytes }) ?? true
+        else { return }
+        self.schedule.overQuota[lane] = (work.sizeBytes, error)
+    }
+
+    /// Holds the queued uploads that are at least as large as one that the drive had no space for.
+    func holdUploadsOverQuota() {
+        for lane in Lane.allCases {
+            guard let (sizeBytes, error) = self.schedule.overQuota.removeValue(forKey: lane) else {
+                continue
+            }
+            let steps = self.schedule.queues[lane]?.remove { step in
+                step.operation == .upload && self.trees[step.id]?.remote == nil
+                    && self.trees[step.id]?.local?.content?.sizeBytes ?? 0 >= sizeBytes
+            }
+            for step in steps ?? [] { self.holds.fail(step.id, error, at: self.now) }
+        }
+    }
+
+    /// Holds an entry, and has the scanner look for the cause.
+    func fail(_ id: EntryID, _ error: ItemError) {
+        self.holds.fail(id, error, at: self.now)
+        guard let entry = self.trees[id] else { return }
+        for case let node? in [entry.local, entry.remote] { self.scanner.mark(node.place) }
+    }
+}

@@ -1,0 +1,252 @@
+import FileClient
+import IORuntime
+import Primitives
+import SyncPlan
+
+extension Engine {
+    /// Downloads leave this much space free, so that the state can still be saved.
+    private static let reservedBytes: UInt64 = 4 << 20
+
+    private func planner(at now: Instant) -> Planner {
+        Planner(
+            self.trees,
+            Planner.Context(
+                isWritable: self.isWritable, now: self.folder.author.time,
+                user: self.folder.author.user, busy: self.schedule.busy,
+                isHeld: { [unowned self] in self.holds.contains($0, at: now) }))
+    }
+
+    // MARK: Deletions
+
+    /// Returns the local deletions whose grace period is over.
+    func dueDeletions() -> [EntryID] {
+        guard !self.deletionGuard.isHolding else { return [] }
+        let now = self.now
+        return self.waitingDeletions.filter { !self.holds.contains($0, at: now) }
+    }
+
+    private var waitingDeletions: [EntryID] {
+        self.trees.openIDs.filter { self.trees[$0]?.awaitsApproval == true }
+    }
+
+    /// Approves the `due` deletions that the scan has confirmed, or does as the user has decided.
+    func approve(_ due: [EntryID], _ decision: Requests.Deletions?) {
+        if let decision {
+            for id in self.waitingDeletions {
+                switch decision {
+                case .confirm: self.trees.approveDeletion(id)
+                case .restore: self.trees.undoDeletion(id)
+                }
+            }
+            self.deletionGuard = DeletionGuard()
+        }
+        let (waiting, totals) = (
+            self.isWritable ? self.waitingDeletions.count : 0, self.trees.totals
+        )
+        self.deletionGuard.review(
+            waiting: waiting, total: Int(clamping: totals.files + totals.folders), at: self.now)
+        guard !self.deletionGuard.isHolding, !self.scanner.isDirty else { return }
+        let now = self.now
+        let approved = due.filter {
+            self.trees[$0]?.awaitsApproval == true && !self.holds.contains($0, at: now)
+        }
+        for id in approved { self.trees.approveDeletion(id) }
+        self.deletionGuard.didApprove(approved.count, at: now)
+    }
+
+    // MARK: Planning
+
+    func plan() {
+        let start = self.now
+        var plan = self.planner(at: start).plan()
+        // The server's ignore file comes first, so that nothing that it ignores is transferred.
+        if let rules = self.trees.entry(at: Place(.root, SyncRules.ignoreFile), on: .remote),
+            rules.remote?.content != rules.synced?.content, self.holds.problem(of: rules.id) == nil,
+            self.schedule.busy.contains(rules.id) || self.holds.contains(rules.id, at: start)
+                || plan.steps.contains(where: { $0.id == rules.id })
+        {
+            plan.steps.removeAll { $0.id != rules.id }
+        }
+        self.schedule.queues = [:]
+        for step in plan.steps {
+            guard let entry = self.trees[step.id] else { continue }
+            self.schedule.queues[Lane(step.operation, of: entry), default: Fifo()].append(step)
+        }
+        self.schedule.readOnly = plan.readOnly
+        self.schedule.didPlan(from: start, to: self.now)
+    }
+
+    /// Makes the queued local changes, and returns the jobs that may start after the commit.
+    func dispatch(_ pace: Pace, isPlanFresh: Bool) -> [Job] {
+        let planner = self.planner(at: self.now)
+        var jobs: [Job] = []
+        for lane in Lane.allCases {
+            let limits = lane.limits(pace)
+            for _ in 0..<max(0, limits.jobs - self.schedule.running[lane, default: 0]) {
+                let steps = self.take(from: lane, limits.items, limits.bytes) {
+                    isPlanFresh || planner.isCurrent($0)
+                }
+                guard !steps.isEmpty else { break }
+                self.hasScannedAll = false
+                let items = lane == .local ? [] : self.prepare(steps)
+                if lane == .local { for step in steps { self.perform(step) } }
+                if items.count < steps.count { self.schedule.isOutdated = true }
+                guard !items.isEmpty else { continue }
+                self.schedule.running[lane, default: 0] += 1
+                jobs.append(Job(lane: lane, items: items))
+            }
+        }
+        for job in jobs { self.schedule.busy.formUnion(job.items.map(\.entry.id)) }
+        return jobs
+    }
+
+    private func take(
+        from lane: Lane, _ maxItems: Int, _ maxBytes: UInt64, isCurrent: (Step) -> Bool
+    ) -> [Step] {
+        var (steps, bytes) = ([Step](), UInt64(0))
+        while steps.count < maxItems, let step = self.schedule.queues[lane]?.popFirst() {
+            guard let entry = self.trees[step.id], isCurrent(step),
+                Lane(step.operation, of: entry) == lane
+            else { continue }
+            bytes += step.operation.sizeBytes(of: entry)
+            guard steps.isEmpty || bytes <= maxBytes else {
+                self.schedule.queues[lane]?.prepend(step)
+                break
+            }
+            steps.append(step)
+        }
+        return steps
+    }
+
+    private func perform(_ step: Step) {
+        guard let entry = self.trees[step.id] else { return }
+        do throws(ItemError) {
+            switch step.operation {
+            case .createFolder:
+                try self.folder.createFolder(entry)
+                self.scanner.mark(entry.id, .subtree)
+            case .move(_, let place):
+                try self.folder.move(entry, to: place, isAside: false)
+                if entry.isFolder, self.trees.rules.dependOnFolders {
+                    self.scanner.mark(entry.id, .subtree)
+                }
+            case .renameAside(let place): try self.folder.move(entry, to: place, isAside: true)
+            case .delete:
+                try self.folder.delete(entry)
+                if self.trees[entry.id]?.isLeftover == true {
+                    self.scanner.mark(entry.id, .listing)
+                }
+            case .setExecutable: try self.folder.setExecutable(entry)
+            case .upload, .download, .copyRemote, .hash, .checkHistory: break
+            }
+            self.holds.succeed(entry.id, at: self.now)
+        } catch { self.fail(entry.id, error) }
+    }
+
+    // MARK: Jobs
+
+    private func prepare(_ steps: [Step]) -> [Work] {
+        var freeBytes: UInt64?
+        return steps.compactMap { step in
+            guard let entry = self.trees[step.id] else { return nil }
+            do throws(ItemError) {
+                guard let action = self.action(step.operation, entry),
+                    let path = self.trees.path(
+                        of: entry.id, on: entry.local == nil ? .remote : .local)
+                else { throw .tooDeep }
+                if case .download = action { try self.reserve(for: entry, from: &freeBytes) }
+                return Work(
+                    entry: entry, operation: step.operation, action: action, path: path,
+                    sent: self.trees.willSend(step))
+            } catch {
+                self.fail(entry.id, error)
+                return nil
+            }
+        }
+    }
+
+    /// Checks that a download fits on the disk.
+    private func reserve(for entry: Entry, from freeBytes: inout UInt64?) throws(ItemError) {
+        let (tree, known) = (self.folder.tree, freeBytes)
+        let size = entry.remote?.content?.sizeBytes ?? 0
+        let free = try onItem { () throws(FileError) in
+            if let known { return known }
+            let partial = try tree.status(StatePath.download(entry.id))?.sizeBytes ?? 0
+            return try tree.freeBytes() + partial
+        }
+        guard free >= Self.reservedBytes, free - Self.reservedBytes >= size else { throw .diskFull }
+        freeBytes = free - size
+    }
+
+    private func action(_ operation: Operation, _ entry: Entry) -> Work.Action? {
+        if operation == .upload { return self.upload(entry) }
+        if operation == .hash(.local) { return .hash }
+        guard let stamp = entry.remoteStamp, let remote = entry.remote,
+            let place = self.remotePlace(remote.place)
+        else {
+            return entry.local.flatMap { self.remotePlace($0.place) }.map {
+                .change(.createFolder($0))
+            }
+        }
+        switch operation {
+        case .createFolder, .renameAside, .upload: return nil
+        case .hash: return .hashRemote(stamp)
+        case .checkHistory: return .listVersions(stamp)
+        case .download:
+            let base = entry.local != nil ? entry : remote.content.flatMap(self.trees.entry(with:))
+            return .download(stamp, base: base.flatMap { self.trees.path(of: $0.id, on: .local) })
+        case .move(_, let target):
+            return self.remotePlace(target).map {
+                .change(.move(stamp.number, from: place, to: $0))
+            }
+        case .delete:
+            return .change(
+                entry.isFolder
+                    ? .deleteFolder(stamp.number, at: place, change: stamp.change)
+                    : .deleteFile(stamp.number, at: place, version: stamp.version))
+        case .setExecutable:
+            return .change(
+                .setExecutable(stamp.number, version: stamp.version, !remote.isExecutable))
+        case .copyRemote(let target):
+            return self.remotePlace(target).map {
+                let attributes = FileAttributes(remote, modified: stamp.modified)
+                return .change(
+                    .copy(stamp.number, version: stamp.version, to: .new($0), attributes))
+            }
+        }
+    }
+
+    private func upload(_ entry: Entry) -> Work.Action? {
+        guard let local = entry.local, let content = local.content, let stamp = entry.localStamp
+        else { return nil }
+        let destination: Destination
+        if entry.remote != nil, let remote = entry.remoteStamp {
+            destination = .version(of: remote.number, replacing: remote.version)
+        } else {
+            guard let place = self.remotePlace(local.place) else { return nil }
+            destination = .new(place)
+        }
+        let attributes = FileAttributes(local, modified: stamp.modified)
+        // If the drive already has the content, the server copies it.
+        if !self.holds.hasFailed(entry.id), let twin = self.trees.entry(with: content)?.remoteStamp
+        {
+            return .change(.copy(twin.number, version: twin.version, to: destination, attributes))
+        }
+        return .upload(destination, attributes, self.blockHashes[entry.id])
+    }
+
+    func remotePlace(_ place: Place) -> RemotePlace? {
+        let parent =
+            place.parent == .root
+            ? self.trees.position.number : self.trees[place.parent]?.remoteStamp?.number
+        return parent.map { RemotePlace(parent: $0, name: place.name) }
+    }
+}
+
+extension FileAttributes {
+    fileprivate init(_ node: Node, modified: Int64) {
+        self.init(
+            modifiedNanoseconds: modified, isExecutable: node.isExecutable,
+            isSymbolicLink: node.content?.isLink == true)
+    }
+}

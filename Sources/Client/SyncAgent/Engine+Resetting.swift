@@ -1,0 +1,70 @@
+import IORuntime
+import OrderedStorage
+import SyncPlan
+
+extension Engine {
+    /// Where edits that were never sent go when access ends.
+    static let unsynced = "Unsynced"
+
+    /// Forgets the trees, so that the next session merges both sides and deletes nothing. The
+    /// engine must be closed afterwards.
+    ///
+    /// - Parameter keepsFolder: Whether the remote folder's number is still valid.
+    func reset(keepsFolder: Bool, isRevoked: Bool = false) throws(SyncError) {
+        var position = self.trees.position
+        position.cursor = ""
+        position.wasRevoked = position.wasRevoked || isRevoked
+        if !keepsFolder { position.number = 0 }
+        try onFolder { () throws(FileError) in
+            try self.folder.cleanUp()
+            try self.folder.flush()
+        }
+        try onState { () throws(StoreError) in try SyncTrees.reset(self.store, to: position) }
+    }
+
+    /// Removes the files that the server has, and moves everything else to `unsynced`. The engine
+    /// must be closed afterwards.
+    func revoke() throws(SyncError) {
+        self.scanner.mark(.root, .subtree)
+        try self.scan()
+        var synced: [(entry: Entry, path: [UInt8])] = []
+        self.trees.walk(.root, on: .local) { entry in
+            let content = entry.local?.content
+            if entry.isFolder || (content?.hash != nil && content == entry.synced?.content),
+                let path = self.trees.path(of: entry.id, on: .local)
+            {
+                synced.append((entry, Array(path.utf8)))
+            }
+            return true
+        }
+        // The state goes first. Otherwise a crash would turn the removals into the user's.
+        try onState { () throws(StoreError) in try self.trees.check() }
+        try self.reset(keepsFolder: false, isRevoked: true)
+        let tree = self.folder.tree
+        for (entry, path) in synced.reversed() {
+            // What can't be removed is kept with the rest.
+            do throws(ItemError) {
+                let status = try onItem { () throws(FileError) in try tree.status(path) }
+                guard entry.isUnchanged(status) else { continue }
+                if entry.isFolder {
+                    _ = try onItem { () throws(FileError) in try tree.removeFolder(path) }
+                } else {
+                    try self.folder.removeFile(entry, at: path)
+                }
+            } catch { continue }
+        }
+        try onFolder { () throws(FileError) in try Self.setAside(in: tree) }
+    }
+
+    private static func setAside(in tree: any FolderTree) throws(FileError) {
+        let target = Array(Self.unsynced.utf8)
+        for item in try tree.list([])
+        where item.name != target && item.name != Array(SyncRules.stateFolder.utf8) {
+            do { try tree.createFolder(target) } catch .exists {}
+            // If an earlier revocation has left the same name there, the item stays where it is.
+            do {
+                try tree.rename(item.name, to: target + [UInt8(ascii: "/")] + item.name)
+            } catch .exists {}
+        }
+    }
+}

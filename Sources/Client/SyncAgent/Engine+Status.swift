@@ -1,0 +1,93 @@
+import IORuntime
+import Primitives
+import SyncPlan
+
+extension Engine {
+    /// Sums up a round. Only one that has planned looks at every pending entry.
+    func report(_ jobs: [Job], hasPlanned: Bool, nextFullScan: Instant) -> Report {
+        var wakeAt = hasPlanned ? nextFullScan : self.schedule.nextPlan
+        var isWorking = !hasPlanned || !self.schedule.busy.isEmpty || !self.schedule.isEmpty
+        if hasPlanned {
+            let holds = self.holds.review(at: self.schedule.plannedAt) {
+                self.trees[$0].map { !$0.isSettled } ?? false
+            }
+            wakeAt = min(wakeAt, holds.next ?? wakeAt)
+            isWorking = isWorking || holds.isWorking
+            if self.summarize() {
+                self.schedule.isOutdated = self.schedule.isOutdated || !isWorking
+            }
+        }
+        if self.schedule.isOutdated || self.scanner.isDirty || !self.folder.unscanned.isEmpty {
+            wakeAt = self.schedule.isOutdated ? self.now : min(wakeAt, self.now + Self.rescanDelay)
+            isWorking = true
+        }
+        self.schedule.isOutdated = false
+        if isWorking {
+            self.status.state = .syncing
+        } else {
+            self.becomeIdle()
+        }
+        return Report(
+            jobs: jobs, status: self.status, wakeAt: wakeAt, hasScannedAll: self.hasScannedAll)
+    }
+
+    /// How soon folders that moved during a scan are scanned again.
+    private static let rescanDelay = Duration.milliseconds(20)
+
+    private func becomeIdle() {
+        if self.status.problemCount == 0, self.status.heldDeletions == 0 {
+            for id in self.trees.openIDs where self.trees[id]?.isLeftover == false {
+                self.addProblem(self.path(of: id), .waiting)
+            }
+        }
+        let isEqual = self.status.pendingItems == 0 && self.status.problemCount == 0
+        self.status.state = isEqual ? .upToDate : .incomplete
+        if isEqual { (self.status.transferredBytes, self.blockHashes) = (0, [:]) }
+    }
+
+    /// Counts what is pending. Returns whether there are deletions that have yet to be approved.
+    private func summarize() -> Bool {
+        let totals = self.trees.totals
+        (self.status.files, self.status.folders) = (totals.files, totals.folders)
+        self.status.bytes = totals.bytes
+        (self.status.pendingItems, self.status.pendingBytes) = (0, 0)
+        (self.status.problems, self.status.problemCount) = ([], 0)
+        var (deletions, isAnyDue) = (0, false)
+        for id in self.trees.openIDs {
+            guard let entry = self.trees[id], !entry.isLeftover else { continue }
+            self.status.pendingItems += 1
+            let changed = [entry.remote, entry.local].lazy.compactMap { $0?.content }
+                .first { $0 != entry.synced?.content }
+            self.status.pendingBytes += changed?.sizeBytes ?? 0
+            if entry.awaitsApproval {
+                deletions += 1
+                isAnyDue = isAnyDue || !self.holds.contains(id, at: self.schedule.plannedAt)
+            }
+            if let problem = self.holds.problem(of: id) {
+                self.addProblem(self.path(of: id), problem)
+            }
+        }
+        for id in self.schedule.readOnly { self.addProblem(self.path(of: id), .readOnly) }
+        for (folder, names) in self.scanner.skipped.sorted(by: { $0.key < $1.key }) {
+            for (name, error) in names.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
+                let parts = [self.path(of: folder), String(decoding: name, as: UTF8.self)]
+                self.addProblem(parts.filter { !$0.isEmpty }.joined(separator: "/"), error)
+            }
+        }
+        self.status.conflicts = self.trees.conflictCopies.prefix(SyncStatus.maxListed)
+            .compactMap { self.trees.path(of: $0, on: .local) }
+        self.status.heldDeletions = self.deletionGuard.isHolding ? deletions : 0
+        return isAnyDue && !self.deletionGuard.isHolding
+    }
+
+    private func addProblem(_ path: @autoclosure () -> String, _ error: ItemError) {
+        self.status.problemCount += 1
+        guard self.status.problems.count < SyncStatus.maxListed else { return }
+        self.status.problems.append(
+            SyncStatus.Problem(path: path(), code: error.code, message: error.message))
+    }
+
+    private func path(of id: EntryID) -> String {
+        self.trees.path(of: id, on: .local) ?? self.trees.path(of: id, on: .remote) ?? ""
+    }
+}

@@ -1,0 +1,284 @@
+import Cryptography
+import FileClient
+import IORuntime
+import OrderedStorage
+import Primitives
+import SyncPlan
+
+/// The input of a round.
+struct Round: Sendable {
+    let arrivals: Arrivals
+    let pull: Pull?
+    let pace: Pace
+}
+
+/// The output of a round. Everything that its jobs rely on has been committed.
+struct Report: Sendable {
+    let jobs: [Job]
+    let status: SyncStatus
+    /// When the next round is due if nothing arrives.
+    let wakeAt: Instant
+    /// Whether the whole folder has been scanned since the last operation.
+    let hasScannedAll: Bool
+
+    var isIdle: Bool { self.status.state != .syncing }
+}
+
+/// The blocking part of a session: it owns the trees, and does all work that needs them.
+final class Engine {
+    private static let scanInterval = Duration.seconds(3_600)
+    private static let unwatchedScanInterval = Duration.seconds(30)
+    /// Periodic scans take at most one part in this many of the time.
+    private static let scanShare = 20
+
+    let setup: Setup
+    let trees: SyncTrees
+    let folder: LocalFolder
+    let scanner: Scanner
+    let store: any OrderedStore
+    /// Whether the user may still be working, so that it pays to wait before sending a change.
+    private let isContinuous: Bool
+    var holds = Holds()
+    var schedule = Schedule()
+    var deletionGuard = DeletionGuard()
+    var isWritable = true
+    /// The server's clock at an instant.
+    var serverTime: (time: Timestamp, at: Instant)
+    /// The block hashes of the large files that wait for their upload.
+    var blockHashes: [EntryID: BlockHashes] = [:]
+    var status = SyncStatus()
+    var hasScannedAll = false
+    private var nextFullScan: Instant
+    /// The state of the ignore file when it was last read, or `nil` if it must be read.
+    private var ignoreFile: EntryStatus??
+
+    var now: Instant { self.setup.environment.now }
+
+    init(_ setup: Setup, isContinuous: Bool) throws(SyncError) {
+        let tree: any FolderTree
+        do { tree = try setup.environment.openFolder(setup.options.folder) } catch .notFound {
+            throw .notMounted(folder: setup.options.folder)
+        } catch { throw .file(error) }
+        var store: (any OrderedStore)?
+        do throws(SyncError) {
+            try Self.checkMounted(tree, setup)
+            let opened = try Self.openState(setup)
+            (store, self.store, self.trees) = (opened.store, opened.store, opened.trees)
+            let known = opened.trees.position.remotePath
+            guard known.isEmpty || known == Self.normalized(setup.options.remotePath) else {
+                throw .syncedElsewhere(remotePath: known)
+            }
+            self.folder = try onFolder { () throws(FileError) in
+                try LocalFolder(tree, opened.trees, setup)
+            }
+        } catch {
+            store?.close()
+            tree.close()
+            throw error
+        }
+        self.setup = setup
+        self.scanner = Scanner(
+            self.folder, watcher: isContinuous ? tree.watcher(on: setup.loop) : nil)
+        self.isContinuous = isContinuous
+        self.nextFullScan = setup.environment.now
+        self.serverTime = (setup.environment.wallClock, setup.environment.now)
+    }
+
+    func close() {
+        self.scanner.watcher?.close()
+        self.store.close()
+        self.folder.tree.close()
+    }
+
+    /// Runs one round. After an error the engine must be closed.
+    func advance(_ round: Round) throws(SyncError) -> Report {
+        try Self.checkMounted(self.folder.tree, self.setup)
+        self.folder.author.time = self.serverTime.time + (self.now - self.serverTime.at)
+        for result in round.arrivals.results { self.finish(result) }
+        self.holdUploadsOverQuota()
+        if let pull = round.pull { try self.apply(pull) }
+
+        let requests = round.arrivals.requests
+        for event in round.arrivals.events { self.scanner.mark(event) }
+        if requests.verifies { self.holds.retryAll(at: self.now) }
+        let isPlanning = self.schedule.isPlanDue(at: self.now) || requests != Requests()
+        let deletions = isPlanning ? self.dueDeletions() : []
+        // Without events, a deletion may be a move into a folder that was already scanned.
+        if requests != Requests() || self.now >= self.nextFullScan
+            || (!deletions.isEmpty && !self.scanner.isWatching)
+        {
+            self.scanner.mark(.root, .subtree)
+        }
+        try self.scan()
+        if isPlanning {
+            self.approve(deletions, requests.deletions)
+            self.plan()
+        }
+        try onState { () throws(StoreError) in try self.trees.check() }
+        let jobs = self.dispatch(round.pace, isPlanFresh: isPlanning)
+        try self.commit()
+        return self.report(jobs, hasPlanned: isPlanning, nextFullScan: self.nextFullScan)
+    }
+
+    func commit() throws(SyncError) {
+        try onFolder { () throws(FileError) in try self.folder.flush() }
+        try onState { () throws(StoreError) in try self.trees.commit() }
+    }
+
+    // MARK: The remote side
+
+    private func apply(_ pull: Pull) throws(SyncError) {
+        var position = self.trees.position
+        position.remotePath = Self.normalized(self.setup.options.remotePath)
+        (position.drive, position.number) = (pull.folder.drive, pull.folder.number)
+        (position.life, position.cursor) = (pull.folder.life, pull.state.cursor)
+        self.trees.position = position
+        self.isWritable = pull.state.isWritable
+        self.serverTime = (pull.state.serverTime, self.now)
+        self.folder.author = (pull.user, pull.state.serverTime)
+        let isTree = self.trees.apply(pull.update)
+        let totals = self.trees.totals
+        let ours = FolderTotals(files: totals.files, folders: totals.folders, bytes: totals.bytes)
+        guard isTree, ours == pull.state.totals else { throw self.outdated("the totals differ") }
+    }
+
+    /// Compares the remote tree with the server's digest of it.
+    func check(_ digest: TreeDigest) throws(SyncError) {
+        var ours = TreeDigest()
+        self.trees.walk(.root, on: .remote) { entry in
+            if let place = entry.remote.flatMap({ self.remotePlace($0.place) }),
+                let stamp = entry.remoteStamp
+            {
+                ours.add(
+                    number: stamp.number, parent: place.parent, name: place.name,
+                    version: entry.isFolder ? nil : stamp.version)
+            }
+            return true
+        }
+        guard ours == digest else { throw self.outdated("the digests differ") }
+        self.trees.position.digestChecked = self.setup.environment.wallClock
+        try self.commit()
+    }
+
+    private func outdated(_ reason: String) -> SyncError {
+        do throws(SyncError) {
+            try onState { () throws(StoreError) in try self.trees.check() }
+            try self.reset(keepsFolder: true)
+        } catch { return error }
+        return .outdatedState(reason: "the sync state doesn't match the server (\(reason))")
+    }
+
+    // MARK: The local side
+
+    func scan() throws(SyncError) {
+        let start = self.now
+        if self.scanner.willScanAll {
+            try onFolder { () throws(FileError) in try self.folder.cleanUp() }
+        }
+        for place in self.folder.unscanned { self.scanner.mark(place) }
+        self.folder.unscanned = []
+        try onFolder { () throws(FileError) in try self.reloadRules() }
+        guard self.scanner.isDirty else { return }
+        let isFull = self.scanner.willScanAll
+        let changes = try self.scanner.scan { self.setup.inbox.isCancelled }
+        // What an unmounted folder shows must never be committed.
+        try Self.checkMounted(self.folder.tree, self.setup)
+        for (id, change) in changes where self.isContinuous {
+            self.holds.hold(id, until: self.now + change.delay)
+        }
+        let interval = self.scanner.isWatching ? Self.scanInterval : Self.unwatchedScanInterval
+        let next = self.now + max(interval, (self.now - start) * Self.scanShare)
+        self.nextFullScan = isFull ? next : min(self.nextFullScan, next)
+        if isFull { self.hasScannedAll = true }
+        if self.isContinuous, self.status.isWatching, !self.scanner.isWatching {
+            self.setup.options.log(
+                .notice(
+                    "out of inotify watches, so changes are found by a scan every 30 seconds; "
+                        + "raise fs.inotify.max_user_watches"))
+        }
+        self.status.isWatching = self.scanner.isWatching || !self.isContinuous
+    }
+
+    /// Reads the ignore file if it may have changed, unless an editor is in the middle of a save.
+    private func reloadRules() throws(FileError) {
+        let (tree, path) = (self.folder.tree, Array(SyncRules.ignoreFile.utf8))
+        let status = try tree.status(path)
+        let entry = self.trees.entry(at: Place(.root, SyncRules.ignoreFile), on: .local)
+        let isUnhashed = entry != nil && entry?.local?.content?.hash == nil
+        guard self.ignoreFile != .some(status) || isUnhashed || self.scanner.willScanAll else {
+            return
+        }
+        var patterns: [UInt8] = []
+        let remote = self.trees.entry(at: Place(.root, SyncRules.ignoreFile), on: .remote)
+        let isBeingSaved =
+            status == nil ? remote?.localStamp != nil : tree.isOpenForWriting(path)
+        if isBeingSaved, self.ignoreFile != nil { return }
+        if status?.kind == .file {
+            do {
+                let file = try tree.open(path, .read)
+                defer { file.close() }
+                patterns = try file.read(IgnoreRules.maxTextBytes, at: 0)
+            } catch .notFound { return }
+        }
+        self.ignoreFile = .some(status)
+        if self.trees.position.wasRevoked {
+            patterns = Array("/\(Self.unsynced)/\n".utf8) + patterns
+        }
+        let rules = SyncRules(patterns: patterns, excludedPaths: self.setup.options.excludedPaths)
+        guard rules != self.trees.rules else { return }
+        self.trees.setRules(rules)
+        self.scanner.mark(.root, .subtree)
+    }
+
+    // MARK: Opening
+
+    private static func checkMounted(_ tree: any FolderTree, _ setup: Setup) throws(SyncError) {
+        let state = Array(SyncRules.stateFolder.utf8)
+        guard tree.isInPlace(),
+            try onFolder({ () throws(FileError) in try tree.status(state) })?.kind == .directory
+        else { throw .notMounted(folder: setup.options.folder) }
+    }
+
+    /// Opens the state. A corrupt one is replaced, since merging both sides loses nothing.
+    private static func openState(
+        _ setup: Setup
+    ) throws(SyncError) -> (store: any OrderedStore, trees: SyncTrees) {
+        let directory = "\(setup.options.folder)/\(StatePath.store)"
+        do throws(StoreError) {
+            let store = try setup.stores.open(directory, SyncTrees.storeOptions)
+            do { return (store, try SyncTrees(store)) } catch {
+                store.close()
+                throw error
+            }
+        } catch .corrupt(let detail) {
+            try onFolder { () throws(FileError) in try setup.environment.files.removeTree(directory)
+            }
+            throw .outdatedState(reason: "the sync state is corrupt (\(detail))")
+        } catch { throw .state(error) }
+    }
+
+    private static func normalized(_ remotePath: String) -> String {
+        remotePath.splitBytes(separator: "/").joined(separator: "/")
+    }
+}
+
+extension Scanner.Change {
+    /// How long to wait for more changes. An editor may move or delete a file in order to save it.
+    fileprivate var delay: Duration {
+        switch self {
+        case .written: .milliseconds(50)
+        case .moved: .seconds(1)
+        case .deleted: .seconds(2)
+        }
+    }
+}
+
+/// Runs file operations that the whole folder depends on.
+func onFolder<Value>(_ work: () throws(FileError) -> Value) throws(SyncError) -> Value {
+    do { return try work() } catch { throw .file(error) }
+}
+
+/// Runs operations on the stored state.
+func onState<Value>(_ work: () throws(StoreError) -> Value) throws(SyncError) -> Value {
+    do { return try work() } catch { throw .state(error) }
+}

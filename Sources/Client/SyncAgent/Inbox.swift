@@ -1,0 +1,132 @@
+import FileClient
+import IORuntime
+import SyncPlan
+import Synchronization
+
+/// What the user has asked for.
+struct Requests: Equatable, Sendable {
+    enum Deletions { case confirm, restore }
+
+    var deletions: Deletions?
+    var verifies = false
+}
+
+/// What has happened since the previous round.
+struct Arrivals: Sendable {
+    var requests = Requests()
+    var events: [FolderEvent] = []
+    var results: [JobResult] = []
+    var hasRemoteChanged = false
+
+    var isEmpty: Bool {
+        self.requests == Requests() && self.events.isEmpty && self.results.isEmpty
+            && !self.hasRemoteChanged
+    }
+}
+
+/// Carries arrivals from any thread to the session, and its status back.
+final class Inbox: Sendable {
+    /// Beyond this many unprocessed events, a full scan replaces them.
+    private static let maxEvents = 200_000
+
+    private struct State {
+        var arrivals = Arrivals()
+        var sleeper: SpawnedTask?
+        var status = SyncStatus()
+        var transfers: [(id: EntryID, file: SyncStatus.Transfer, progress: TransferProgress)] = []
+        var isCancelled = false
+    }
+
+    private let loop: any EventLoop
+    private let state = Mutex(State())
+
+    init(_ loop: any EventLoop) { self.loop = loop }
+
+    // MARK: Arrivals
+
+    func post(_ change: (inout Arrivals) -> Void) {
+        let sleeper = self.state.withLock { state in
+            change(&state.arrivals)
+            if state.arrivals.events.count > Self.maxEvents { state.arrivals.events = [.overflow] }
+            if state.arrivals.requests != Requests() { state.status.state = .scanning }
+            return state.sleeper.take()
+        }
+        sleeper?.cancel()
+    }
+
+    func request(_ change: (inout Requests) -> Void) { self.post { change(&$0.requests) } }
+
+    func take() -> Arrivals {
+        self.state.withLock { state in
+            defer { state.arrivals = Arrivals() }
+            return state.arrivals
+        }
+    }
+
+    /// Waits until something arrives, the time is up, or the task is cancelled.
+    func wait(atMost span: Duration) async {
+        guard span > .zero else { return }
+        let sleeper = self.loop.spawn { [loop] in try? await loop.sleep(for: span) }
+        let isEmpty = self.state.withLock { state in
+            state.sleeper = sleeper
+            return state.arrivals.isEmpty
+        }
+        if !isEmpty { sleeper.cancel() }
+        await withTaskCancellationHandler {
+            await sleeper.finished()
+        } onCancel: {
+            sleeper.cancel()
+        }
+    }
+
+    /// Tells blocking work that the session's task has been cancelled.
+    var isCancelled: Bool {
+        get { self.state.withLock { $0.isCancelled } }
+        set { self.state.withLock { $0.isCancelled = newValue } }
+    }
+
+    // MARK: Status
+
+    var status: SyncStatus {
+        self.state.withLock { state in
+            var status = state.status
+            status.transfers = state.transfers.map { _, file, progress in
+                var (file, counts) = (file, progress.counts)
+                counts.bytesDone += counts.bytesKept
+                file.doneBytes = min(counts.bytesDone, file.totalBytes)
+                return file
+            }
+            return status
+        }
+    }
+
+    /// Publishes the status of a round. `verified` is kept unless `status` has a new one.
+    func publish(_ status: SyncStatus) {
+        self.state.withLock { state in
+            let verified = status.verified ?? state.status.verified
+            state.status = status
+            state.status.verified = verified
+            if state.arrivals.requests != Requests() { state.status.state = .scanning }
+        }
+    }
+
+    /// Publishes the error that ended a session, and drops what was meant for that session.
+    func stop(with error: SyncError) {
+        self.state.withLock { state in
+            state.arrivals = Arrivals()
+            state.status.state = .stopped(error)
+        }
+    }
+
+    /// Shows a large file in the status while `transfer` runs.
+    func showing<Value, Failure>(
+        _ work: Work, isUpload: Bool, _ transfer: (TransferProgress) async throws(Failure) -> Value
+    ) async throws(Failure) -> Value {
+        let progress = TransferProgress()
+        let file = SyncStatus.Transfer(
+            path: work.path, isUpload: isUpload, doneBytes: 0, totalBytes: work.sizeBytes)
+        self.state.withLock { $0.transfers.append((work.entry.id, file, progress)) }
+        defer { self.state.withLock { $0.transfers.removeAll { $0.id == work.entry.id } } }
+        return try await transfer(progress)
+    }
+}

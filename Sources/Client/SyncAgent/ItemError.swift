@@ -1,0 +1,72 @@
+import FileClient
+import IORuntime
+
+/// Why one file or folder is not synced. The others are not affected.
+struct ItemError: Error, Equatable, Sendable {
+    let code: String
+    let message: String
+    /// Whether it is a normal result of concurrent changes, which is reported only if it persists.
+    var isTransient = false
+
+    static let changed = ItemError(
+        code: "changing", message: "it keeps changing", isTransient: true)
+    static let blocked = ItemError(
+        code: "blocked", message: "a file that isn't synced has its name", isTransient: true)
+    static let inUse = ItemError(
+        code: "in-use", message: "a program has it open for writing", isTransient: true)
+    static let corrupted = ItemError(
+        code: "corrupted", message: "the download doesn't match its checksum")
+    static let diskFull = ItemError(code: "disk-full", message: "the local disk is full")
+    static let readOnly = ItemError(
+        code: "read-only", message: "you have read-only access, so it stays on this device")
+    static let waiting = ItemError(code: "waiting", message: "it is waiting for another change")
+    static let nameCollision = ItemError(
+        code: "name-collision",
+        message: "another name differs only in case or Unicode spelling; rename one of them")
+    static let invalidName = ItemError(
+        code: "invalid-name", message: "its name isn't UTF-8 or has control characters; rename it")
+    static let unsupportedType = ItemError(
+        code: "unsupported-type", message: "sockets, pipes and devices aren't synced")
+    static let tooDeep = ItemError(code: "too-deep", message: "it is nested too deeply")
+    static let excluded = ItemError(
+        code: "excluded", message: "selective sync excludes this path; rename or include it")
+
+    /// Whether the drive has no space for the file, and so none for a larger one.
+    var isOverQuota: Bool { self.code == "quota-exceeded" || self.code == "trash-full" }
+}
+
+extension ItemError {
+    init(_ error: FileError) {
+        switch error {
+        case .notFound: self = .changed
+        case .exists: self = .blocked
+        case .full: self = .diskFull
+        case .system: self.init(code: "local-error", message: "\(error)")
+        }
+    }
+
+    init(_ refusal: EdgeRefusal) {
+        // The change feed explains a failed condition or a missing item.
+        let isTransient =
+            [404, 409, 412].contains(refusal.status)
+            || (refusal.status >= 500 && refusal.status != 507)
+        self.init(code: refusal.code, message: refusal.message, isTransient: isTransient)
+    }
+
+    init(_ error: FileClientError) {
+        if case .refused(let refusal, _) = error {
+            self.init(refusal)
+        } else if case .file(let error) = error {
+            self.init(error)
+        } else if case .changedWhileSent = error {
+            self = .changed
+        } else {
+            self.init(code: "transfer-failed", message: "\(error)", isTransient: true)
+        }
+    }
+}
+
+/// Runs file operations for one item.
+func onItem<Value>(_ work: () throws(FileError) -> Value) throws(ItemError) -> Value {
+    do { return try work() } catch { throw ItemError(error) }
+}

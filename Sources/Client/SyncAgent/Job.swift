@@ -1,0 +1,111 @@
+import FileClient
+import SyncPlan
+
+/// A queue of operations. Large files have their own, so that they don't hold up small ones.
+enum Lane: CaseIterable, Sendable {
+    /// Changes of the local folder, which the engine makes itself.
+    case local
+    case hash, hashLarge
+    /// Everything that fits into a batch request.
+    case send
+    case upload
+    case fetch
+    /// Large downloads, and questions about single files.
+    case download
+
+    init(_ operation: Operation, of entry: Entry) {
+        let isLarge = operation.sizeBytes(of: entry) > RemoteFolder.maxSmallFileBytes
+        switch operation {
+        case .createFolder(let side), .move(let side, _), .delete(let side),
+            .setExecutable(let side):
+            self = side == .local ? .local : .send
+        case .renameAside: self = .local
+        case .copyRemote: self = .send
+        case .upload: self = isLarge ? .upload : .send
+        case .download: self = isLarge ? .download : .fetch
+        case .hash(.local): self = isLarge ? .hashLarge : .hash
+        case .hash(.remote), .checkHistory: self = .download
+        }
+    }
+
+    /// Returns how many jobs may run at once, and how many items and bytes each may have.
+    func limits(_ pace: Pace) -> (jobs: Int, items: Int, bytes: UInt64) {
+        let requests = min(max(pace.requestsInFlight, 2), 4)
+        return switch self {
+        case .local: (1, 4_096, .max)
+        case .hash: (2, 1_000, 16 << 20)
+        case .hashLarge: (2, 16, 16 << 20)
+        case .send, .fetch: (requests, 1_000, UInt64(min(pace.requestBytes, 8 << 20)))
+        case .upload, .download: (requests, 1, .max)
+        }
+    }
+}
+
+/// An operation with everything that it needs to run without the trees.
+struct Work: Sendable {
+    enum Action: Sendable {
+        case hash
+        case hashRemote(RemoteStamp)
+        case listVersions(RemoteStamp)
+        case change(RemoteChange)
+        /// The hashes are known unless the agent has restarted since it hashed the file.
+        case upload(Destination, FileAttributes, BlockHashes?)
+        /// `base` is the path of a local file that may have parts of the content.
+        case download(RemoteStamp, base: String?)
+    }
+
+    /// The entry when the operation began.
+    let entry: Entry
+    let operation: Operation
+    let action: Action
+    /// The entry's local path, or its remote one if it has none.
+    let path: String
+    var sent: SentChange?
+
+    var sizeBytes: UInt64 { self.operation.sizeBytes(of: self.entry) }
+}
+
+/// The result of a `Work` that has succeeded.
+enum Outcome: Sendable {
+    case hashed(BlockHashes)
+    case versions([(version: String, hash: [UInt8]?)])
+    /// The item is `nil` after a deletion.
+    case sent(RemoteItem?)
+    /// The content is durable at `StatePath.download`.
+    case downloaded(hash: [UInt8])
+}
+
+/// Operations that run together in the background.
+struct Job: Sendable {
+    let lane: Lane
+    let items: [Work]
+}
+
+/// A finished job, with a result for each item.
+struct JobResult: Sendable {
+    let job: Job
+    let outcomes: [Result<Outcome, ItemError>]
+
+    /// Whether the server may have changed, or may be unreachable.
+    var needsPull: Bool {
+        switch self.job.lane {
+        case .local, .hash, .hashLarge: false
+        case .send, .upload: true
+        case .fetch, .download:
+            self.outcomes.contains { if case .failure = $0 { true } else { false } }
+        }
+    }
+}
+
+extension Operation {
+    /// Returns the size of the content that the operation reads or transfers.
+    func sizeBytes(of entry: Entry) -> UInt64 {
+        switch self {
+        case .upload, .hash(.local): entry.local?.content?.sizeBytes ?? 0
+        case .download: entry.remote?.content?.sizeBytes ?? 0
+        case .createFolder, .move, .renameAside, .delete, .setExecutable, .copyRemote,
+            .hash(.remote), .checkHistory:
+            0
+        }
+    }
+}

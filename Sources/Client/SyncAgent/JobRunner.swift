@@ -1,0 +1,268 @@
+import FileClient
+import IORuntime
+import SyncPlan
+
+/// Hashes and transfers files in the background. It writes only to the temporary folder.
+struct JobRunner: Sendable {
+    /// A file that is open for writing is hashed only once it has not changed for this long.
+    private static let openQuietNanoseconds: Int64 = 5_000_000_000
+
+    private typealias Outcomes = [Result<Outcome, ItemError>]
+
+    let setup: Setup
+    let tree: any FolderTree
+    let remote: RemoteFolder
+
+    func run(_ job: Job) async -> JobResult {
+        let outcomes: Outcomes
+        do throws(ItemError) {
+            switch job.lane {
+            case .local: outcomes = []
+            case .hash, .hashLarge: outcomes = try await self.hash(job.items)
+            case .send: outcomes = try await self.send(job.items)
+            case .fetch: outcomes = try await self.fetch(job.items)
+            case .upload, .download: outcomes = [.success(try await self.transfer(job.items[0]))]
+            }
+        } catch { outcomes = job.items.map { _ in .failure(error) } }
+        return JobResult(job: job, outcomes: outcomes)
+    }
+
+    // MARK: Hashing
+
+    /// Hashes files, and makes them durable. Otherwise a power failure could revert a file after
+    /// its upload, and the old content would be uploaded as an edit.
+    private func hash(_ items: [Work]) async throws(ItemError) -> Outcomes {
+        let clock = try await self.onDisk { () throws(FileError) in
+            try self.tree.touch(StatePath.clock)
+        }
+        var outcomes: Outcomes = []
+        if items.allSatisfy({ $0.sizeBytes <= RemoteFolder.maxSmallFileBytes }) {
+            outcomes = await self.setup.environment.blocking(.compute) {
+                items.map { work in
+                    Result { () throws(ItemError) in
+                        try self.checkQuiet(work, at: clock)
+                        return .hashed(BlockHashes(bytes: try self.read(work)))
+                    }
+                }
+            }
+        } else {
+            for work in items {
+                do { outcomes.append(.success(try await self.hashLarge(work, at: clock))) } catch {
+                    outcomes.append(.failure(error))
+                }
+            }
+        }
+        let paths = zip(items, outcomes).compactMap { work, outcome in
+            if case .success = outcome { Array(work.path.utf8) } else { nil }
+        }
+        try await self.onDisk { () throws(FileError) in try self.tree.sync(paths) }
+        return outcomes
+    }
+
+    private func hashLarge(_ work: Work, at clock: Int64) async throws(ItemError) -> Outcome {
+        let environment = self.setup.environment
+        try await environment.blocking(.disk) { () throws(ItemError) in
+            try self.checkQuiet(work, at: clock)
+        }
+        let hashes = try await self.reading(work) { (file) async throws(FileClientError) in
+            try await BlockHashes.of(file, environment)
+        }
+        try await environment.blocking(.disk) { () throws(ItemError) in
+            try self.checkUnchanged(work)
+        }
+        return .hashed(hashes)
+    }
+
+    private func checkQuiet(_ work: Work, at clock: Int64) throws(ItemError) {
+        // Another write within the same tick of the clock would not change the stamp.
+        guard let changed = work.entry.localStamp?.changed, changed != clock else { throw .changed }
+        if (0..<Self.openQuietNanoseconds).contains(clock &- changed),
+            self.tree.isOpenForWriting(Array(work.path.utf8))
+        {
+            throw .inUse
+        }
+    }
+
+    private func checkUnchanged(_ work: Work) throws(ItemError) {
+        let status = try onItem { () throws(FileError) in
+            try self.tree.status(Array(work.path.utf8))
+        }
+        guard work.entry.isUnchanged(status) else { throw .changed }
+    }
+
+    /// Reads a small file or a link's target as it was scanned.
+    private func read(_ work: Work) throws(ItemError) -> [UInt8] {
+        let path = Array(work.path.utf8)
+        let bytes = try onItem { () throws(FileError) in
+            if work.entry.local?.content?.isLink == true { return try self.tree.readLink(path) }
+            let file = try self.tree.open(path, .read)
+            defer { file.close() }
+            return try file.read(Int(work.sizeBytes), at: 0)
+        }
+        try self.checkUnchanged(work)
+        guard bytes.count == work.sizeBytes else { throw .changed }
+        return bytes
+    }
+
+    // MARK: Batches
+
+    private func send(_ items: [Work]) async throws(ItemError) -> Outcomes {
+        let prepared = await self.setup.environment.blocking(.compute) {
+            items.map { work in Result { () throws(ItemError) in try self.change(for: work) } }
+        }
+        let changes = prepared.compactMap {
+            if case .success(let change) = $0 { change } else { nil }
+        }
+        var results = try await self.request { () async throws(FileClientError) in
+            changes.isEmpty ? [] : try await self.remote.apply(changes)
+        }.makeIterator()
+        return prepared.map { change in
+            change.flatMap { _ in
+                results.next()?.map(Outcome.sent).mapError(ItemError.init) ?? .failure(.changed)
+            }
+        }
+    }
+
+    private func change(for work: Work) throws(ItemError) -> RemoteChange {
+        if case .change(let change) = work.action { return change }
+        guard case .upload(let destination, let attributes, _) = work.action else { throw .changed }
+        let bytes = try self.read(work)
+        guard BlockHashes(bytes: bytes).contentHash == work.entry.local?.content?.hash else {
+            throw .changed
+        }
+        return .put(destination, bytes: bytes, attributes)
+    }
+
+    private func fetch(_ items: [Work]) async throws(ItemError) -> Outcomes {
+        let files = items.compactMap(\.entry.remoteStamp).map {
+            (number: $0.number, version: $0.version)
+        }
+        let contents = try await self.request { () async throws(FileClientError) in
+            try await self.remote.fetch(files)
+        }
+        return try await self.onDisk { () throws(FileError) in
+            var paths: [[UInt8]] = []
+            let outcomes = zip(items, contents).map { work, content in
+                Result { () throws(ItemError) in
+                    let outcome = try self.write(content.mapError(ItemError.init).get(), for: work)
+                    paths.append(StatePath.download(work.entry.id))
+                    return outcome
+                }
+            }
+            try self.tree.sync(paths)
+            return outcomes
+        }
+    }
+
+    private func write(_ bytes: [UInt8], for work: Work) throws(ItemError) -> Outcome {
+        let hash = BlockHashes(bytes: bytes).contentHash
+        guard let content = work.entry.remote?.content, let stamp = work.entry.remoteStamp,
+            bytes.count == content.sizeBytes, (content.hash ?? hash) == hash
+        else { throw .corrupted }
+        let path = StatePath.download(work.entry.id)
+        try onItem { () throws(FileError) in
+            if try self.tree.status(path) != nil { try self.tree.remove(path) }
+            if content.isLink {
+                try self.tree.createLink(path, to: bytes)
+            } else {
+                let file = try self.tree.open(path, .create)
+                defer { file.close() }
+                try file.write(bytes, at: 0)
+            }
+            try self.tree.setModified(path, nanoseconds: stamp.modified)
+        }
+        return .downloaded(hash: hash)
+    }
+
+    // MARK: Single files
+
+    private func transfer(_ work: Work) async throws(ItemError) -> Outcome {
+        switch work.action {
+        case .hash: throw .changed
+        case .change: return try await self.send([work])[0].get()
+        case .hashRemote(let stamp):
+            return try await self.request { () async throws(FileClientError) in
+                .hashed(try await self.remote.hashes(of: stamp.number, version: stamp.version))
+            }
+        case .listVersions(let stamp):
+            return try await self.request { () async throws(FileClientError) in
+                .versions(try await self.remote.contentHashes(ofVersionsOf: stamp.number))
+            }
+        case .download(let stamp, let base): return try await self.download(work, stamp, base: base)
+        case .upload(let destination, let attributes, let known):
+            return try await self.reading(work) { (file) async throws(FileClientError) in
+                var hashes = known
+                if hashes == nil { hashes = try await BlockHashes.of(file, self.setup.environment) }
+                guard let hashes, hashes.contentHash == work.entry.local?.content?.hash else {
+                    throw .changedWhileSent(path: work.path)
+                }
+                return try await self.setup.inbox.showing(work, isUpload: true) {
+                    (progress) async throws(FileClientError) in
+                    .sent(
+                        try await self.remote.upload(
+                            file, hashes, attributes, to: destination, progress: progress))
+                }
+            }
+        }
+    }
+
+    private func download(
+        _ work: Work, _ stamp: RemoteStamp, base basePath: String?
+    ) async throws(ItemError) -> Outcome {
+        guard let content = work.entry.remote?.content, !content.isLink else { throw .corrupted }
+        let path = StatePath.download(work.entry.id)
+        let (partial, base) = try await self.onDisk { () throws(FileError) in
+            if try self.tree.status(path)?.kind == .symbolicLink { try self.tree.remove(path) }
+            let partial = try self.tree.open(path, .openOrCreate)
+            // Without a base, the whole file is downloaded.
+            do throws(FileError) {
+                guard let basePath else { return (partial, (any File)?.none) }
+                return (partial, try self.tree.open(Array(basePath.utf8), .read))
+            } catch { return (partial, nil) }
+        }
+        defer { for file in [partial, base] { file?.close() } }
+        let hashes = try await self.request { () async throws(FileClientError) in
+            try await self.setup.inbox.showing(work, isUpload: false) {
+                (progress) async throws(FileClientError) in
+                try await self.remote.download(
+                    stamp.number, version: stamp.version, into: partial, base: base,
+                    progress: progress)
+            }
+        }
+        let hash = hashes.contentHash
+        guard hashes.sizeBytes == content.sizeBytes, (content.hash ?? hash) == hash else {
+            throw .corrupted
+        }
+        try await self.onDisk { () throws(FileError) in
+            try self.tree.setModified(path, nanoseconds: stamp.modified)
+            try self.tree.sync([path])
+        }
+        return .downloaded(hash: hash)
+    }
+
+    // MARK: Errors
+
+    private func reading<Value>(
+        _ work: Work, _ body: (any File) async throws(FileClientError) -> Value
+    ) async throws(ItemError) -> Value {
+        let file = try await self.onDisk { () throws(FileError) in
+            try self.tree.open(Array(work.path.utf8), .read)
+        }
+        defer { file.close() }
+        do { return try await body(file) } catch { throw ItemError(error) }
+    }
+
+    private func request<Value>(
+        _ send: () async throws(FileClientError) -> Value
+    ) async throws(ItemError) -> Value {
+        do { return try await send() } catch { throw ItemError(error) }
+    }
+
+    private func onDisk<Value: Sendable>(
+        _ work: @escaping @Sendable () throws(FileError) -> Value
+    ) async throws(ItemError) -> Value {
+        do { return try await self.setup.environment.blocking(.disk, throwing: work) } catch {
+            throw ItemError(error)
+        }
+    }
+}

@@ -1,0 +1,158 @@
+import IORuntime
+import Primitives
+import SyncPlan
+
+// A program can write to a file between the last check and its replacement. So a file is never
+// overwritten or unlinked in place. It is moved to the temporary folder, under a name that lists
+// the states in which it may be discarded. In any other state it goes back to the user, also after
+// a crash.
+extension LocalFolder {
+    /// How many names a conflict copy tries. If all are taken, it stays in the temporary folder.
+    private static let maxCopyNames = 1_000
+
+    /// Moves a downloaded file into place.
+    ///
+    /// - Parameters:
+    ///   - content: The downloaded version, which may no longer be the current one.
+    ///   - clock: The file system's time before this call.
+    func install(
+        _ entry: Entry, _ content: Content, isExecutable: Bool, keepsLocal: Bool, clock: Int64
+    ) throws(ItemError) {
+        guard let place = (entry.local ?? entry.remote)?.place else { return }
+        let text = try entry.local == nil ? self.path(to: place) : self.path(of: entry)
+        let (path, download) = (Array(text.utf8), StatePath.download(entry.id))
+        if entry.local != nil, self.tree.isOpenForWriting(path) { throw .inUse }
+        let (new, installed) = try onItem { () throws(FileError) in
+            if self.hasExecutableBit, !content.isLink {
+                let inherits = entry.local?.content?.isLink == false
+                if inherits { try self.tree.copyPermissions(from: path, to: download) }
+                if isExecutable != (inherits && entry.local?.isExecutable == true) {
+                    try self.tree.setExecutable(download, isExecutable)
+                }
+            }
+            guard let new = try self.tree.status(download) else { throw .notFound(path: text) }
+            if entry.local == nil {
+                try self.tree.rename(download, to: path)
+            } else {
+                let old = keepsLocal ? [] : [Self.fingerprint(entry)]
+                try self.replace(path, of: entry.id, discarding: [Self.fingerprint(new)] + old)
+            }
+            return (new, try self.tree.status(path))
+        }
+        self.unflushed.append(path)
+        let node = Node(place, content: content, isExecutable: isExecutable)
+        self.trees.didWriteLocal(entry.id, node, stamp: LocalStamp(installed ?? new))
+        // A write since the rename shows in the modification time only if that was in the past.
+        if installed.map(Self.fingerprint) != Self.fingerprint(new)
+            || new.modifiedNanoseconds >= clock
+        {
+            self.trees.update(entry.id) { $0.local?.content?.hash = nil }
+            self.unscanned.append(place)
+        }
+        self.log(.downloaded(text))
+    }
+
+    func removeFile(_ entry: Entry, at path: [UInt8]) throws(ItemError) {
+        if self.tree.isOpenForWriting(path) { throw .inUse }
+        let name = Self.displacedName(entry.id, discarding: [Self.fingerprint(entry)])
+        try onItem { () throws(FileError) in try self.tree.rename(path, to: Self.temporary(name)) }
+        self.release(name)
+    }
+
+    /// Deals with what a crash has left in the temporary folder, and removes obsolete downloads.
+    func cleanUp() throws(FileError) {
+        for file in try self.tree.list(Array(StatePath.temporary.utf8)) {
+            let name = String(decoding: file.name, as: UTF8.self)
+            if name.hasBytePrefix("old_") {
+                self.release(name)
+            } else if self.entry(inName: name).map({ $0.isSettled || $0.remote == nil }) ?? true {
+                try self.tree.remove(Self.temporary(name))
+            }
+        }
+    }
+
+    private func replace(_ path: [UInt8], of id: EntryID, discarding: [String]) throws(FileError) {
+        let name = Self.displacedName(id, discarding: discarding)
+        let (download, displaced) = (StatePath.download(id), Self.temporary(name))
+        try self.tree.rename(download, to: displaced)
+        defer { self.release(name) }
+        guard try !self.tree.exchange(displaced, path) else { return }
+        try self.tree.rename(displaced, to: download)
+        try self.tree.rename(path, to: displaced)
+        try self.tree.rename(download, to: path)
+    }
+
+    /// Discards a displaced file, or gives it back. After an error, `cleanUp` tries again.
+    private func release(_ name: String) {
+        let path = Self.temporary(name)
+        do throws(FileError) {
+            guard let status = try self.tree.status(path) else { return }
+            let isKnown = name.splitBytes(separator: "_").contains {
+                $0 == Self.fingerprint(status)
+            }
+            if isKnown, !self.tree.isOpenForWriting(path) { return try self.tree.remove(path) }
+            try self.giveBack(path, status, of: self.entry(inName: name))
+        } catch {
+            self.log(.notice("can't put a changed file back yet: \(error)"))
+        }
+    }
+
+    private func giveBack(_ path: [UInt8], _ status: EntryStatus, of entry: Entry?)
+        throws(FileError)
+    {
+        var place = (entry?.local ?? entry?.remote)?.place ?? Place(.root, "recovered")
+        var folder = self.trees.path(of: place.parent, on: .local)
+        if try folder.map({ (path) throws(FileError) in try self.hasFolder(place.parent, at: path) }
+        )
+            != true
+        {
+            (place.parent, folder) = (.root, "")
+        }
+        let prefix = folder.map { $0.isEmpty ? "" : "\($0)/" } ?? ""
+        let time = min(
+            Timestamp(milliseconds: status.modifiedNanoseconds / 1_000_000), self.author.time)
+        for number in 0...Self.maxCopyNames {
+            let name =
+                number == 0
+                ? place.name
+                : ConflictName.make(
+                    place.name, isFolder: status.kind == .directory, user: self.author.user,
+                    time: time, number: number)
+            let copy = Place(place.parent, name)
+            if number > 0, self.trees.entry(at: copy, on: .remote) != nil { continue }
+            do { try self.tree.rename(path, to: Array((prefix + name).utf8)) } catch .exists {
+                continue
+            }
+            self.unflushed.append(Array((prefix + name).utf8))
+            self.unscanned.append(copy)
+            if number > 0 { self.log(.conflict(prefix + place.name, copy: prefix + name)) }
+            return
+        }
+        throw .exists(path: prefix + place.name)
+    }
+
+    // MARK: Names
+
+    private static func temporary(_ name: String) -> [UInt8] {
+        Array("\(StatePath.temporary)/\(name)".utf8)
+    }
+
+    private static func displacedName(_ id: EntryID, discarding fingerprints: [String]) -> String {
+        (["old", "\(id.rawValue)"] + fingerprints).joined(separator: "_")
+    }
+
+    private func entry(inName name: String) -> Entry? {
+        name.splitBytes(separator: "_").dropFirst().first.flatMap { UInt64($0) }
+            .flatMap { self.trees[EntryID(rawValue: $0)] }
+    }
+
+    /// Returns what identifies a state of a file across renames, which set its change time.
+    private static func fingerprint(_ status: EntryStatus) -> String {
+        "\(status.identity.inode).\(status.sizeBytes).\(status.modifiedNanoseconds)"
+    }
+
+    private static func fingerprint(_ entry: Entry) -> String {
+        guard let stamp = entry.localStamp, let content = entry.local?.content else { return "" }
+        return "\(stamp.inode).\(content.sizeBytes).\(stamp.modified)"
+    }
+}

@@ -1,0 +1,135 @@
+import Cryptography
+import FileClient
+import Primitives
+import SyncPlan
+
+/// One complete pass over the change feed.
+struct Pull: Sendable {
+    let folder: RemoteFolder
+    let update: RemoteUpdate
+    let state: FolderState
+    /// The name of the signed-in user.
+    let user: String
+}
+
+/// Follows the changes of the remote folder.
+struct RemoteFeed {
+    let folder: RemoteFolder
+    /// The folder's change number at the end of the last pass.
+    private(set) var change: UInt64 = 0
+    private var cursor: String
+    private let user: String
+    private let remotePath: String
+    private let engine: SharedEngine
+
+    /// Finds the remote folder: by path the first time, and afterwards wherever it has moved.
+    static func connect(_ setup: Setup, _ engine: SharedEngine) async throws(SyncError) -> Self {
+        let (position, client, path) = (engine.position, setup.client, setup.options.remotePath)
+        do throws(FileClientError) {
+            let user = try await client.drives?.names().first ?? ""
+            let folder =
+                position.number == 0
+                ? try await RemoteFolder.open(path, createsMissing: true, client: client)
+                : RemoteFolder(
+                    client: client, drive: position.drive, number: position.number,
+                    life: position.life)
+            return RemoteFeed(
+                folder: folder, cursor: position.cursor, user: user, remotePath: path,
+                engine: engine)
+        } catch {
+            throw position.wasRevoked && error.isMissing
+                ? .revoked(remotePath: path) : .remote(error)
+        }
+    }
+
+    /// Returns the changes since the last call.
+    mutating func pull() async throws(SyncError) -> Pull {
+        var update = RemoteUpdate()
+        var pass = self.cursor.isEmpty ? .expired : try await self.changes(self.cursor, update)
+        if pass == .expired {
+            update = RemoteUpdate(isComplete: true)
+            let listed = try await self.request { () async throws(FileClientError) in
+                try await self.folder.items(below: self.folder.number) { page in
+                    for item in page { update.change(RemoteNode(item)) }
+                }
+            }
+            pass = try await self.changes(listed.cursor, update)
+        }
+        switch pass {
+        case .changes(let events, let state):
+            for event in events {
+                switch event {
+                case .changed(let item): update.change(RemoteNode(item))
+                case .left(let number): update.remove(number)
+                }
+            }
+            (self.cursor, self.change) = (state.cursor, state.change)
+            return Pull(folder: self.folder, update: update, state: state, user: self.user)
+        case .expired: throw .remote(.malformedResponse(subject: self.remotePath))
+        case .restored:
+            try await self.engine.run { (engine) throws(SyncError) in
+                try engine.reset(keepsFolder: false)
+            }
+            throw .outdatedState(reason: "the drive was restored from a backup")
+        }
+    }
+
+    /// Returns the server's digest, or `nil` if the folder has changed since the last pass.
+    func digest() async throws(SyncError) -> TreeDigest? {
+        let result = try await self.request { () async throws(FileClientError) in
+            try await self.folder.digest()
+        }
+        return result?.change == self.change ? result?.digest : nil
+    }
+
+    private func changes(
+        _ cursor: String, _ listing: RemoteUpdate
+    ) async throws(SyncError) -> ChangePass {
+        try await self.request { () async throws(FileClientError) in
+            try await self.folder.changes(since: cursor) { number in
+                if number == self.folder.number { return true }
+                return listing.isComplete
+                    ? listing.contains(number) : await self.engine.knows(number)
+            }
+        }
+    }
+
+    /// Sends a request about the folder. Only the server's explicit word counts as revocation.
+    private func request<Value>(
+        _ send: () async throws(FileClientError) -> Value
+    ) async throws(SyncError) -> Value {
+        do throws(FileClientError) { return try await send() } catch {
+            guard error.isMissing else { throw .remote(error) }
+        }
+        let isRevoked: Bool
+        do { isRevoked = try await self.folder.isRevoked() } catch { throw .remote(error) }
+        guard isRevoked else { throw .remoteFolderMissing(remotePath: self.remotePath) }
+        try await self.engine.run { (engine) throws(SyncError) in try engine.revoke() }
+        throw .revoked(remotePath: self.remotePath)
+    }
+}
+
+extension FileClientError {
+    /// Whether an item doesn't exist or can't be accessed, which the server doesn't tell apart.
+    fileprivate var isMissing: Bool {
+        if case .noSuchDrive = self { return true }
+        guard case .refused(let refusal, _) = self else { return false }
+        return refusal.code == "no-such-file" || refusal.code == "forbidden"
+    }
+}
+
+extension RemoteNode {
+    init(_ item: RemoteItem) {
+        let attributes = item.file?.attributes
+        let isLink = attributes?.isSymbolicLink == true
+        self.init(
+            parent: item.place.parent, name: item.place.name,
+            content: item.file.map {
+                Content(hash: $0.contentHash, sizeBytes: $0.sizeBytes, isLink: isLink)
+            }, isExecutable: attributes?.isExecutable == true && !isLink,
+            stamp: RemoteStamp(
+                number: item.number, version: item.file?.version ?? "", change: item.change,
+                modified: attributes?.modifiedNanoseconds ?? 0, updated: item.updated,
+                updatedBy: item.updatedBy))
+    }
+}

@@ -1,0 +1,155 @@
+import IORuntime
+import Primitives
+import SyncPlan
+
+// Decides which entry each name on disk is. A file is identified by its name first, because editors
+// save by replacing the file. A folder is identified by its inode first, because its shares must
+// follow it. Entries that are missing wait below `EntryID.detached` until the scan ends.
+extension Scanner {
+    func compare(_ listing: Listing, of folder: EntryID, at path: String, _ scope: Scope) {
+        let names = listing.known.map { Array($0.local?.place.name.utf8 ?? "".utf8) }
+        var missing = Dictionary(zip(names, listing.known)) { first, _ in first }
+        var arrivals: [(place: Place, status: EntryStatus)] = []
+        let isDeepest = path.utf8.count { $0 == UInt8(ascii: "/") } >= Self.maxDepth
+        let rules = self.trees.rules
+        for item in listing.found {
+            let place = Place(folder, String(decoding: item.name, as: UTF8.self))
+            let itemPath = path.isEmpty ? place.name : "\(path)/\(place.name)"
+            let entry = missing[item.name].flatMap { $0.isSame(as: item.status) ? $0 : nil }
+            if entry != nil { missing[item.name] = nil }
+            if rules.ignores(itemPath, isFolder: item.status.kind == .directory) {
+                if let entry { self.trees.untrack(entry.id) }
+            } else if let entry {
+                self.update(entry, at: place, item.status)
+                if entry.isFolder, case .subtree = scope { self.work.append((entry.id, .subtree)) }
+            } else if !SyncRules.isValid(name: place.name) || Array(place.name.utf8) != item.name {
+                self.skipped[folder, default: [:]][item.name] = .invalidName
+            } else if item.status.kind == .special {
+                self.skipped[folder, default: [:]][item.name] = .unsupportedType
+            } else if isDeepest || rules.deselects(itemPath) {
+                self.skipped[folder, default: [:]][item.name] = isDeepest ? .tooDeep : .excluded
+            } else {
+                arrivals.append((place, item.status))
+            }
+        }
+        for (name, entry) in zip(names, listing.known) where missing[name] != nil {
+            self.trees.update(entry.id) { $0.local?.place = Place(.detached, "\($0.id.rawValue)") }
+        }
+        for (place, status) in arrivals { self.identify(place, status, scope) }
+    }
+
+    /// Finds or creates the entry for a name that the local tree doesn't have.
+    private func identify(_ place: Place, _ status: EntryStatus, _ scope: Scope) {
+        let name = Array(place.name.utf8)
+        guard self.trees.entry(at: place, on: .local) == nil else {
+            self.skipped[place.parent, default: [:]][name] = .nameCollision
+            return
+        }
+        let isFolder = status.kind == .directory
+        let owner = self.owner(of: place, isFolder: isFolder)
+        var entry = isFolder || owner == nil ? self.movedEntry(status) : nil
+        if let moved = entry, let old = moved.local?.place, self.contains(moved.id, place.parent) {
+            // The tree is outdated, since a folder can't be inside itself.
+            self.stall(place.parent, .names([name]))
+            return self.visitLater(old)
+        }
+        if entry == nil, let owner {
+            if isFolder, self.undecided != nil {
+                self.undecided?.append((place.parent, .names([name])))
+                return
+            }
+            // If the owner's old file was moved aside, that is now a new one.
+            if let old = owner.local?.place { self.visitLater(old) }
+            entry = owner
+        }
+        guard let entry = entry ?? self.trees[self.trees.create(isFolder: isFolder)] else { return }
+        self.update(entry, at: place, status)
+        guard isFolder else { return }
+        // The watches below a moved folder stay valid, so its contents needn't be scanned.
+        var isOnlyMoved = entry.local != nil && entry.isSame(as: status)
+        if case .subtree = scope { isOnlyMoved = false }
+        self.work.append(
+            (entry.id, isOnlyMoved && !self.trees.rules.dependOnFolders ? .listing : .subtree))
+        self.hasMovedFolder = self.hasMovedFolder || entry.local != nil
+    }
+
+    /// Returns the entry that was synced at `place`, if its deletion or move has not been sent.
+    private func owner(of place: Place, isFolder: Bool) -> Entry? {
+        guard let entry = self.trees.entry(at: place, on: .remote), entry.isFolder == isFolder,
+            entry.localStamp != nil, entry.synced?.place == entry.remote?.place,
+            !entry.sent.contains(where: { $0.place != nil })
+        else { return nil }
+        return !isFolder || (entry.local?.place.parent ?? .detached) == .detached ? entry : nil
+    }
+
+    /// Returns the entry that has this inode, if that is no longer where the tree has it.
+    private func movedEntry(_ status: EntryStatus) -> Entry? {
+        let stamp = LocalStamp(status)
+        guard let entry = self.trees.entry(withInode: stamp.inode),
+            entry.isFolder == (status.kind == .directory),
+            entry.localStamp?.isSameFile(as: stamp) == true, !entry.isFolder || stamp.created != 0
+        else { return nil }
+        guard let path = self.trees.path(of: entry.id, on: .local), let place = entry.local?.place
+        else { return entry }
+        do {
+            // The old name may be a hard link, or an editor's new file.
+            guard let old = try self.folder.tree.status(Array(path.utf8)), entry.isSame(as: old)
+            else { return entry }
+            if old.identity != status.identity { self.visitLater(place) }
+            return nil
+        } catch { return nil }
+    }
+
+    /// Returns whether `id` is `folder` or below it in the local tree.
+    private func contains(_ folder: EntryID, _ id: EntryID) -> Bool {
+        sequence(first: id) { self.trees[$0]?.local?.place.parent }.prefix(SyncTrees.maxDepth)
+            .contains(folder)
+    }
+
+    private func update(_ entry: Entry, at place: Place, _ status: EntryStatus) {
+        let stamp = LocalStamp(status)
+        var node = Node(place)
+        if !entry.isFolder {
+            let old = entry.local?.content
+            let isUnchanged = entry.localStamp == stamp && old?.sizeBytes == status.sizeBytes
+            node.content = Content(
+                hash: isUnchanged ? old?.hash : nil, sizeBytes: status.sizeBytes,
+                isLink: status.kind == .symbolicLink)
+            node.isExecutable =
+                self.folder.hasExecutableBit
+                ? status.isExecutable : (entry.local ?? entry.synced)?.isExecutable == true
+        }
+        guard node != entry.local || stamp != entry.localStamp else { return }
+        self.trees.update(entry.id) { ($0.local, $0.localStamp) = (node, stamp) }
+        guard !entry.isFolder else { return }
+        let isMoved = entry.synced.map { $0.place != place && entry.local?.place != place } == true
+        self.changes.append((entry.id, isMoved ? .moved : .written))
+    }
+}
+
+extension Entry {
+    /// Returns whether what is now at this entry's path still is this entry.
+    func isSame(as status: EntryStatus) -> Bool {
+        self.isFolder
+            ? status.kind == .directory && self.localStamp == LocalStamp(status)
+            : status.kind == .file || status.kind == .symbolicLink
+    }
+
+    /// Returns whether this entry is exactly as it was scanned.
+    func isUnchanged(_ status: EntryStatus?) -> Bool {
+        guard let status, self.isSame(as: status) else { return false }
+        return self.localStamp == LocalStamp(status)
+            && (self.local?.content?.sizeBytes ?? status.sizeBytes) == status.sizeBytes
+    }
+}
+
+extension LocalStamp {
+    /// A folder's stamp omits the times, which change with its contents.
+    init(_ status: EntryStatus) {
+        let isFolder = status.kind == .directory
+        self.init(
+            inode: status.identity.inode, created: status.identity.createdNanoseconds,
+            modified: isFolder ? 0 : status.modifiedNanoseconds,
+            changed: isFolder ? 0 : status.changedNanoseconds)
+    }
+}

@@ -1,0 +1,210 @@
+import FileClient
+import IORuntime
+import Primitives
+import SyncPlan
+
+/// Brings the local tree up to date with the folder. Events only say where to look.
+final class Scanner {
+    /// Deeper folders are skipped. It exceeds what a drive allows, so the server reports the rest.
+    static let maxDepth = 100
+    /// What is still unresolved after this many passes is left to the next scan.
+    private static let maxPasses = 64
+
+    /// How much of a folder to look at.
+    enum Scope {
+        case names(Set<[UInt8]>)
+        case listing
+        case subtree
+
+        mutating func include(_ other: Scope) {
+            switch (consume self, other) {
+            case (.names(var names), .names(let more)):
+                names.formUnion(more)
+                self = .names(names)
+            case (.subtree, _), (_, .subtree): self = .subtree
+            case (.listing, _), (_, .listing): self = .listing
+            }
+        }
+    }
+
+    /// What a scan has found out about an entry.
+    enum Change { case written, moved, deleted }
+
+    let folder: LocalFolder
+    let trees: SyncTrees
+    let watcher: (any FolderWatcher)?
+    /// Whether every folder has a watch.
+    private(set) var isWatching: Bool
+    /// The names that can't be synced, by folder. The empty name is the folder itself.
+    var skipped: [EntryID: [[UInt8]: ItemError]] = [:]
+    private var watches: [Int32: EntryID] = [:]
+    private var dirty: [EntryID: Scope] = [.root: .subtree]
+
+    // The state of the current scan.
+    var work: [(folder: EntryID, scope: Scope)] = []
+    /// Folders that weren't where the tree has them. They are tried again after a folder has moved.
+    var stalled: [EntryID: Scope] = [:]
+    var hasMovedFolder = false
+    /// New folders with the name of a missing one, which may still turn up elsewhere.
+    var undecided: [(folder: EntryID, scope: Scope)]? = []
+    var changes: [(id: EntryID, change: Change)] = []
+
+    init(_ folder: LocalFolder, watcher: (any FolderWatcher)?) {
+        self.folder = folder
+        self.trees = folder.trees
+        self.watcher = watcher
+        self.isWatching = watcher != nil
+    }
+
+    var isDirty: Bool { !self.dirty.isEmpty }
+
+    /// Whether the next scan covers the whole folder.
+    var willScanAll: Bool {
+        if case .subtree = self.dirty[.root] { true } else { false }
+    }
+
+    // MARK: Where to look
+
+    func mark(_ folder: EntryID, _ scope: Scope) {
+        self.dirty[folder, default: .names([])].include(scope)
+    }
+
+    func mark(_ place: Place) { self.mark(place.parent, .names([Array(place.name.utf8)])) }
+
+    func mark(_ event: FolderEvent) {
+        switch event {
+        case .overflow: self.mark(.root, .subtree)
+        case .changed(let watch, let name):
+            if let id = self.watches[watch], id == .root || self.trees[id]?.local != nil {
+                return self.mark(id, .names([name]))
+            }
+            self.watches[watch] = nil
+            self.watcher?.remove(watch)
+        }
+    }
+
+    // MARK: Scanning
+
+    /// Scans what has been marked, and returns the changes of files and the deletions.
+    func scan(isCancelled: () -> Bool) throws(SyncError) -> [(id: EntryID, change: Change)] {
+        var oldWatches: [Int32] = []
+        if self.willScanAll {
+            oldWatches = self.watches.keys.sorted()
+            (self.watches, self.skipped, self.isWatching) = ([:], [:], self.watcher != nil)
+        }
+        self.work = Self.ordered(self.dirty)
+        (self.dirty, self.undecided) = ([:], [])
+        for _ in 0..<Self.maxPasses where !self.work.isEmpty {
+            while let next = self.work.popLast() {
+                guard !isCancelled() else { throw .remote(.cancelled) }
+                self.visit(next.folder, next.scope)
+            }
+            if self.hasMovedFolder, !self.stalled.isEmpty {
+                (self.work, self.stalled) = (Self.ordered(self.stalled), [:])
+            } else {
+                self.work = self.undecided.take() ?? []
+            }
+            self.hasMovedFolder = false
+        }
+        self.removeDetached()
+        for (id, scope) in self.work + Self.ordered(self.stalled) + (self.undecided ?? [])
+        where id == .root || self.trees.path(of: id, on: .local) != nil {
+            self.mark(id, scope)
+        }
+        for watch in oldWatches where self.watches[watch] == nil { self.watcher?.remove(watch) }
+        defer { (self.work, self.stalled, self.changes) = ([], [:], []) }
+        return self.changes
+    }
+
+    /// Returns the folders with the oldest, which tend to be the topmost, at the end.
+    private static func ordered(_ scopes: [EntryID: Scope]) -> [(folder: EntryID, scope: Scope)] {
+        scopes.sorted { $0.key > $1.key }.map { ($0.key, $0.value) }
+    }
+
+    private func visit(_ id: EntryID, _ scope: Scope) {
+        guard let path = self.trees.path(of: id, on: .local) else { return self.stall(id, scope) }
+        do throws(FileError) {
+            let listing = try self.read(id, at: path, scope)
+            // Checking afterwards proves that the listing belongs to this folder.
+            guard try self.folder.hasFolder(id, at: path) else { throw .notFound(path: path) }
+            if let watch = listing.watch { self.watches[watch] = id }
+            if listing.isWhole { self.skipped[id] = nil }
+            self.compare(listing, of: id, at: path, scope)
+        } catch .notFound {
+            self.stall(id, scope)
+            if let place = self.trees[id]?.local?.place { self.visitLater(place) }
+        } catch {
+            self.skipped[id, default: [:]][[]] = ItemError(error)
+        }
+    }
+
+    func stall(_ id: EntryID, _ scope: Scope) {
+        self.stalled[id, default: .names([])].include(scope)
+    }
+
+    func visitLater(_ place: Place) {
+        guard place.parent != .detached else { return }
+        self.work.append((place.parent, .names([Array(place.name.utf8)])))
+    }
+
+    /// Part or all of a folder, on disk and in the local tree.
+    struct Listing {
+        var found: [FolderEntry] = []
+        var known: [Entry] = []
+        var isWhole = false
+        var watch: Int32?
+    }
+
+    private func read(_ id: EntryID, at path: String, _ scope: Scope) throws(FileError) -> Listing {
+        if case .names(let names) = scope, let listing = try self.read(names, in: id, at: path) {
+            return listing
+        }
+        // The watch comes first, so that no change falls between the listing and the events.
+        let watch = try self.watcher?.add(Array(path.utf8))
+        if watch == nil { self.isWatching = false }
+        return Listing(
+            found: try self.folder.tree.list(Array(path.utf8)),
+            known: self.trees.children(of: id, on: .local), isWhole: true, watch: watch)
+    }
+
+    /// Looks up single names. Returns `nil` if only a listing can tell how names are spelled.
+    private func read(
+        _ names: Set<[UInt8]>, in id: EntryID, at path: String
+    ) throws(FileError) -> Listing? {
+        if let skipped = self.skipped[id],
+            skipped[[]] != nil || skipped.values.contains(.nameCollision)
+        {
+            return nil
+        }
+        var (listing, keys) = (Listing(), Set<[UInt8]>())
+        let prefix = path.isEmpty ? [] : Array("\(path)/".utf8)
+        for name in names.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
+            let text = String(decoding: name, as: UTF8.self)
+            guard keys.insert(FoldedName.of(text)).inserted else { return nil }
+            if let entry = self.trees.entry(at: Place(id, text), on: .local) {
+                guard entry.local?.place.name.utf8.elementsEqual(name) == true else { return nil }
+                listing.known.append(entry)
+            }
+            if let status = try self.folder.tree.status(prefix + name) {
+                listing.found.append(FolderEntry(name: name, status: status))
+            }
+        }
+        for name in names { self.skipped[id]?[name] = nil }
+        return listing
+    }
+
+    /// Records the deletion of what the scan has missed and not found elsewhere.
+    private func removeDetached() {
+        self.trees.walk(.detached, on: .local) { entry in
+            self.trees.update(entry.id) {
+                $0.local = nil
+                if $0.synced == nil, $0.sent.isEmpty { $0.localStamp = nil }
+            }
+            self.changes.append((entry.id, .deleted))
+            return true
+        }
+        self.skipped = self.skipped.filter {
+            !$0.value.isEmpty && ($0.key == .root || self.trees[$0.key]?.local != nil)
+        }
+    }
+}

@@ -1,0 +1,161 @@
+import FileClient
+import IORuntime
+import Primitives
+import SyncPlan
+
+/// Syncs a folder from opening its state until the first error.
+final class Session {
+    private static let digestInterval = Duration.seconds(24 * 3_600)
+    /// How soon a digest is requested again after the folder changed during the server's walk.
+    private static let digestRetryDelay = Duration.seconds(600)
+    /// How many times a verification starts over because something has changed meanwhile.
+    private static let maxVerifications = 5
+    /// How long after the last change the session keeps a WebSocket open.
+    private static let activePeriod = Duration.seconds(300)
+    /// The minimum time between two deliveries of folder events.
+    private static let eventInterval = Duration.milliseconds(20)
+
+    private let setup: Setup
+    private let engine: SharedEngine
+    private var feed: RemoteFeed
+    private let runner: JobRunner
+    private let remoteWatcher: RemoteWatcher?
+    private var isWatchingRemote = false
+    private var lastActivity: Instant
+    private var nextDigest: Instant
+    /// How many more times a requested verification may start.
+    private var verificationsLeft = 0
+
+    /// Runs a session. Returns `nil` when a single pass is complete, and otherwise what ended it.
+    static func run(_ setup: Setup, isContinuous: Bool) async -> SyncError? {
+        setup.inbox.isCancelled = false
+        return await withTaskCancellationHandler {
+            let engine: SharedEngine
+            do throws(SyncError) {
+                engine = try await SharedEngine.open(setup, isContinuous: isContinuous)
+            } catch { return error }
+            let error = await withDiscardingTaskGroup { group -> SyncError? in
+                defer { group.cancelAll() }
+                do throws(SyncError) {
+                    let feed = try await RemoteFeed.connect(setup, engine)
+                    let session = Session(setup, engine, feed, isContinuous: isContinuous)
+                    defer { session.remoteWatcher?.close() }
+                    try await session.loop(&group)
+                    return nil
+                } catch { return error }
+            }
+            await engine.close()
+            // The jobs' results refer to the closed engine.
+            setup.inbox.post { $0 = Arrivals(requests: $0.requests) }
+            return error
+        } onCancel: {
+            setup.inbox.isCancelled = true
+        }
+    }
+
+    private init(_ setup: Setup, _ engine: SharedEngine, _ feed: RemoteFeed, isContinuous: Bool) {
+        let environment = setup.environment
+        self.setup = setup
+        self.engine = engine
+        self.feed = feed
+        self.runner = JobRunner(setup: setup, tree: engine.tree, remote: feed.folder)
+        self.remoteWatcher = isContinuous ? RemoteWatcher(feed.folder) : nil
+        self.lastActivity = environment.now
+        let age = max(.zero, environment.wallClock - engine.position.digestChecked)
+        self.nextDigest = environment.now + max(.zero, Self.digestInterval - age)
+        if !isContinuous { setup.inbox.request { $0.verifies = true } }
+    }
+
+    private func loop(_ group: inout DiscardingTaskGroup) async throws(SyncError) {
+        let (inbox, environment) = (self.setup.inbox, self.setup.environment)
+        self.watchFolder(&group)
+        var (isFirst, rescans) = (true, false)
+        while !Task.isCancelled {
+            var arrivals = inbox.take()
+            if arrivals.requests.verifies { self.verificationsLeft = Self.maxVerifications }
+            if arrivals.hasRemoteChanged { self.isWatchingRemote = false }
+            if rescans { arrivals.events.append(.overflow) }
+            // The feed is read after the results were taken, so that it includes their effects.
+            let needsPull =
+                isFirst || rescans || arrivals.hasRemoteChanged || arrivals.requests != Requests()
+                || arrivals.results.contains(where: \.needsPull)
+            let pull = needsPull ? try await self.feed.pull() : nil
+            let round = Round(arrivals: arrivals, pull: pull, pace: self.setup.client.pace)
+            let report = try await self.engine.run { (engine) throws(SyncError) in
+                try engine.advance(round)
+            }
+            for job in report.jobs {
+                group.addTask { [runner] in
+                    let result = await runner.run(job)
+                    inbox.post { $0.results.append(result) }
+                }
+            }
+            if !report.isIdle { self.lastActivity = environment.now }
+            self.watchRemote(&group)
+            (isFirst, rescans) = (false, try await self.publish(report))
+            if rescans { continue }
+            if self.remoteWatcher == nil, report.isIdle { return }
+            await inbox.wait(atMost: report.wakeAt - environment.now)
+        }
+        throw .remote(.cancelled)
+    }
+
+    /// Publishes a round's status, after any verification that is due.
+    ///
+    /// - Returns: Whether the verification needs another round that scans everything.
+    private func publish(_ report: Report) async throws(SyncError) -> Bool {
+        let (inbox, environment) = (self.setup.inbox, self.setup.environment)
+        var status = report.status
+        let wasUpToDate = inbox.status.state == .upToDate
+        if report.isIdle, self.verificationsLeft > 0 {
+            self.verificationsLeft -= 1
+            if report.hasScannedAll, try await self.checkDigest() {
+                self.verificationsLeft = 0
+            } else if self.verificationsLeft > 0 {
+                return true
+            } else if self.remoteWatcher == nil, status.state == .upToDate {
+                status.state = .syncing
+            }
+        } else if report.isIdle, environment.now >= self.nextDigest {
+            self.nextDigest = environment.now + Self.digestRetryDelay
+            _ = try await self.checkDigest()
+        }
+        if status.state == .upToDate, !wasUpToDate { status.verified = environment.wallClock }
+        inbox.publish(status)
+        return false
+    }
+
+    private func checkDigest() async throws(SyncError) -> Bool {
+        guard let digest = try await self.feed.digest() else { return false }
+        try await self.engine.run { (engine) throws(SyncError) in try engine.check(digest) }
+        self.nextDigest = self.setup.environment.now + Self.digestInterval
+        return true
+    }
+
+    private func watchFolder(_ group: inout DiscardingTaskGroup) {
+        guard let watcher = self.engine.watcher else { return }
+        let (setup, interval) = (self.setup, Self.eventInterval)
+        group.addTask {
+            while case let events = await watcher.next(), !events.isEmpty {
+                setup.inbox.post { $0.events += events }
+                try? await setup.loop.sleep(for: interval)
+            }
+        }
+    }
+
+    private func watchRemote(_ group: inout DiscardingTaskGroup) {
+        guard let watcher = self.remoteWatcher, !self.isWatchingRemote else { return }
+        self.isWatchingRemote = true
+        let isActive = self.setup.environment.now - self.lastActivity < Self.activePeriod
+        let (setup, change, period) = (self.setup, self.feed.change, Self.activePeriod)
+        group.addTask {
+            await withTaskGroup { race in
+                race.addTask { await watcher.wait(after: change, isActive: isActive) }
+                if isActive { race.addTask { try? await setup.loop.sleep(for: period) } }
+                await race.next()
+                race.cancelAll()
+            }
+            setup.inbox.post { $0.hasRemoteChanged = true }
+        }
+    }
+}

@@ -1,0 +1,47 @@
+import IORuntime
+import SyncPlan
+import Synchronization
+
+/// Runs an `Engine` on the threads for blocking work.
+final class SharedEngine: Sendable {
+    let tree: any FolderTree
+    let watcher: (any FolderWatcher)?
+    /// The position when the engine was opened.
+    let position: SyncPosition
+    private let environment: any Environment
+    private let engine: Mutex<Engine>
+
+    static func open(_ setup: Setup, isContinuous: Bool) async throws(SyncError) -> SharedEngine {
+        try await setup.environment.blocking(.metadata) { () throws(SyncError) in
+            try SharedEngine(setup, isContinuous: isContinuous)
+        }
+    }
+
+    private init(_ setup: Setup, isContinuous: Bool) throws(SyncError) {
+        let engine = try Engine(setup, isContinuous: isContinuous)
+        self.tree = engine.folder.tree
+        self.watcher = engine.scanner.watcher
+        self.position = engine.trees.position
+        self.environment = setup.environment
+        self.engine = Mutex(engine)
+    }
+
+    func run<Value: Sendable>(
+        _ work: @escaping @Sendable (Engine) throws(SyncError) -> Value
+    ) async throws(SyncError) -> Value {
+        try await self.environment.blocking(.metadata) { () throws(SyncError) in
+            try self.engine.withLock { (engine) throws(SyncError) in try work(engine) }
+        }
+    }
+
+    /// Returns whether the remote tree has this item.
+    func knows(_ number: UInt64) async -> Bool {
+        await self.environment.blocking(.metadata) {
+            self.engine.withLock { $0.trees.entry(withNumber: number)?.remote != nil }
+        }
+    }
+
+    func close() async {
+        await self.environment.blocking(.metadata) { self.engine.withLock { $0.close() } }
+    }
+}
