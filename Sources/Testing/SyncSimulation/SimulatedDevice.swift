@@ -50,13 +50,14 @@ final class SimulatedDevice: @unchecked Sendable {
             isOnlyWriter: index == 0 && scenario.hasOneWriter)
         self.clientOptions = client
         self.random = SeededGenerator(seed: simulator.generator.next())
-        self.options = SyncOptions(folder: Self.folder, remotePath: remotePath, mayInitialize: true)
+        self.options = SyncOptions(folder: Self.folder, remotePath: remotePath)
         self.options.log = { [unowned self] event in
             if case .conflict = event { self.conflictCount += 1 }
             simulator.note(self.machine.name, "agent: \(event)")
         }
         try self.changeMounts { root throws(FileError) in
             try root.createFolder(Self.name(Self.folder))
+            try root.createFolder(Self.name(Self.folder) + Array("/.holdfast".utf8))
         }
         for _ in 0..<(self.writes ? self.random.below(6) : 0) { self.user.act() }
         self.user.finish()
@@ -74,7 +75,6 @@ final class SimulatedDevice: @unchecked Sendable {
         let agent = SyncAgent(
             process, loop: loop, client: client, stores: SimulatedStoreFactory(self.machine),
             options: self.options)
-        self.options.mayInitialize = false
         let task = loop.spawn {
             await agent.run()
             client.close()
