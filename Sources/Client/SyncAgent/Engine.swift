@@ -190,12 +190,6 @@ final class Engine {
         let next = self.now + max(interval, (self.now - start) * Self.scanShare)
         self.nextFullScan = isFull ? next : min(self.nextFullScan, next)
         if isFull { self.hasScannedAll = true }
-        if self.isContinuous, self.status.isWatching, !self.scanner.isWatching {
-            self.setup.options.log(
-                .notice(
-                    "out of inotify watches, so changes are found by a scan every 30 seconds; "
-                        + "raise fs.inotify.max_user_watches"))
-        }
         self.status.isWatching = self.scanner.isWatching || !self.isContinuous
     }
 

@@ -1,6 +1,7 @@
 import FileClient
 import IORuntime
 import Primitives
+import SyncAgent
 import Synchronization
 
 /// Shows a folder's events on standard error, with its state: on a terminal in a status line below
@@ -16,8 +17,9 @@ final class SyncDisplay: Sendable {
         /// The status line that is on the terminal.
         var statusLine = ""
         var warnings: Set<String> = []
-        /// The last headline that was logged, and when the agent was last idle or logged progress.
+        /// The last line that was logged, if that is a headline.
         var headline = ""
+        /// When the agent was last idle, or its progress was last logged.
         var loggedAt: Instant
     }
 
@@ -36,9 +38,15 @@ final class SyncDisplay: Sendable {
     var interval: Duration { self.isTerminal ? .milliseconds(200) : .seconds(1) }
 
     /// Logs an event. It can be called from any thread.
-    func log(_ text: String) {
-        guard !self.isQuiet else { return }
-        self.state.withLock { Self.write([text], above: $0.statusLine, &$0) }
+    func log(_ event: SyncEvent) {
+        switch event {
+        case .conflict, .notice: break
+        case .uploaded, .downloaded, .moved, .deleted: if self.isQuiet { return }
+        }
+        self.state.withLock { state in
+            state.headline = ""
+            Self.write(["\(event)"], above: state.statusLine, &state)
+        }
     }
 
     /// Shows the current state, and any new warnings.
@@ -57,11 +65,14 @@ final class SyncDisplay: Sendable {
             let progress = Self.progress(report, &state.rate, at: now)
             let isDue = !report.state.isBusy || now - state.loggedAt >= Self.progressInterval
             if isDue { state.loggedAt = now }
-            let isFailure = report.state == .error || (isLast && report.state != .upToDate)
-            let isWanted = isFailure || !(self.isQuiet || isLive)
-            if isDue, progress != state.headline {
-                state.headline = isWanted ? progress : ""
-                if isWanted { lines.append(progress) }
+            // The agent logs an error that it retries.
+            let isWanted =
+                isLast
+                ? report.state != .upToDate || !self.isQuiet
+                : report.state != .error && !self.isQuiet && !isLive
+            if isDue || isLast, isWanted, progress != state.headline {
+                state.headline = progress
+                lines.append(progress)
             }
             Self.write(lines, above: isLive ? Self.statusLine(progress, report) : "", &state)
         }

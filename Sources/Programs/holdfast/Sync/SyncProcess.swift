@@ -92,7 +92,7 @@ final class SyncProcess: Sendable {
     /// Starts an agent with the saved settings. Closes `listener` when there is nothing left to do.
     private func startAgent(_ listener: any Listener) async throws(CommandError) {
         guard let folder = try await self.registry.current(self.state.withLock { $0.folder }) else {
-            self.display.log("the folder is no longer synced")
+            self.display.log(.notice("the folder is no longer synced"))
             return listener.close()
         }
         self.state.withLock { $0.folder = folder }
@@ -109,7 +109,7 @@ final class SyncProcess: Sendable {
             self.environment, loop: loop, client: client, stores: RocksStoreFactory(),
             options: SyncOptions(
                 folder: folder.path, remotePath: folder.remotePath,
-                excludedPaths: folder.excludedPaths, log: { self.display.log($0.description) }))
+                excludedPaths: folder.excludedPaths, log: self.display.log))
         self.state.withLock { $0.agent = agent }
         let task = loop.spawn {
             defer { client.close() }
@@ -134,7 +134,7 @@ final class SyncProcess: Sendable {
             return state.folder
         }
         do throws(CommandError) { try await self.registry.save(report, of: folder) } catch {
-            self.display.log("cannot save the status: \(error)")
+            self.display.log(.notice("cannot save the status: \(error)"))
         }
     }
 
@@ -150,7 +150,7 @@ final class SyncProcess: Sendable {
             {
                 session = current
                 do throws(CommandError) { _ = try await self.control.send(.reload) } catch {
-                    self.display.log(error.description)
+                    self.display.log(.notice(error.description))
                 }
             }
             do { try await self.environment.loops[0].sleep(for: self.display.interval) } catch {}

@@ -63,8 +63,10 @@ struct SyncReport: Codable, Equatable, Sendable {
         self.folders = status.folders
         self.sizeBytes = status.bytes
         self.pendingItems = status.pendingItems
-        self.pendingBytes = status.pendingBytes
-        self.transferredBytes = status.transferredBytes
+        let partialBytes = min(
+            status.pendingBytes, status.transfers.reduce(0) { $0 + $1.doneBytes })
+        self.pendingBytes = status.pendingBytes - partialBytes
+        self.transferredBytes = status.transferredBytes + partialBytes
         self.transfers = status.transfers.map {
             Transfer(
                 path: $0.path, isUpload: $0.isUpload, doneBytes: $0.doneBytes,
