@@ -146,6 +146,11 @@ package struct Entry: Equatable, Sendable {
     /// Whether the entry stays on one side: a remote item that the rules exclude, or a local folder
     /// that was deleted on the server but still contains ignored files.
     package var isExcluded = false
+    /// Whether the local copy was excluded, so that its absence may be the agent's own work, which
+    /// a crash kept from being recorded. It isn't stored: scan and plan before the first commit.
+    var wasExcluded = false
+    /// The remote version whose history has confirmed a conflict. It isn't stored.
+    var conflictingVersion: String?
 
     init(id: EntryID, isFolder: Bool) {
         self.id = id
@@ -171,7 +176,7 @@ package struct Entry: Equatable, Sendable {
     /// Whether the entry was deleted locally, and the deletion may not be sent yet.
     package var awaitsApproval: Bool {
         self.local == nil && self.localStamp != nil && self.synced != nil && self.remote != nil
-            && !self.isExcluded
+            && !self.isExcluded && !self.wasExcluded
     }
 
     /// Returns whether the entry was synced and has since been deleted on `side`.
@@ -196,7 +201,7 @@ package struct Entry: Equatable, Sendable {
 
     /// Forgets that the entry was synced, so that it is new on the side that still has it.
     mutating func unsync() {
-        (self.synced, self.sent) = (nil, [])
+        (self.synced, self.sent, self.wasExcluded) = (nil, [], false)
         if self.local == nil { self.localStamp = nil }
         if self.remote == nil { (self.remoteStamp, self.isExcluded) = (nil, false) }
     }

@@ -16,7 +16,8 @@ package enum Operation: Equatable, Sendable {
     /// Keeps the remote version as a conflict copy, so that the local edit may replace it.
     case copyRemote(to: Place)
     case hash(Side)
-    /// Looks for unconfirmed uploads among the remote versions, to rule out a false conflict.
+    /// Looks for the local content and unconfirmed uploads among the remote versions, to rule out a
+    /// false conflict.
     case checkHistory
 }
 

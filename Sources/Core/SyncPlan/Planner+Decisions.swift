@@ -34,6 +34,9 @@ extension Planner {
 
     private func create(_ entry: Entry, _ node: Node, on side: Side) -> Decision {
         if entry.isLeftover {
+            guard self.trees.entry(at: node.place, on: side)?.isExcluded == false else {
+                return .nothing
+            }
             return self.nameObstacle(for: entry, at: node.place, on: side) ?? .nothing
         }
         if let obstacle = self.obstacle(for: entry, at: node.place, on: side) { return obstacle }
@@ -64,11 +67,12 @@ extension Planner {
     }
 
     private func deleteRemote(_ entry: Entry, _ remote: Node, _ synced: Node) -> Decision {
-        guard self.context.isWritable, !entry.isExcluded, !entry.hasChangedRemotely else {
+        let isByUser = !entry.isExcluded && !entry.wasExcluded
+        guard self.context.isWritable, isByUser, !entry.hasChangedRemotely else {
             return .record(.unsynced(entry.id))
         }
         if entry.awaitsApproval { return .nothing }
-        // A folder is deleted as a whole, so that it is one item in the trash.
+        // A folder is deleted as a whole, ignored items included, so it is one item in the trash.
         if let parent = self.trees[remote.place.parent], parent.isDeleted(on: .local) {
             return .wait(for: parent.id, .completion)
         }
@@ -187,7 +191,7 @@ extension Planner {
         guard theirs.hash != nil else { return .run(.hash(.remote)) }
         guard self.context.isWritable else { return .run(.download(keepsLocal: true)) }
         if theirs == synced.content { return .run(.upload) }
-        if entry.sent.contains(where: { $0.content != nil }) { return .run(.checkHistory) }
+        if entry.conflictingVersion != entry.remoteStamp?.version { return .run(.checkHistory) }
         return self.resolveConflict(entry, remote, synced)
     }
 

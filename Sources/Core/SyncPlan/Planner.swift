@@ -89,9 +89,14 @@ package struct Planner {
     /// Returns whether a step from an earlier plan is still the right one.
     package func isCurrent(_ step: Step) -> Bool {
         guard !self.context.busy.contains(step.id), !self.context.isHeld(step.id),
-            let entry = self.trees[step.id], case .run(let operation) = self.decide(entry)
+            let entry = self.trees[step.id]
         else { return false }
-        return operation == step.operation
+        switch self.decide(entry) {
+        case .run(let operation): return operation == step.operation
+        case .wait:
+            return [Side.local, .remote].contains { self.moveAside(entry.id, on: $0) == step }
+        case .nothing, .record, .readOnly: return false
+        }
     }
 
     /// Decides about each entry. Returns `nil` if that has changed the trees.
@@ -121,11 +126,11 @@ package struct Planner {
                 if !self.context.isHeld(step.id) { plan.steps.insert(step, at: 0) }
             case .record(let record):
                 self.trees.apply(record)
-                return nil
+                hasRecorded = true
             case nil: break
             }
         }
-        return plan
+        return hasRecorded ? nil : plan
     }
 
     // MARK: Cycles
@@ -159,12 +164,7 @@ package struct Planner {
     ) -> Resolution? {
         // Entries that swap names need a temporary one.
         for case (_, let holder, .name(let side)) in cycle {
-            guard let entry = self.trees[holder], let place = entry[side]?.place else { continue }
-            let free = self.freePlace(in: place.parent) {
-                ConflictName.adding(
-                    "moving \(holder.rawValue)-\($0)", to: place.name, isFolder: entry.isFolder)
-            }
-            return .step(Step(id: holder, operation: .move(side, to: free)))
+            if let step = self.moveAside(holder, on: side) { return .step(step) }
         }
         // Otherwise folders were moved into each other, and the move that reached the server
         // stands. Calling the local place synced makes the remote one look like a move back.
@@ -177,6 +177,16 @@ package struct Planner {
             return .record(.synced(id, synced))
         }
         return nil
+    }
+
+    /// Returns the step that gives an entry a temporary name on `side`.
+    private func moveAside(_ id: EntryID, on side: Side) -> Step? {
+        guard let entry = self.trees[id], let place = entry[side]?.place else { return nil }
+        let free = self.freePlace(in: place.parent) {
+            ConflictName.adding(
+                "moving \(id.rawValue)-\($0)", to: place.name, isFolder: entry.isFolder)
+        }
+        return Step(id: id, operation: .move(side, to: free))
     }
 
     /// Returns the first of the numbered names that is free on both sides, or that `accepts` takes.

@@ -45,7 +45,7 @@ extension SyncTrees {
         self.update(id) { $0.remote?.content?.hash = hash }
     }
 
-    /// Settles the unconfirmed uploads of a file, given its versions, newest first.
+    /// Advances a file's synced content as far as its versions allow, which are given newest first.
     package func didCheckHistory(_ id: EntryID, versions: [(version: String, hash: [UInt8]?)]) {
         self.update(id) { entry in
             let applied = entry.sent.last { change in
@@ -55,6 +55,16 @@ extension SyncTrees {
             }
             if let applied { entry.confirm(applied) }
             entry.sent.removeAll { $0.content != nil }
+            // A version that came after the synced one is no edit, but for example a download that
+            // a crash kept from being recorded.
+            let base = entry.synced?.content?.hash
+            let newer = versions.prefix { base == nil || $0.hash != base }
+            if let ours = entry.local?.content, ours.hash != nil,
+                newer.contains(where: { $0.hash == ours.hash })
+            {
+                entry.synced?.content = ours
+            }
+            entry.conflictingVersion = entry.remoteStamp?.version
         }
     }
 
@@ -78,9 +88,10 @@ extension SyncTrees {
         }
     }
 
-    /// Records that a remotely deleted folder can't be removed, because it has untracked contents.
+    /// Records that a deleted or excluded folder can't be removed, because it has untracked
+    /// contents. It becomes a leftover, so that the next scan doesn't take it for a new folder.
     package func didKeepFolder(_ id: EntryID) {
-        guard self[id]?.remote == nil else { return self.untrack(id) }
+        if self[id]?.remote != nil { self.moveRemote(from: id, to: self.create(isFolder: true)) }
         self.update(id) { entry in
             entry.unsync()
             entry.isExcluded = true
@@ -129,7 +140,7 @@ extension SyncTrees {
             let missing: Side = entry.local == nil ? .local : .remote
             // A folder that was moved on one side survives a deletion on the other as a whole.
             self.unsync(id, missingOn: missing, isRecursive: entry.isMoved(on: missing.other))
-        case .paired(let id, let remote): self.pair(id, with: remote)
+        case .paired(let id, let remote): self.moveRemote(from: remote, to: id)
         }
     }
 
@@ -143,22 +154,23 @@ extension SyncTrees {
         }
     }
 
-    /// Gives a local entry the remote item of `otherID`, which is left empty.
-    private func pair(_ id: EntryID, with otherID: EntryID) {
-        guard let other = self[otherID], let remote = other.remote else { return }
-        self.update(otherID) { entry in
+    /// Gives an entry the remote item of `oldID`, with its contents.
+    private func moveRemote(from oldID: EntryID, to id: EntryID) {
+        guard let old = self[oldID], let remote = old.remote else { return }
+        self.update(oldID) { entry in
             entry.remote = nil
             entry.unsync()
         }
         self.update(id) { entry in
             entry.synced = entry.synced ?? entry.local.map { Node(mergeBaseOf: $0, remote) }
-            (entry.remote, entry.remoteStamp, entry.isExcluded) = (remote, other.remoteStamp, false)
+            (entry.remote, entry.remoteStamp) = (remote, old.remoteStamp)
+            entry.isExcluded = old.isExcluded
         }
-        guard other.isFolder else { return }
-        for child in self.children(of: otherID, on: .remote) {
+        guard old.isFolder else { return }
+        for child in self.children(of: oldID, on: .remote) {
             self.update(child.id) { entry in
                 entry.remote?.place.parent = id
-                if entry.synced?.place.parent == otherID { entry.synced?.place.parent = id }
+                if entry.synced?.place.parent == oldID { entry.synced?.place.parent = id }
             }
         }
     }

@@ -184,7 +184,10 @@ extension SyncTrees {
             self[place.parent]?.isExcluded == true || self.rules.deselects(path)
             || self.rules.ignores(path, isFolder: entry.isFolder)
         guard isExcluded != entry.isExcluded else { return false }
-        self.update(entry.id) { $0.isExcluded = isExcluded }
+        self.update(entry.id) { entry in
+            entry.isExcluded = isExcluded
+            entry.wasExcluded = entry.synced != nil
+        }
         return true
     }
 }
