@@ -268,6 +268,7 @@ let all: [Target] = [
     tests("Tests/Core/HTTPSyntaxTests", "HTTPSyntax Primitives"),
     tests("Tests/Core/PlacementTests", "Placement Primitives Wire"),
     tests("Tests/Core/SigningTests", "Cryptography Primitives Signing"),
+    tests("Tests/Core/SyncPlanTests", "OrderedStorage Primitives SyncPlan TestSupport"),
     tests("Tests/Runtime/CompressionTests", "Compression Primitives"),
     tests("Tests/Runtime/CryptographyTests", "Cryptography IORuntime Primitives"),
     tests(

@@ -1,0 +1,127 @@
+import OrderedStorage
+import Primitives
+import SyncPlan
+
+/// A broken property.
+struct Violation: Error, CustomStringConvertible {
+    let description: String
+    init(_ description: String) { self.description = description }
+}
+
+/// A device: its disk, and the parts of a sync agent that feed the trees.
+final class ModelDevice {
+    let name: String
+    var disk = ModelTree()
+    var isWritable = true
+    private(set) var hasScanned = false
+    private(set) var trees: SyncTrees
+    /// The uploads that the server has applied, and whose responses are still on their way.
+    var responses: [(id: EntryID, change: SentChange, stamp: RemoteStamp)] = []
+    private let store = MemoryStore(families: SyncTrees.storeOptions.families, isLogged: true)
+    /// The states of the server that the change feed has reported. A cursor is an index.
+    private var snapshots = [ModelTree()]
+
+    init(_ name: String) throws {
+        self.name = name
+        self.trees = try SyncTrees(self.store)
+        self.trees.position.number = ModelTree.root
+        self.trees.position.cursor = "0"
+        self.exclude([])
+        try self.trees.commit()
+    }
+
+    /// Loses everything that was not committed.
+    func restart() throws {
+        self.trees = try SyncTrees(self.store)
+        self.responses = []
+        self.hasScanned = false
+    }
+
+    func exclude(_ paths: [String]) {
+        self.trees.setRules(SyncRules(patterns: Array("*.[tT][mM][pP]".utf8), excludedPaths: paths))
+    }
+
+    func ignores(_ number: UInt64, in tree: ModelTree) -> Bool {
+        tree.items[number]?.name.lowercased().hasSuffix(".tmp") == true
+    }
+
+    // MARK: The local tree
+
+    /// Brings the local tree up to date. An entry follows its inode, or else stays at its place.
+    func scan() {
+        self.hasScanned = true
+        let inodes = self.disk.below { self.ignores($0, in: self.disk) }
+        var ids = [ModelTree.root: EntryID.root]
+        var found: [EntryID: (node: Node, stamp: LocalStamp)] = [:]
+        for inode in inodes {
+            guard let item = self.disk.items[inode], let parent = ids[item.parent] else { continue }
+            let (place, stamp) = (Place(parent, item.name), self.stamp(inode))
+            var entry = self.trees.entry(withInode: inode)
+            if entry == nil, let old = self.trees.entry(at: place, on: .local),
+                !old.isFolder, !item.isFolder, !inodes.contains(old.localStamp?.inode ?? 0)
+            {
+                entry = old
+            }
+            let isHashed = entry?.localStamp == stamp && entry?.local?.content?.hash != nil
+            let id = entry?.id ?? self.trees.create(isFolder: item.isFolder)
+            let content = item.value.map { Content($0, isHashed: isHashed) }
+            ids[inode] = id
+            found[id] = (Node(place, content: content, isExecutable: item.isExecutable), stamp)
+        }
+        self.trees.walk(.root, on: .local) { entry in
+            if found[entry.id]?.node != entry.local {
+                self.trees.update(entry.id) { $0.local = nil }
+            }
+            return true
+        }
+        for id in inodes.compactMap({ ids[$0] }) {
+            guard let (node, stamp) = found[id], let entry = self.trees[id],
+                entry.local != node || entry.localStamp != stamp
+            else { continue }
+            self.trees.update(id) { ($0.local, $0.localStamp) = (node, stamp) }
+        }
+    }
+
+    func stamp(_ inode: UInt64) -> LocalStamp {
+        let item = self.disk.items[inode]
+        return LocalStamp(
+            inode: inode, created: 1, modified: item?.modified.nanoseconds ?? 0,
+            changed: item?.isFolder == false ? Int64(item?.change ?? 0) : 0)
+    }
+
+    // MARK: The remote tree
+
+    /// Reads the change feed, or lists the whole drive if `isComplete`.
+    func follow(_ server: ModelTree, isComplete: Bool = false) throws {
+        let old = self.snapshots[Int(self.trees.position.cursor) ?? 0]
+        var update = RemoteUpdate(isComplete: isComplete)
+        for (number, item) in server.items where isComplete || old.items[number] != item {
+            update.change(
+                RemoteNode(
+                    parent: item.parent, name: item.name,
+                    content: item.value.map { Content($0, isHashed: item.isHashed) },
+                    isExecutable: item.isExecutable, stamp: RemoteStamp(number, item)))
+        }
+        for (number, item) in old.items where !isComplete && server.items[number] == nil {
+            // The feed doesn't report the contents of a deleted folder.
+            if item.parent == ModelTree.root || server.items[item.parent] != nil {
+                update.remove(number)
+            }
+        }
+        guard self.trees.apply(update) else { throw Violation("a valid update was rejected") }
+        self.trees.position.cursor = "\(self.snapshots.count)"
+        self.snapshots.append(server)
+        let totals = self.trees.totals
+        guard totals.files + totals.folders == server.items.count else {
+            throw Violation("the remote tree's totals are wrong")
+        }
+    }
+}
+
+extension RemoteStamp {
+    init(_ number: UInt64, _ item: ModelTree.Item) {
+        self.init(
+            number: number, version: item.version, change: item.change,
+            modified: item.modified.nanoseconds, updated: item.modified, updatedBy: "server")
+    }
+}

@@ -1,0 +1,171 @@
+import Primitives
+import SyncPlan
+import Testing
+
+/// The decision rules by example. Scripts and listings are those of `ModelTree`.
+struct PlannerTests {
+    /// Two devices edit while they are offline. Ann edits first and syncs first.
+    struct Example: CustomTestStringConvertible {
+        let testDescription: String
+        let (ann, bob, result): (String, String, String)
+
+        init(_ rule: String, ann: String, bob: String, gives result: String) {
+            (self.testDescription, self.ann, self.bob, self.result) = (rule, ann, bob, result)
+        }
+    }
+
+    static let examples = [
+        Example(
+            "the later edit keeps the name", ann: "write f 3", bob: "write f 4",
+            gives: "a/ a/x=2 b/ f(conflict)=3 f=4"),
+        Example(
+            "equal edits are no conflict", ann: "write f 3", bob: "write f 3",
+            gives: "a/ a/x=2 b/ f=3"),
+        Example(
+            "an edit, a move and a mode change merge", ann: "write f 3", bob: "mv f b/g; chmod b/g",
+            gives: "a/ a/x=2 b/ b/g=3*"),
+        Example(
+            "an edit beats an earlier deletion", ann: "rm f", bob: "write f 3",
+            gives: "a/ a/x=2 b/ f=3"),
+        Example(
+            "an edit beats a later deletion", ann: "write f 3", bob: "rm f",
+            gives: "a/ a/x=2 b/ f=3"),
+        Example(
+            "a move beats an earlier deletion", ann: "rm a", bob: "mv a c",
+            gives: "b/ c/ c/x=2 f=1"),
+        Example(
+            "a move beats a later deletion", ann: "mv a c", bob: "rm a", gives: "b/ c/ c/x=2 f=1"),
+        Example(
+            "a deleted folder keeps only what is new", ann: "write a/y 3", bob: "rm a",
+            gives: "a/ a/y=3 b/ f=1"),
+        Example(
+            "the move that arrives first stands", ann: "mv f g", bob: "mv f h",
+            gives: "a/ a/x=2 b/ g=1"),
+        Example(
+            "so it does if folders are moved into each other", ann: "mv a b/a", bob: "mv b a/b",
+            gives: "b/ b/a/ b/a/x=2 f=1"),
+        Example(
+            "names can be swapped", ann: "mv a t; mv b a; mv t b", bob: "write a/x 3",
+            gives: "a/ b/ b/x=3 f=1"),
+        Example(
+            "a file can replace its own folder", ann: "mv a/x t; rm a; mv t a", bob: "",
+            gives: "a=2 b/ f=1"),
+        Example(
+            "new folders merge, in the first one's case", ann: "mkdir C; write C/y 3",
+            bob: "mkdir c; write c/z 4", gives: "C/ C/y=3 C/z=4 a/ a/x=2 b/ f=1"),
+        Example(
+            "a file and a folder both stay", ann: "write c 3", bob: "mkdir c",
+            gives: "a/ a/x=2 b/ c(conflict)/ c=3 f=1"),
+        Example(
+            "a folder stays for its ignored files", ann: "rm a", bob: "write a/y.tmp 3",
+            gives: "b/ f=1"),
+    ]
+
+    /// Returns a world whose devices have synced `a/x`, `b/` and `f`.
+    private func world() throws -> ModelWorld {
+        let world = try ModelWorld(seed: 1)
+        world.edit(nil, "write f 1; mkdir a; write a/x 2; mkdir b")
+        try world.settle()
+        world.performed = []
+        return world
+    }
+
+    /// Syncs, and returns the server's listing without the details in conflict names.
+    private func result(_ world: ModelWorld) throws -> String {
+        try world.explaining {
+            for device in world.devices { try world.settle([device]) }
+            try world.settle()
+            try world.checkConvergence()
+        }
+        return world.server.listing().joined(separator: " ")
+            .replacing(/\ \(conflict, [^)]*\)/, with: "(conflict)")
+    }
+
+    @Test(arguments: examples) func `concurrent edits are merged`(_ example: Example) throws {
+        let world = try self.world()
+        world.edit(world.devices[0], example.ann)
+        world.edit(world.devices[1], example.bob)
+        #expect(try self.result(world) == example.result)
+    }
+
+    @Test func `an older edit that arrives last becomes the conflict copy`() throws {
+        let world = try self.world()
+        world.edit(world.devices[1], "write f 3")
+        world.edit(world.devices[0], "write f 4")
+        #expect(try self.result(world) == "a/ a/x=2 b/ f(conflict)=3 f=4")
+        #expect(world.devices.map(\.trees.conflictCopies.count) == [1, 1])
+    }
+
+    @Test func `a fast clock doesn't make an edit the later one`() throws {
+        let world = try self.world()
+        world.edit(world.devices[0], "write f 4")
+        world.devices[1].disk.run("write f 3", at: Timestamp(milliseconds: 1 << 40))
+        #expect(try self.result(world) == "a/ a/x=2 b/ f(conflict)=3 f=4")
+    }
+
+    @Test func `a download that a crash kept from being recorded is not an edit`() throws {
+        let world = try self.world()
+        world.edit(nil, "write f 3")
+        try world.turn(world.devices[0])
+        try world.devices[0].restart()
+        world.edit(nil, "write f 4")
+        #expect(try self.result(world) == "a/ a/x=2 b/ f=4")
+    }
+
+    @Test func `going back to an old version is an edit`() throws {
+        let world = try self.world()
+        world.edit(nil, "write f 3")
+        try world.settle()
+        world.edit(world.devices[0], "write f 4")
+        world.edit(world.devices[1], "write f 1")
+        #expect(try self.result(world) == "a/ a/x=2 b/ f(conflict)=4 f=1")
+    }
+
+    @Test func `moving or deleting a folder is one operation on the server`() throws {
+        let world = try self.world()
+        world.edit(world.devices[0], "mv a c")
+        try world.settle([world.devices[0]])
+        world.edit(world.devices[0], "rm c")
+        try world.settle([world.devices[0]])
+        let operations = world.performed.map(\.step.operation)
+        #expect(operations == [.move(.remote, to: Place(.root, "c")), .delete(.remote)])
+    }
+
+    @Test func `a deletion waits for approval`() throws {
+        let world = try self.world()
+        let device = world.devices[0]
+        world.edit(device, "rm f")
+        device.scan()
+        let context = Planner.Context(isWritable: true, now: Timestamp(milliseconds: 0), user: "")
+        #expect(Planner(device.trees, context).plan().steps == [])
+    }
+
+    @Test func `deleting a folder spares what selective sync hides`() throws {
+        let world = try self.world()
+        world.exclude(["a/x"], on: world.devices[0])
+        try world.settle()
+        world.edit(world.devices[0], "rm a")
+        #expect(try self.result(world) == "a/ a/x=2 b/ f=1")
+    }
+
+    @Test func `excluding a folder that contains ignored files changes nothing on the server`()
+        throws
+    {
+        let world = try self.world()
+        world.edit(world.devices[0], "mkdir a/c; write a/c/y.tmp 3")
+        try world.settle()
+        world.exclude(["a"], on: world.devices[0])
+        #expect(try self.result(world) == "a/ a/c/ a/x=2 b/ f=1")
+        world.exclude([], on: world.devices[0])
+        #expect(try self.result(world) == "a/ a/c/ a/x=2 b/ f=1")
+    }
+
+    @Test func `an excluded copy that was removed just before a crash is not a deletion`() throws {
+        let world = try self.world()
+        world.exclude(["f"], on: world.devices[0])
+        try world.turn(world.devices[0])
+        try world.devices[0].restart()
+        world.exclude([], on: world.devices[0])
+        #expect(try self.result(world) == "a/ a/x=2 b/ f=1")
+    }
+}

@@ -1,0 +1,31 @@
+import SyncPlan
+import Testing
+
+struct SyncRulesTests {
+    @Test func `editors' files are ignored, unless the ignore file says otherwise`() {
+        let paths = ["a/.plan.txt.swp", "a/~$plan.docx", "a/plan.swp"]
+        let negated = SyncRules(patterns: Array("!~$*".utf8))
+        #expect(paths.map { SyncRules().ignores($0, isFolder: false) } == [true, true, false])
+        #expect(paths.map { negated.ignores($0, isFolder: false) } == [true, false, false])
+    }
+
+    @Test(arguments: [".holdfast", ".HoldFast", "a/.holdfast", ".holdfa\u{17F}t"])
+    func `the state folder is never synced`(path: String) {
+        #expect(SyncRules(patterns: Array("!*".utf8)).ignores(path, isFolder: true))
+    }
+
+    @Test func `the ignore file can't ignore itself`() {
+        #expect(!SyncRules(patterns: Array("*".utf8)).ignores(".holdfastignore", isFolder: false))
+    }
+
+    @Test func `selective sync compares paths as a drive does`() {
+        let rules = SyncRules(excludedPaths: ["/Photos/Zu\u{308}rich/"])
+        let paths = ["photos/zürich", "photos", "photos/zürich 2"]
+        #expect(paths.map(rules.deselects) == [true, false, false])
+    }
+
+    @Test(arguments: ["", ".", "..", "a/b", "a/\u{301}", "a\0", String(repeating: "x", count: 256)])
+    func `a name that is unsafe in a path is invalid`(name: String) {
+        #expect(!SyncRules.isValid(name: name))
+    }
+}

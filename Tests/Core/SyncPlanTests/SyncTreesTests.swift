@@ -1,0 +1,121 @@
+import OrderedStorage
+import Primitives
+import SyncPlan
+import Testing
+
+/// The stored state, and what the remote tree accepts.
+struct SyncTreesTests {
+    private let store = MemoryStore(families: SyncTrees.storeOptions.families, isLogged: true)
+    private let family = SyncTrees.storeOptions.families[0]
+
+    private func item(_ number: UInt64, in parent: UInt64, _ name: String, value: Int? = nil)
+        -> RemoteNode
+    {
+        RemoteNode(
+            parent: parent, name: name, content: value.map { Content($0) }, isExecutable: false,
+            stamp: RemoteStamp(
+                number: number, version: "v", change: parent, modified: 5,
+                updated: Timestamp(milliseconds: 6), updatedBy: "bob"))
+    }
+
+    private func apply(_ items: [RemoteNode], to trees: SyncTrees) -> Bool {
+        var update = RemoteUpdate()
+        for item in items { update.change(item) }
+        return trees.apply(update)
+    }
+
+    /// Commits a folder `a` with a settled file `f` and an unconfirmed upload of `g`.
+    private func committedTrees() throws -> SyncTrees {
+        let trees = try SyncTrees(self.store)
+        (trees.position.number, trees.position.cursor, trees.position.life) = (1, "cursor", "life")
+        trees.setRules(SyncRules(patterns: Array("*.o".utf8), excludedPaths: ["b"]))
+        #expect(
+            self.apply([self.item(2, in: 1, "a"), self.item(3, in: 2, "f", value: 1)], to: trees))
+        let file = trees.create(isFolder: false)
+        for (inode, id) in zip(UInt64(7)..., trees.openIDs) {
+            let stamp = LocalStamp(inode: inode, created: 1, modified: 2, changed: 3)
+            let new = Node(Place(.root, "g"), content: Content(2), isExecutable: true)
+            if let node = trees[id]?.remote { trees.didWriteLocal(id, node, stamp: stamp) }
+            if id == file { trees.update(id) { ($0.local, $0.localStamp) = (new, stamp) } }
+        }
+        let context = Planner.Context(isWritable: true, now: Timestamp(milliseconds: 0), user: "")
+        #expect(Planner(trees, context).plan().steps.compactMap(trees.willSend).count == 1)
+        try trees.commit()
+        return trees
+    }
+
+    private func rows() throws -> [KeyValue] {
+        let cursor = self.store.scan(self.family, KeyRange(start: [], end: [.max]))
+        var rows: [KeyValue] = []
+        while let row = try cursor.next() { rows.append(row) }
+        return rows
+    }
+
+    @Test func `reopening restores everything, and loads only the entries that differ`() throws {
+        let (old, new) = try (self.committedTrees(), SyncTrees(self.store))
+        let ids = (2...4).map { EntryID(rawValue: $0) }
+        #expect(ids.compactMap { new[$0] } == ids.map { old[$0] })
+        #expect(new.position == old.position && new.rules == old.rules && new.totals == old.totals)
+        #expect(new.openIDs == [ids[2]])
+        #expect(new.create(isFolder: true).rawValue == 5)
+    }
+
+    @Test func `a settled file is found by place, inode, number and content`() throws {
+        let trees = try self.committedTrees()
+        let found = [
+            trees.entry(at: Place(EntryID(rawValue: 2), "F"), on: .local),
+            trees.entry(withInode: 8),
+            trees.entry(withNumber: 3), trees.entry(with: Content(1)),
+        ]
+        #expect(found.allSatisfy { $0.flatMap { trees.path(of: $0.id, on: .remote) } == "a/f" })
+    }
+
+    @Test func `deleted entries leave no rows behind`() throws {
+        let trees = try self.committedTrees()
+        var update = RemoteUpdate()
+        update.remove(2)
+        #expect(trees.apply(update))
+        for child in trees.children(of: .root, on: .local) { trees.untrack(child.id) }
+        try trees.commit()
+        #expect(try self.rows().map(\.key) == [[0]])
+    }
+
+    /// A state that an older build wrote must stay readable.
+    @Test func `the stored format doesn't change`() throws {
+        _ = try self.committedTrees()
+        let bytes = try self.rows().flatMap { $0.key + $0.value }
+        #expect(bytes.reduce(UInt64(0)) { $0 &* 1_000_003 &+ UInt64($1) } == 0x41ae0d4ea5c278df)
+    }
+
+    @Test func `a truncated row is an error rather than a missing entry`() throws {
+        _ = try self.committedTrees()
+        for row in try self.rows() where row.key[0] <= 2 {
+            for value in [row.value.dropLast(), row.value.prefix(9)] {
+                try self.put(row.key, Array(value))
+                #expect(throws: StoreError.self) {
+                    let trees = try SyncTrees(self.store)
+                    trees.walk(.root, on: .local) { _ in true }
+                    try trees.commit()
+                }
+            }
+            try self.put(row.key, row.value)
+        }
+    }
+
+    private func put(_ key: [UInt8], _ value: [UInt8]) throws {
+        var batch = WriteBatch()
+        batch.put(self.family, key, value)
+        try self.store.write(batch, .synced)
+    }
+
+    @Test func `an update that doesn't give a tree of valid names is rejected`() throws {
+        _ = try self.committedTrees()
+        let updates = [
+            [self.item(4, in: 1, "..")], [self.item(4, in: 1, "A")],
+            [self.item(4, in: 9, "orphan")],
+            [self.item(4, in: 3, "in a file")], [self.item(3, in: 1, "now a folder")],
+            [self.item(4, in: 2, "cycle"), self.item(2, in: 4, "a")],
+        ]
+        for items in updates { #expect(try !self.apply(items, to: SyncTrees(self.store))) }
+    }
+}
