@@ -86,8 +86,9 @@ private struct RandomWriter {
                 var tree = try await RemoteTree(top.paged(by: 1 + Int(seed % 2)))
                 for round in 0..<rounds {
                     try await writer.write(count: 10)
-                    async let written = { [writer] in
-                        var writer = writer
+                    let before = writer
+                    async let written = {
+                        var writer = before
                         try await writer.write(count: 8)
                         return writer
                     }()
