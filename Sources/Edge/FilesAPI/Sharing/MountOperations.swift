@@ -10,8 +10,9 @@ enum MountOperations {
     static func list(_ request: FilesRequest) async throws(Refusal) {
         let subject = try request.subject
         let (drives, deadline) = (request.drives, request.deadline)
+        // A cached list could still contain a share that has just been revoked.
         let mounts = try await mappingErrors { () throws(DriveError) in
-            try await Mounts(drives).list(of: subject, deadline: deadline).items
+            try await Mounts(drives).list(of: subject, bypassCache: true, deadline: deadline).items
         }
         let shares = try await mappingErrors { () throws(DriveError) in
             try await drives.shares(with: subject, includesRevoked: true, deadline: deadline)
