@@ -6,7 +6,7 @@ from cli.shell import Shell
 from support.cluster import unique
 
 
-@pytest.fixture
+@pytest.fixture(scope="session")
 def new_shell(cluster, tmp_path_factory):
     """Creates a user, and signs them in. `options` go to `holdfast user add`."""
     def create(prefix, *options):

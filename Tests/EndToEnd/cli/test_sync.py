@@ -24,20 +24,25 @@ MIB = 1 << 20
 
 @pytest.fixture
 def new_device(tmp_path_factory):
-    """Creates a device of a user, which syncs with the folder `work` of their drive by default."""
+    """Creates a device of a user, which syncs with a new folder in their drive by default."""
     with contextlib.ExitStack() as stack:
         yield lambda user, remote=None: stack.enter_context(
-            Device(user, tmp_path_factory.mktemp("device"), remote or f"{user}/work"))
+            Device(user, tmp_path_factory.mktemp("device"), remote or f"{user}/{unique('work')}"))
+
+
+@pytest.fixture(scope="module")
+def owner(new_shell):
+    return new_shell("owner")
 
 
 @pytest.fixture
-def laptop(new_device, ada):
-    return new_device(ada)
+def laptop(new_device, owner):
+    return new_device(owner)
 
 
 @pytest.fixture
-def desktop(new_device, ada):
-    return new_device(ada)
+def desktop(new_device, owner, laptop):
+    return new_device(owner, laptop.remote)
 
 
 def sync(*devices):
@@ -50,7 +55,8 @@ def remote_file(device, path):
 
 
 def remote_paths(device):
-    return {line["key"].removeprefix("work/") for line in device.json("ls", "--recursive", device.remote)}
+    keys = [line["key"] for line in device.json("ls", "--recursive", f"{device.remote}/")]
+    return {key.split("/", 1)[1] for key in keys if not key.endswith("/")}
 
 
 def problems(device):
@@ -158,9 +164,10 @@ def test_install_writes_a_service_that_systemd_accepts(ada):
 
 
 @pytest.mark.long
-def test_an_agent_continues_after_the_user_signs_in_again(laptop):
+def test_an_agent_continues_after_the_user_signs_in_again(ada, new_device):
+    laptop = new_device(ada)
     laptop.start().api.send("DELETE", "sessions/current", status=204)
-    laptop.cluster.wait_at_every_edge("the session is revoked", lambda url: laptop.attempt("ls", "--edges", url).returncode)
+    ada.cluster.wait_at_every_edge("the session is revoked", lambda url: ada.attempt("ls", "--edges", url).returncode)
     laptop.save({"plan": "first"})
     assert "holdfast login" in laptop.wait_for_status(state="error")["error"]
     laptop.login(laptop.cluster.url())
@@ -332,13 +339,13 @@ def test_a_folder_that_is_not_mounted_is_not_taken_for_empty(laptop):
     assert (os.listdir(laptop.folder), remote_paths(laptop)) == ([], {"plan"})
     (laptop.home / "disk").rename(laptop.folder)
     laptop.save({"plan": "second"})
-    wait_for("the edit is uploaded", lambda: laptop.run("cat", f"{laptop.remote}/plan") == "second")
+    wait_for("the edit is uploaded", lambda: laptop.attempt("cat", f"{laptop.remote}/plan").stdout == "second")
 
 
 def test_a_full_drive_keeps_back_only_what_does_not_fit(new_shell, new_device):
     laptop = new_device(new_shell("ada", "--quota", "100000"))
     laptop.save({"large": "x" * 200_000, "small": "fits"})
-    assert "quota" in laptop.sync(status=FAILED)
+    assert "out of space" in laptop.sync(status=FAILED)
     assert (list(problems(laptop)), remote_paths(laptop)) == (["large"], {"small"})
     laptop.save({"large": "fits now"})
     laptop.sync()
@@ -379,7 +386,7 @@ def test_an_edit_of_a_locked_file_is_kept_and_retried(laptop):
 
 def test_a_revoked_share_leaves_only_the_unsent_edits(ada, bob, notes, new_device):
     ada.run("share", notes, "--with", bob, "--role", "editor")
-    laptop = new_device(bob, bob.find("notes"))
+    laptop = new_device(bob, bob.find("notes/"))
     laptop.save({"sent": "by bob"})
     laptop.sync()
     assert ada.run("cat", f"{notes}/sent") == "by bob"
@@ -393,7 +400,7 @@ def test_a_revoked_share_leaves_only_the_unsent_edits(ada, bob, notes, new_devic
 @pytest.mark.long
 def test_a_viewers_edit_is_kept_beside_the_original(ada, bob, notes, new_device):
     ada.run("share", notes, "--with", bob)
-    laptop = new_device(bob, bob.find("notes"))
+    laptop = new_device(bob, bob.find("notes/"))
     laptop.sync()
     laptop.save({"plan": "not allowed"})
     laptop.sync(status=FAILED)

@@ -143,7 +143,10 @@ final class SyncProcess: Sendable {
     private func monitor() async {
         var session = await self.sessionFileStatus()
         while !Task.isCancelled {
-            self.display.show(self.report)
+            // There is no agent for a moment while it is started.
+            if case let report = self.report, report.state != .notRunning {
+                self.display.show(report)
+            }
             if self.state.withLock({ $0.agent })?.status.state
                 == .stopped(.remote(.sessionExpired)),
                 let current = await self.sessionFileStatus(), current != session
