@@ -148,7 +148,7 @@ package final class APIExchange {
     /// Makes `ExchangeBody` decode a body that has a `Content-Encoding`. From then on,
     /// `head.contentLength` is its decoded length, if the client has stated one.
     ///
-    /// - Throws: 415 with the codings to use instead (RFC 9110 §12.5.3), or 400 or 413 for a bad
+    /// - Throws: 415 with the codings to use instead (RFC 9110 §12.5.3), or 400 for a bad
     ///   length.
     package func decodeBody(isAllowed: Bool) throws(Refusal) {
         let isZstd = self.head.headers.combined("content-encoding").map {

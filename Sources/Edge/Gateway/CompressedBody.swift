@@ -21,7 +21,7 @@ final class CompressedBody {
 
     /// Returns `nil` if the edge is decoding too many bodies.
     ///
-    /// - Throws: 400 or 413 if the stated length is malformed or too large.
+    /// - Throws: 400 if the stated length is malformed or too large.
     init?(_ head: RequestHead, _ budget: CompressionBudget) throws(Refusal) {
         let text = head.headers.text(ContentCoding.decodedLengthHeader)
         let length = text.flatMap { UInt64($0) }

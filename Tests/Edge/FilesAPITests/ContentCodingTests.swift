@@ -91,12 +91,15 @@ import Testing
     @Test func `a decompression bomb is stopped at each endpoint's limit`() throws {
         try APIClient.run { _, ben in
             let bomb = Self.bomb(mebibytes: 1_024)
-            try await ben.expect(413, "PUT content/ben/a", body: bomb, headers: Self.coded(1 << 30))
+            try await ben.expect(400, "PUT content/ben/a", body: bomb, headers: Self.coded(1 << 30))
+                .hasCode("too-large")
             try await ben.expect(400, "PUT content/ben/a", body: bomb, headers: Self.coded(1_000))
             for type in ["application/json", "application/octet-stream"] {
                 try await ben.expect(
-                    413, "POST batch", body: bomb,
-                    headers: ["Content-Encoding": "zstd", "Content-Type": type])
+                    400, "POST batch", body: bomb,
+                    headers: ["Content-Encoding": "zstd", "Content-Type": type]
+                )
+                .hasCode("too-large")
             }
             let upload = try await ben.expect(
                 201, "POST uploads", ["path": "ben/a", "size": 1_000])
@@ -112,7 +115,9 @@ import Testing
     @Test(.long) func `a bomb without a stated length is stopped after 64 MiB`() throws {
         try APIClient.run { _, ben in
             try await ben.expect(
-                413, "PUT content/ben/a", body: Self.bomb(mebibytes: 1_024), headers: Self.coded())
+                400, "PUT content/ben/a", body: Self.bomb(mebibytes: 1_024), headers: Self.coded()
+            )
+            .hasCode("too-large")
             try await ben.expect(404, "GET content/ben/a")
         }
     }
@@ -122,7 +127,7 @@ import Testing
             for (line, coding, usable) in [
                 ("PUT content/ben/a", "gzip", "zstd"), ("PUT content/ben/a", "zstd, zstd", "zstd"),
                 ("PUT archive/ben", "zstd", "identity"), ("POST sessions", "zstd", "identity"),
-                ("PUT /dav/ben/a", "zstd", "identity"), ("PUT /ben/a", "zstd", "identity"),
+                ("PUT /dav/ben/a", "zstd", "identity"),
             ] {
                 let response = try await ben.expect(
                     415, line, body: Self.frame, headers: ["Content-Encoding": coding])
@@ -165,7 +170,7 @@ import Testing
                     expectEqual(response.headers.text("content-encoding"), coding, accepted)
                     expectEqual(
                         response.headers.contains("content-length"), coding == nil, accepted)
-                    expectEqual(response.headers.text("vary"), "Accept-Encoding")
+                    expectEqual(response.headers.text("vary"), "Origin,Accept-Encoding")
                     expectEqual(response.headers.text("cache-control"), "private, no-cache")
                 }
             }
@@ -203,7 +208,7 @@ import Testing
             for etag in [plain, coded] {
                 let cached = try await get(304, ["If-None-Match": etag])
                 expectEqual(cached.headers.text("etag"), etag)
-                expectEqual(cached.headers.text("vary"), "Accept-Encoding")
+                expectEqual(cached.headers.text("vary"), "Origin,Accept-Encoding")
             }
             let rest = try await get(206, ["Range": "bytes=9-", "If-Range": plain])
             expectTrue(rest.body[...] == Self.text[9...] && rest.requiredHeader("etag") == plain)

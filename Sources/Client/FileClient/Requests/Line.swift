@@ -10,7 +10,7 @@ import Synchronization
 final class Line: Sendable {
     private struct State {
         var estimator: LineEstimator
-        /// By `LineEstimator.Direction`.
+        /// One element per direction.
         var buckets: [TokenBucket?]
         var bytes: [UInt64] = [0, 0]
     }

@@ -85,7 +85,7 @@ package struct LineEstimator: Sendable {
     /// A transfer of this size undoes one halving. Even the smallest pace allows it.
     private static let minRecoveryBytes: UInt64 = 8 << 10
 
-    /// By `Direction`.
+    /// One element per direction.
     private var links = [Link(), Link()]
     /// The time of level 1.
     private var compressorSecondsPerByte = Self.typicalCompressorSecondsPerByte
