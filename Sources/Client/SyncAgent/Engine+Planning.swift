@@ -30,7 +30,7 @@ extension Engine {
     }
 
     /// Approves the `due` deletions that the scan has confirmed, or does as the user has decided.
-    func approve(_ due: [EntryID], _ decision: Requests.Deletions?) {
+    func approve(_ due: [EntryID], _ decision: Requests.Decision?) {
         if let decision {
             for id in self.waitingDeletions {
                 switch decision {

@@ -100,6 +100,7 @@ final class Engine {
 
         let requests = round.arrivals.requests
         for event in round.arrivals.events { self.scanner.mark(event) }
+        if requests.decision == .confirm { self.trees.position.formerRules = nil }
         if requests.verifies { self.holds.retryAll(at: self.now) }
         let isPlanning = self.schedule.isPlanDue(at: self.now) || requests != Requests()
         let deletions = isPlanning ? self.dueDeletions() : []
@@ -111,7 +112,7 @@ final class Engine {
         }
         try self.scan()
         if isPlanning {
-            self.approve(deletions, requests.deletions)
+            self.approve(deletions, requests.decision)
             self.plan()
         }
         try onState { () throws(StoreError) in try self.trees.check() }
@@ -121,6 +122,7 @@ final class Engine {
     }
 
     func commit() throws(SyncError) {
+        self.noteRulesFromServer()
         try onFolder { () throws(FileError) in try self.folder.flush() }
         try onState { () throws(StoreError) in try self.trees.commit() }
     }
@@ -172,6 +174,7 @@ final class Engine {
 
     func scan() throws(SyncError) {
         let start = self.now
+        self.noteRulesFromServer()
         if self.scanner.willScanAll {
             try onFolder { () throws(FileError) in try self.folder.cleanUp() }
         }
@@ -189,8 +192,23 @@ final class Engine {
         let interval = self.scanner.isWatching ? Self.scanInterval : Self.unwatchedScanInterval
         let next = self.now + max(interval, (self.now - start) * Self.scanShare)
         self.nextFullScan = isFull ? next : min(self.nextFullScan, next)
-        if isFull { self.hasScannedAll = true }
+        if isFull {
+            self.hasScannedAll = true
+            if !self.scanner.skipped.values.contains(where: { $0.values.contains(.noLongerIgnored) }
+            ) {
+                self.trees.position.formerRules = nil
+            }
+        }
         self.status.isWatching = self.scanner.isWatching || !self.isContinuous
+    }
+
+    /// Keeps the current rules as the former ones if the agent has changed the ignore file.
+    private func noteRulesFromServer() {
+        guard self.folder.hasChangedIgnoreFile else { return }
+        self.folder.hasChangedIgnoreFile = false
+        self.trees.position.formerRules =
+            self.trees.position.formerRules ?? SyncRules(patterns: self.trees.rules.patterns)
+        self.scanner.mark(.root, .subtree)
     }
 
     /// Reads the ignore file if it may have changed, unless an editor is in the middle of a save.

@@ -1,13 +1,14 @@
 import FileClient
 import IORuntime
+import Primitives
 import SyncPlan
 import Synchronization
 
 /// What the user has asked for.
 struct Requests: Equatable, Sendable {
-    enum Deletions { case confirm, restore }
+    enum Decision { case confirm, restore }
 
-    var deletions: Deletions?
+    var decision: Decision?
     var verifies = false
 }
 
@@ -29,7 +30,11 @@ final class Inbox: Sendable {
     /// Beyond this many unprocessed events, a full scan replaces them.
     private static let maxEvents = 200_000
 
+    /// A round that takes longer than this ends the state `upToDate`.
+    private static let maxQuietRound = Duration.seconds(1)
+
     private struct State {
+        var roundBegan: Instant?
         var arrivals = Arrivals()
         var sleeper: SpawnedTask?
         var status = SyncStatus()
@@ -58,6 +63,7 @@ final class Inbox: Sendable {
 
     func take() -> Arrivals {
         self.state.withLock { state in
+            state.roundBegan = self.loop.now
             defer { state.arrivals = Arrivals() }
             return state.arrivals
         }
@@ -90,6 +96,11 @@ final class Inbox: Sendable {
     var status: SyncStatus {
         self.state.withLock { state in
             var status = state.status
+            if status.state == .upToDate, let began = state.roundBegan,
+                self.loop.now - began > Self.maxQuietRound
+            {
+                status.state = .scanning
+            }
             status.transfers = state.transfers.map { _, file, progress in
                 var (file, counts) = (file, progress.counts)
                 counts.bytesDone += counts.bytesKept
@@ -104,7 +115,7 @@ final class Inbox: Sendable {
     func publish(_ status: SyncStatus) {
         self.state.withLock { state in
             let verified = status.verified ?? state.status.verified
-            state.status = status
+            (state.status, state.roundBegan) = (status, nil)
             state.status.verified = verified
             if state.arrivals.requests != Requests() { state.status.state = .scanning }
         }

@@ -31,6 +31,11 @@ struct ItemError: Error, Equatable, Sendable {
     static let excluded = ItemError(
         code: "excluded", message: "selective sync excludes this path; rename or include it")
 
+    static let noLongerIgnored = ItemError(
+        code: "no-longer-ignored",
+        message: "it was ignored until .holdfastignore changed on the server; "
+            + "run holdfast sync confirm to upload it")
+
     /// Whether the drive has no space for the file, and so none for a larger one.
     var isOverQuota: Bool { self.code == "quota-exceeded" || self.code == "trash-full" }
 }

@@ -39,7 +39,7 @@ extension LocalFolder {
             }
             return (new, try self.tree.status(path))
         }
-        self.unflushed.append(path)
+        self.didChange(path)
         let node = Node(place, content: content, isExecutable: isExecutable)
         self.trees.didWriteLocal(entry.id, node, stamp: LocalStamp(installed ?? new))
         // A write since the rename shows in the modification time only if that was in the past.
@@ -123,7 +123,7 @@ extension LocalFolder {
             do { try self.tree.rename(path, to: Array((prefix + name).utf8)) } catch .exists {
                 continue
             }
-            self.unflushed.append(Array((prefix + name).utf8))
+            self.didChange(Array((prefix + name).utf8))
             self.unscanned.append(copy)
             if number > 0 { self.log(.conflict(prefix + place.name, copy: prefix + name)) }
             return

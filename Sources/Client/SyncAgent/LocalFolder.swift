@@ -29,7 +29,8 @@ final class LocalFolder {
     var author: (user: String, time: Timestamp)
     /// The places that have changed in a way that the local tree doesn't show yet.
     var unscanned: [Place] = []
-    var unflushed: [[UInt8]] = []
+    var hasChangedIgnoreFile = false
+    private var unflushed: [[UInt8]] = []
 
     init(_ tree: any FolderTree, _ trees: SyncTrees, _ setup: Setup) throws(FileError) {
         do { try tree.createFolder(Array(StatePath.temporary.utf8)) } catch .exists {}
@@ -44,6 +45,11 @@ final class LocalFolder {
         }
         self.log = setup.options.log
         self.author = (trees.position.drive, setup.environment.wallClock)
+    }
+
+    func didChange(_ path: [UInt8]) {
+        self.unflushed.append(path)
+        if path.elementsEqual(SyncRules.ignoreFile.utf8) { self.hasChangedIgnoreFile = true }
     }
 
     /// Makes all changes durable, so that a power failure can't make them look like the user's.
@@ -63,7 +69,7 @@ final class LocalFolder {
             return try self.tree.status(Array(path.utf8))
         }
         guard let status, status.kind == .directory else { throw .changed }
-        self.unflushed.append(Array(path.utf8))
+        self.didChange(Array(path.utf8))
         self.trees.didWriteLocal(entry.id, Node(place), stamp: LocalStamp(status))
     }
 
@@ -72,7 +78,7 @@ final class LocalFolder {
         try onItem { () throws(FileError) in
             try self.tree.rename(Array(from.utf8), to: Array(to.utf8))
         }
-        self.unflushed += [Array(from.utf8), Array(to.utf8)]
+        for path in [from, to] { self.didChange(Array(path.utf8)) }
         self.trees.didMoveLocal(entry.id, to: place, isAside: isAside)
         self.unscanned.append(place)
         self.log(isAside ? .conflict(from, copy: to) : .moved(from, to: to, isLocal: true))
@@ -81,7 +87,7 @@ final class LocalFolder {
     func delete(_ entry: Entry) throws(ItemError) {
         let path = try self.path(of: entry)
         let bytes = Array(path.utf8)
-        self.unflushed.append(bytes)
+        self.didChange(bytes)
         if entry.isFolder {
             guard try onItem({ () throws(FileError) in try self.tree.removeFolder(bytes) }) else {
                 self.unscanned += entry.local.map { [$0.place] } ?? []
@@ -99,7 +105,7 @@ final class LocalFolder {
         let path = Array(try self.path(of: entry).utf8)
         if self.hasExecutableBit {
             try onItem { () throws(FileError) in try self.tree.setExecutable(path, bit) }
-            self.unflushed.append(path)
+            self.didChange(path)
             self.unscanned.append(place)
         }
         self.trees.update(entry.id) { $0.local?.isExecutable = bit }

@@ -11,13 +11,14 @@ extension Scanner {
         var missing = Dictionary(zip(names, listing.known)) { first, _ in first }
         var arrivals: [(place: Place, status: EntryStatus)] = []
         let isDeepest = path.utf8.count { $0 == UInt8(ascii: "/") } >= Self.maxDepth
-        let rules = self.trees.rules
+        let (rules, formerRules) = (self.trees.rules, self.trees.position.formerRules)
         for item in listing.found {
             let place = Place(folder, String(decoding: item.name, as: UTF8.self))
             let itemPath = path.isEmpty ? place.name : "\(path)/\(place.name)"
             let entry = missing[item.name].flatMap { $0.isSame(as: item.status) ? $0 : nil }
             if entry != nil { missing[item.name] = nil }
-            if rules.ignores(itemPath, isFolder: item.status.kind == .directory) {
+            let isFolder = item.status.kind == .directory
+            if rules.ignores(itemPath, isFolder: isFolder) {
                 if let entry { self.trees.untrack(entry.id) }
             } else if let entry {
                 self.update(entry, at: place, item.status)
@@ -28,6 +29,8 @@ extension Scanner {
                 self.skipped[folder, default: [:]][item.name] = .unsupportedType
             } else if isDeepest || rules.deselects(itemPath) {
                 self.skipped[folder, default: [:]][item.name] = isDeepest ? .tooDeep : .excluded
+            } else if formerRules?.ignores(itemPath, isFolder: isFolder) == true {
+                self.skipped[folder, default: [:]][item.name] = .noLongerIgnored
             } else {
                 arrivals.append((place, item.status))
             }

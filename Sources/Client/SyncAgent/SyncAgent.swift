@@ -64,11 +64,11 @@ package final class SyncAgent: Sendable {
 
     package var status: SyncStatus { self.setup.inbox.status }
 
-    /// Sends the deletions that are held because there are so many.
-    package func confirmDeletions() { self.setup.inbox.request { $0.deletions = .confirm } }
+    /// Sends what is held: a large number of deletions, and files that are no longer ignored.
+    package func confirm() { self.setup.inbox.request { $0.decision = .confirm } }
 
     /// Downloads the files whose deletion is held again.
-    package func restoreDeletions() { self.setup.inbox.request { $0.deletions = .restore } }
+    package func restoreDeletions() { self.setup.inbox.request { $0.decision = .restore } }
 
     /// Scans the whole folder, retries what has failed, and compares a digest of the tree with the
     /// server's. The state is `scanning` or `syncing` until that is done.

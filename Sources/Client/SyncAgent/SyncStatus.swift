@@ -67,7 +67,7 @@ package struct SyncStatus: Equatable, Sendable {
     package var problemCount = 0
     /// The paths of conflict copies.
     package var conflicts: [String] = []
-    /// The number of local deletions that wait for `confirmDeletions` or `restoreDeletions`.
+    /// The number of local deletions that wait for `confirm` or `restoreDeletions`.
     package var heldDeletions = 0
     /// Whether all folders are watched. If not, the system has run out of watches, and the agent
     /// scans periodically.

@@ -5,7 +5,7 @@
 /// patterns times that of the path.
 package struct IgnoreRules: Sendable, Equatable {
     /// Only this much of an ignore file is read.
-    package static let maxTextBytes = 256 << 10
+    package static let maxTextBytes = 32 << 10
 
     /// One element of a pattern over a sequence: of bytes in a name, or of names in a path.
     private enum Step<Test: Sendable & Equatable>: Sendable, Equatable {

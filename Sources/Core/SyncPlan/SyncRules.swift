@@ -15,7 +15,7 @@ package struct SyncRules: Equatable, Sendable {
 
         """
 
-    let patterns: [UInt8]
+    package let patterns: [UInt8]
     let excludedPaths: [String]
     private let ignored: IgnoreRules
     private let excludedKeys: Set<[UInt8]>

@@ -15,6 +15,9 @@ package struct SyncPosition: Equatable, Sendable {
     package var digestChecked = Timestamp(milliseconds: 0)
     /// Whether access has ever been revoked, which leaves a folder of unsent edits behind.
     package var wasRevoked = false
+    /// The rules before the server last changed the ignore file. Local files that they ignore
+    /// aren't uploaded until the user confirms, since another user may have made the change.
+    package var formerRules: SyncRules?
 
     package init() {}
 }
@@ -109,6 +112,7 @@ enum SyncStateFormat {
         writer.write(position.number)
         writer.write(position.digestChecked.milliseconds)
         writer.write(position.wasRevoked)
+        writer.writeOptional(position.formerRules) { $0.writeBytes($1.patterns) }
         let totals = header.totals
         for number in [totals.files, totals.folders, totals.bytes, header.nextID] {
             writer.write(number)
@@ -129,6 +133,9 @@ enum SyncStateFormat {
         header.position.number = try reader.read()
         header.position.digestChecked = Timestamp(milliseconds: try reader.read())
         header.position.wasRevoked = try reader.readBool()
+        header.position.formerRules = try reader.readOptional { (reader) throws(FormatError) in
+            SyncRules(patterns: Array(try reader.readBytes()))
+        }
         header.totals.files = try reader.read()
         header.totals.folders = try reader.read()
         header.totals.bytes = try reader.read()

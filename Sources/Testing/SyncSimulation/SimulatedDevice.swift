@@ -121,10 +121,13 @@ final class SimulatedDevice: @unchecked Sendable {
             self.shownStatus = self.statusText
             self.simulator.note(self.machine.name, "status: \(self.shownStatus)")
         }
+        if status.problems.contains(where: { $0.code == "no-longer-ignored" }) {
+            return agent.confirm()
+        }
         guard status.heldDeletions > 0 else { return }
         let confirms = self.scenario.hasOneWriter || self.random.chance(0.5)
         self.simulator.note(self.machine.name, "user \(confirms ? "confirms" : "restores")")
-        if confirms { agent.confirmDeletions() } else { agent.restoreDeletions() }
+        if confirms { agent.confirm() } else { agent.restoreDeletions() }
     }
 
     var statusText: String {

@@ -256,6 +256,23 @@ def test_ignored_files_are_neither_uploaded_nor_deleted(laptop):
     assert remote_paths(laptop) == laptop.files.keys() == {".holdfastignore", "a.o", "keep.o", "build/a", "src/build/a"}
 
 
+def test_another_device_cant_upload_or_replace_an_ignored_file(laptop, desktop):
+    laptop.save({".holdfastignore": "secret\n", "secret": "mine"})
+    sync(laptop, desktop)
+    desktop.save({"secret (conflict, bob, 2026-12-26 1402)": "forged"})
+    sync(desktop, laptop)
+    laptop.run("sync", "resolve", laptop.folder, "--keep", "copy", status=FAILED)
+    assert (laptop / "secret").read_text() == "mine"
+
+    for change in (lambda: desktop.save({".holdfastignore": ""}), (desktop / ".holdfastignore").unlink):
+        change()
+        desktop.sync()
+        assert "sync confirm" in laptop.sync(status=FAILED)
+        assert "secret" not in remote_paths(laptop)
+    laptop.run("sync", "confirm", laptop.folder)
+    assert "secret" in remote_paths(laptop)
+
+
 def test_an_excluded_folder_stays_only_on_the_server(laptop, desktop):
     files = {"plan": "first", "videos/a": "large"}
     laptop.save(files)

@@ -52,7 +52,7 @@ struct ConflictCopy: Sendable {
     /// - Parameter isOnlyCopy: Whether no other copy of the same file is being resolved.
     /// - Returns: Why the user has to resolve this conflict, or `nil` if it is resolved.
     func resolve(
-        keeping choice: Choice, isOnlyCopy: Bool, _ files: any FileSystem
+        keeping choice: Choice, isOnlyCopy: Bool, in folder: SyncedFolder, _ files: any FileSystem
     ) throws(FileError) -> String? {
         let kinds = [try files.kind(self.path), try files.kind(self.original)]
         guard !kinds.contains(.directory) else { return "rename or delete a folder by hand" }
@@ -62,8 +62,22 @@ struct ConflictCopy: Sendable {
             try files.remove(self.path)
         case .copy:
             guard isOnlyCopy else { return "the file has several copies; name the one to keep" }
+            if kinds[1] != nil, try self.isOriginalIgnored(in: folder, files) {
+                return
+                    "the original is ignored, so it couldn't be restored; rename the copy by hand"
+            }
             try files.rename(self.path, to: self.original)
         }
         return nil
+    }
+
+    private func isOriginalIgnored(
+        in folder: SyncedFolder, _ files: any FileSystem
+    ) throws(FileError) -> Bool {
+        let ignoreFile = "\(folder.path)/\(SyncRules.ignoreFile)"
+        let patterns = try files.kind(ignoreFile) == .file ? files.contents(of: ignoreFile) : []
+        let path = self.original.utf8.dropFirst(folder.path.utf8.count + 1)
+        return SyncRules(patterns: patterns)
+            .ignores(String(decoding: path, as: UTF8.self), isFolder: false)
     }
 }

@@ -202,7 +202,7 @@ struct SyncCommand {
         for copy in copies {
             let isOnlyCopy = byOriginal[copy.original]?.count == 1
             let obstacle = try await self.registry.withFiles { files throws(FileError) in
-                try copy.resolve(keeping: choice, isOnlyCopy: isOnlyCopy, files)
+                try copy.resolve(keeping: choice, isOnlyCopy: isOnlyCopy, in: folder, files)
             }
             if let obstacle {
                 ErrorLine.write("\(copy.path): \(obstacle)")

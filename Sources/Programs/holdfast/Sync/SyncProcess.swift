@@ -194,7 +194,7 @@ extension SyncAgent {
         switch request {
         case .status, .reload: break
         case .verify: self.verify()
-        case .confirm: self.confirmDeletions()
+        case .confirm: self.confirm()
         case .restore: self.restoreDeletions()
         }
     }
