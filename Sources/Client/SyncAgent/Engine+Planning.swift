@@ -22,7 +22,7 @@ extension Engine {
     func dueDeletions() -> [EntryID] {
         guard !self.deletionGuard.isHolding else { return [] }
         let now = self.now
-        return self.waitingDeletions.filter { !self.holds.contains($0, at: now) }
+        return self.schedule.deletions.filter { !self.holds.contains($0, at: now) }
     }
 
     private var waitingDeletions: [EntryID] {
@@ -31,6 +31,7 @@ extension Engine {
 
     /// Approves the `due` deletions that the scan has confirmed, or does as the user has decided.
     func approve(_ due: [EntryID], _ decision: Requests.Decision?) {
+        guard decision != nil || !due.isEmpty || self.deletionGuard.isHolding else { return }
         if let decision {
             for id in self.waitingDeletions {
                 switch decision {

@@ -45,24 +45,21 @@ extension Engine {
         if isEqual { (self.status.transferredBytes, self.blockHashes) = (0, [:]) }
     }
 
-    /// Counts what is pending. Returns whether there are deletions that have yet to be approved.
-    private func summarize() -> Bool {
+    /// Counts what is pending.
+    private func summarize() {
         let totals = self.trees.totals
         (self.status.files, self.status.folders) = (totals.files, totals.folders)
         self.status.bytes = totals.bytes
         (self.status.pendingItems, self.status.pendingBytes) = (0, 0)
         (self.status.problems, self.status.problemCount) = ([], 0)
-        var (deletions, isAnyDue) = (0, false)
+        self.schedule.deletions = []
         for id in self.trees.openIDs {
             guard let entry = self.trees[id], !entry.isLeftover else { continue }
             self.status.pendingItems += 1
             let changed = [entry.remote, entry.local].lazy.compactMap { $0?.content }
                 .first { $0 != entry.synced?.content }
             self.status.pendingBytes += changed?.sizeBytes ?? 0
-            if entry.awaitsApproval {
-                deletions += 1
-                isAnyDue = isAnyDue || !self.holds.contains(id, at: self.schedule.plannedAt)
-            }
+            if entry.awaitsApproval { self.schedule.deletions.append(id) }
             if let problem = self.holds.problem(of: id) {
                 self.addProblem(self.path(of: id), problem)
             }
@@ -76,8 +73,7 @@ extension Engine {
         }
         self.status.conflicts = self.trees.conflictCopies.prefix(SyncStatus.maxListed)
             .compactMap { self.trees.path(of: $0, on: .local) }
-        self.status.heldDeletions = self.deletionGuard.isHolding ? deletions : 0
-        return isAnyDue && !self.deletionGuard.isHolding
+        self.status.heldDeletions = self.deletionGuard.isHolding ? self.schedule.deletions.count : 0
     }
 
     private func addProblem(_ path: @autoclosure () -> String, _ error: ItemError) {

@@ -4,7 +4,7 @@ import SyncPlan
 /// The steps that are planned or running.
 struct Schedule {
     /// While steps are queued, planning takes at most one part in this many of the time.
-    private static let planShare = 5
+    private static let planShare = 15
 
     var queues: [Lane: Fifo<Step>] = [:]
     /// The number of running jobs.
@@ -13,6 +13,8 @@ struct Schedule {
     var busy: Set<EntryID> = []
     /// The local changes that the last plan couldn't send.
     var readOnly: [EntryID] = []
+    /// The local deletions that awaited approval after the last plan.
+    var deletions: [EntryID] = []
     /// The smallest upload that has just been refused for lack of space.
     var overQuota: [Lane: (sizeBytes: UInt64, error: ItemError)] = [:]
     /// Whether the current round has changed something that the plan doesn't reflect.
