@@ -13,8 +13,9 @@ extension Engine {
             }
             wakeAt = min(wakeAt, holds.next ?? wakeAt)
             isWorking = isWorking || holds.isWorking
-            if self.summarize() {
-                self.schedule.isOutdated = self.schedule.isOutdated || !isWorking
+            self.summarize()
+            if !self.dueDeletions().isEmpty, !self.scanner.isDirty {
+                self.schedule.isOutdated = true
             }
         }
         if self.schedule.isOutdated || self.scanner.isDirty || !self.folder.unscanned.isEmpty {

@@ -31,6 +31,8 @@ package final class SyncTrees {
     private var inodes: [UInt64: EntryID] = [:]
     private var numbers: [UInt64: EntryID] = [:]
     private var cache: [EntryID: Entry] = [:]
+    /// Whether the store has children of a folder, which saves most lookups in a new one.
+    private var hasStoredChildren: [EntryID: Bool] = [:]
     private var conflicts: Set<EntryID> = []
     private var failure: StoreError?
 
@@ -76,6 +78,7 @@ package final class SyncTrees {
     package func entry(at place: Place, on side: Side) -> Entry? {
         let key = FoldedName.of(place.name)
         if let id = self.names[Folder(id: place.parent, side: side)]?[key] { return self.open[id] }
+        guard self.mayHaveSettledChildren(place.parent) else { return nil }
         let entry = self.settled(at: Format.key(.settled, place.parent.rawValue, key))
         return entry?[side] == nil ? nil : entry
     }
@@ -205,7 +208,7 @@ package final class SyncTrees {
             self.failure = error
             throw error
         }
-        self.changed = [:]
+        (self.changed, self.hasStoredChildren) = ([:], [:])
         self.storedHeader = self.header
         if self.open.isEmpty {
             // Release the capacity that a large change has left behind.
@@ -274,6 +277,16 @@ package final class SyncTrees {
     }
 
     // MARK: The store
+
+    private func mayHaveSettledChildren(_ folder: EntryID) -> Bool {
+        if let known = self.hasStoredChildren[folder] { return known }
+        let range = KeyRange(prefix: Format.key(.settled, folder.rawValue))
+        do {
+            let hasChildren = try self.store.scan(Format.family, range).next() != nil
+            self.hasStoredChildren[folder] = hasChildren
+            return hasChildren
+        } catch { return true }
+    }
 
     private func settled(indexedBy key: [UInt8]) -> Entry? {
         self.get(key).flatMap { self.settled(at: $0) }
