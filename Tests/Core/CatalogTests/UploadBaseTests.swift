@@ -185,6 +185,56 @@ import Wire
         #expect(try self.upload(try world.send(again)).id == first.id)
         #expect(try world.change(self.complete(first, hash: 1)).item.number == other.number)
     }
+
+    @Test func `a full drive's files can be replaced, but not many times at once`() throws {
+        let world = try DriveWorld(quotaBytes: 2 * Self.blockBytes)
+        try world.change(world.put(path("a"), block: 1))
+        try world.change(world.put(path("b"), block: 2))
+        let first = try self.upload(try world.send(self.open(path("a"), hash: 3, world)))
+        _ = try self.upload(try world.send(self.open(path("b"), hash: 4, world)))
+        let third = self.open(path("a"), hash: 5, world)
+        #expect(try world.send(third) == .driveRefused(.quotaExceeded))
+        try self.send([3], of: first, world)
+        try world.change(self.complete(first, hash: 3))
+        _ = try self.upload(try world.send(third))
+    }
+
+    @Test func `a hidden copy doesn't change whether a guest's content is known`() throws {
+        let world = try DriveWorld()
+        let inbox = try world.change(world.makeFolder(path("in"))).item.number
+        try world.change(SetGrant(.editor, to: self.bob, on: path("in"), in: world.drive, by: ada))
+        try world.change(world.put(path("in/a"), block: 1))
+        for target in ["secret"] + (1...15).map({ "in/old/\($0)" }) {
+            try world.change(
+                CopyFile(
+                    path("in/a"), to: path(target), in: world.drive, by: ada,
+                    missingFolders: .created))
+        }
+        try world.change(world.delete(path("in/old")))
+        let open = self.open(path("b", from: inbox), hash: 1, world, by: self.bob)
+        #expect(try self.upload(try world.send(open)).finished != nil)
+    }
+
+    @Test func `a preflight foresees refusals, but tells an uploader nothing of a file`() throws {
+        let world = try DriveWorld(quotaBytes: Self.blockBytes)
+        try world.change(world.makeFolder(path("in")))
+        try world.change(world.put(path("in/a"), block: 1))
+        try world.change(
+            SetGrant(.uploader, to: self.bob, on: path("in"), in: world.drive, by: ada))
+        func refusal(
+            _ place: String, if precondition: ItemPrecondition = .none, by user: UserName = ada
+        ) throws -> DriveRefusal? {
+            var query = UploadPreflightQuery(for: 1, at: path(place), in: world.drive, by: user)
+            query.precondition = precondition
+            return unwrap(try world.ask(query).found).refusal
+        }
+        #expect(try refusal("in/a") == nil)
+        #expect(try refusal("in/a", if: .absent) == .changed)
+        #expect(try ["in", "in/a/b"].map { try refusal($0) } == [.wrongKind, .wrongKind])
+        for place in ["in/a", "in/b"] {
+            #expect(try refusal(place, if: .absent, by: self.bob) == .quotaExceeded)
+        }
+    }
 }
 
 extension DriveWorld {

@@ -118,16 +118,18 @@ package struct PutFile: DriveCommand {
     private func refusal(
         for found: FoundPath, in tree: DriveTree
     ) throws(StoreError) -> DriveRefusal? {
-        if let refusal = try tree.refusal(of: self.subject, as: .editor, on: found.items) {
-            return refusal
-        }
-        guard self.precondition.holds(for: found.isPresent ? found.item : nil) else {
-            return .changed
-        }
-        if let item = found.item {
-            return !found.isPresent ? .noSuchItem : item.isFolder ? .wrongKind : nil
-        }
-        return found.refusalToCreate(createsParents: self.missingFolders != .refused)
+        try tree.refusal(of: self.subject, as: .editor, on: found.items)
+            ?? found.refusalToStore(
+                if: self.precondition, createsParents: self.missingFolders != .refused)
+    }
+}
+
+extension FoundPath {
+    /// Returns why an editor can't store a file here, apart from locks and the quota.
+    func refusalToStore(if precondition: ItemPrecondition, createsParents: Bool) -> DriveRefusal? {
+        guard precondition.holds(for: self.isPresent ? self.item : nil) else { return .changed }
+        guard let item else { return self.refusalToCreate(createsParents: createsParents) }
+        return !self.isPresent ? .noSuchItem : item.isFolder ? .wrongKind : nil
     }
 }
 

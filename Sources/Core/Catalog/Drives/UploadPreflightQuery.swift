@@ -2,8 +2,8 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Checks permission, locks and quota before a file's content is uploaded. `PutFile` checks them
-/// again.
+/// Checks permission, destination, locks and quota before a file's content is uploaded. `PutFile`
+/// checks them again.
 package struct UploadPreflightQuery: Query {
     package static let rules = QueryRules(tag: 79, answerTag: 79, mayAnswerFromMemory: true)
 
@@ -13,6 +13,10 @@ package struct UploadPreflightQuery: Query {
     package let sizeBytes: UInt64
     /// The time at which to check locks, or `nil` to ignore them.
     package var now: Timestamp?
+    /// The condition on the file at `path`, or `nil` if `path` may also be a folder to upload to.
+    package var precondition: ItemPrecondition?
+    /// Whether missing folders will be created. Only used with a `precondition`.
+    package var createsParents = false
 
     package init(
         for sizeBytes: UInt64, at path: ItemPath, in drive: BucketName,
@@ -33,8 +37,15 @@ package struct UploadPreflightQuery: Query {
         guard let rights = try drive.rights(of: self.subject, to: found.items, ownedBy: owner)
         else { return .found(UploadPreflight(refusal: .noSuchItem)) }
         guard rights.mayAdd else { return .found(UploadPreflight(refusal: .forbidden)) }
-        // An uploader's file never replaces another, whose lock would reveal that it exists.
-        if let now, rights.role >= .editor,
+        // An uploader's file never replaces another, and no answer may reveal that one exists.
+        let isEditor = rights.role >= .editor
+        if let precondition, isEditor || !found.isPresent,
+            let refusal = found.refusalToStore(
+                if: precondition, createsParents: self.createsParents)
+        {
+            return .found(UploadPreflight(refusal: isEditor ? refusal : .noSuchItem))
+        }
+        if let now, isEditor,
             try !LockView(view, self.drive, row, at: now)
                 .allowsChanging(found.items, by: self.subject)
         {
@@ -44,7 +55,7 @@ package struct UploadPreflightQuery: Query {
             return .found(UploadPreflight(refusal: nil))
         }
         let used = root.bytes.adding(Int64(clamping: row.reservedBytes))
-        let replaced = found.item?.bytes ?? 0
+        let replaced = isEditor ? found.item?.bytes ?? 0 : 0
         let sum = used.adding(Int64(clamping: self.sizeBytes)).adding(-Int64(clamping: replaced))
         let isFull = self.sizeBytes > replaced && sum > quota
         return .found(UploadPreflight(refusal: isFull ? .quotaExceeded : nil))
@@ -64,6 +75,8 @@ extension UploadPreflightQuery: WireMessage {
         writer.write(self.path)
         writer.write(self.sizeBytes)
         writer.writeOptional(self.now) { $0.write($1) }
+        writer.writeOptionalMessage(self.precondition)
+        writer.write(self.createsParents)
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
@@ -74,6 +87,8 @@ extension UploadPreflightQuery: WireMessage {
         self.now = try reader.readOptional { (reader) throws(FormatError) in
             try reader.readTimestamp()
         }
+        self.precondition = try reader.readOptionalMessage()
+        self.createsParents = try reader.readBool()
     }
 }
 

@@ -6,7 +6,10 @@ enum ContentIndex {
     /// Smaller files are sent quickly enough, and are most of a drive's files.
     static let minFileBytes: UInt64 = 1 << 20
     /// The maximum number of files that one lookup examines.
-    private static let maxCandidates = 16
+    private static let maxCandidates = 128
+    /// The maximum number of those that the subject can see. With a single limit, a guest could
+    /// use it up with deleted copies, and detect a hidden copy by the lookup that it makes fail.
+    private static let maxVisibleCandidates = 16
 
     /// Returns the item's index key, if it has one.
     static func keys(of item: Item, in drive: BucketName) -> [[UInt8]] {
@@ -27,12 +30,17 @@ enum ContentIndex {
         guard sizeBytes >= Self.minFileBytes else { return nil }
         let cursor = tree.entry.view.scan(
             CatalogFamilies.rows, KeyRange(prefix: Self.prefix(hash, in: tree.name)))
+        var visibleCount = 0
         for _ in 0..<Self.maxCandidates {
-            guard let key = try cursor.next()?.key else { break }
+            guard visibleCount < Self.maxVisibleCandidates, let key = try cursor.next()?.key else {
+                break
+            }
             let number = ItemNumber(rawValue: ~ItemNumber(atEndOf: key).rawValue)
             let found = try tree.view.find(ItemPath(from: number))
+            guard try tree.access(of: subject, to: found.items) != nil else { continue }
+            visibleCount += 1
             if found.isPresent, let file = found.item?.file, file.details.contentHash == hash,
-                file.head.size == sizeBytes, try tree.access(of: subject, to: found.items) != nil
+                file.head.size == sizeBytes
             {
                 return file
             }

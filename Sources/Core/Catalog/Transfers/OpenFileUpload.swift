@@ -94,6 +94,9 @@ package struct OpenFileUpload: SubjectCommand {
         {
             return .driveRefused(refusal)
         }
+        guard try self.fitsBesideOtherUploads(in: tree) else {
+            return .driveRefused(.quotaExceeded)
+        }
         guard all.count < CatalogLimits.fileUploadsPerDrive,
             free == nil || all.count(where: { $0.user == self.subject.user }) < Self.maxPerUploader
         else { return .driveRefused(.limitReached) }
@@ -118,6 +121,16 @@ package struct OpenFileUpload: SubjectCommand {
             in: self.drive, reservedBytes: free == nil ? self.plan.sizeBytes : 0)
         try entry.uploads.set(upload, UploadName(bucket: self.drive, id: upload.id))
         return .fileUploadOpened(upload)
+    }
+
+    /// Returns whether the unfinished uploads, with this one, stay within the quota. The check of
+    /// the file's size doesn't ensure that, since it lets a full drive's files be replaced.
+    private func fitsBesideOtherUploads(in tree: DriveTree) throws(StoreError) -> Bool {
+        guard let quota = tree.drive.quotaBytes else { return true }
+        let buckets = try tree.entry.view.bucketCharges(of: self.drive).totalBytes
+        let others = tree.drive.reservedBytes.adding(-Int64(clamping: buckets))
+        // After the quota is lowered, a single file may exceed it. It can still be replaced.
+        return others == 0 || others.adding(Int64(clamping: self.plan.sizeBytes)) <= quota
     }
 
     /// Updates an unfinished upload with the client's current options, such as `keepsBoth`.
