@@ -53,8 +53,8 @@ final class DeviceUser {
         self.random = SeededGenerator(seed: simulator.generator.next())
     }
 
-    /// Takes one random action.
-    func act() {
+    /// Takes one random action, which `isRacing` if it comes between two of the agent's calls.
+    func act(isRacing: Bool = false) {
         self.change { tree throws(FileError) in
             guard self.openFile == nil else { return try self.closeFile() }
             if self.scenario.changesRules, self.random.chance(0.05) {
@@ -62,7 +62,7 @@ final class DeviceUser {
                 let content = self.model.nextHeader + pattern.utf8
                 return try self.write(content, to: Self.ignoreFile, in: tree)
             }
-            try self.perform(self.random.pick(self.scenario.actions) ?? .create, in: tree)
+            try self.perform(self.random.pick(self.scenario.actions) ?? .create, isRacing: isRacing, in: tree)
         }
     }
 
@@ -149,7 +149,7 @@ final class DeviceUser {
 // MARK: - Actions
 
 extension DeviceUser {
-    private func perform(_ action: Action, in tree: SimulatedFolderTree) throws(FileError) {
+    private func perform(_ action: Action, isRacing: Bool, in tree: SimulatedFolderTree) throws(FileError) {
         let entries = try self.entries(in: tree).filter { $0.path != Self.ignoreFile }
         let folders = entries.filter { $0.status.kind == .directory }.map { $0.path + [Self.slash] }
         let name = self.random.pick(self.scenario.names) ?? ""
@@ -167,7 +167,11 @@ extension DeviceUser {
             try self.write(try self.content(of: file, in: tree) ?? [], to: place, in: tree)
         case (.overwrite, let file?, _):
             try self.write(try self.revision(of: file, in: tree), to: file.path, in: tree)
-            guard self.random.chance(0.2) else { return }
+            // Without a new change time, and while the agent is renaming the file, which also sets
+            // that time, nothing would show such an edit.
+            guard self.random.chance(0.2), !isRacing,
+                try tree.status(file.path)?.changedNanoseconds != file.status.changedNanoseconds
+            else { return }
             try tree.setModified(file.path, nanoseconds: file.status.modifiedNanoseconds)
         case (.undo, _, _):
             guard let (path, content) = self.overwritten else { return }

@@ -144,7 +144,7 @@ final class SimulatedDevice: @unchecked Sendable {
         {
             self.raceCount += 1
             self.simulator.note(self.machine.name, "between two system calls:")
-            self.user.act()
+            self.user.act(isRacing: true)
         }
         guard self.random.chance(self.scenario.interruptionProbability) else { return }
         let delay = self.random.duration(
