@@ -9,10 +9,17 @@ import Synchronization
 /// streams, so no request has to poll.
 package final class DriveWatchers: Sendable {
     private struct State: Sendable {
-        var watches: [NameHash: [ObjectIdentifier: DriveWatch]] = [:]
+        /// The watches of each drive, by their numbers.
+        var watches: [NameHash: [UInt64: DriveWatch]] = [:]
+        var lastNumber: UInt64 = 0
         /// The groups that own, or recently owned, the watched drives.
         var groups: Set<GroupID> = []
         var isSweeping = false
+
+        /// Every watch, in an order that a simulation reproduces.
+        var all: [DriveWatch] {
+            self.watches.values.flatMap(\.values).sorted { $0.number < $1.number }
+        }
     }
 
     /// The interval between sweeps, which bounds how late a wait can time out.
@@ -41,16 +48,17 @@ package final class DriveWatchers: Sendable {
             groups.insert(try await self.cluster.owner(of: drive.slot, deadline: deadline))
         }
         let hashes = drives.map { (NameHash(changesOf: $0), $0) }
-        let watch = DriveWatch(Dictionary(hashes) { first, _ in first })
-        let mustSweep = self.state.withLock { state in
+        let (watch, mustSweep) = self.state.withLock { state in
+            state.lastNumber += 1
+            let watch = DriveWatch(state.lastNumber, Dictionary(hashes) { first, _ in first })
             for hash in watch.drives.keys {
-                state.watches[hash, default: [:]][ObjectIdentifier(watch)] = watch
+                state.watches[hash, default: [:]][watch.number] = watch
             }
             state.groups.formUnion(groups)
             defer { state.isSweeping = true }
-            return !state.isSweeping
+            return (watch, !state.isSweeping)
         }
-        for group in groups { self.heads.follow(group) }
+        for group in groups.sorted() { self.heads.follow(group) }
         if mustSweep { self.cluster.loop.spawn { await self.sweep() } }
         return watch
     }
@@ -59,7 +67,7 @@ package final class DriveWatchers: Sendable {
     package func end(_ watch: DriveWatch) {
         self.state.withLock { state in
             for hash in watch.drives.keys {
-                state.watches[hash]?[ObjectIdentifier(watch)] = nil
+                state.watches[hash]?[watch.number] = nil
                 if state.watches[hash]?.isEmpty == true { state.watches[hash] = nil }
             }
         }
@@ -67,7 +75,7 @@ package final class DriveWatchers: Sendable {
 
     /// Wakes every watch, so that its request notices that the edge is shutting down.
     package func wakeAll() {
-        for watch in self.state.withLock({ $0.watches.values.flatMap(\.values) }) {
+        for watch in self.state.withLock({ $0.all }) {
             watch.changed(nil)
         }
     }
@@ -77,9 +85,11 @@ package final class DriveWatchers: Sendable {
             guard !state.watches.isEmpty else { return [] }
             guard case .names(let names, _, _) = update,
                 !names.contains(where: { $0.hash == .everything })
-            else { return state.watches.values.flatMap { $0.values.map { ($0, nil) } } }
+            else { return state.all.map { ($0, nil) } }
             return names.flatMap { name in
-                (state.watches[name.hash] ?? [:]).values.map { ($0, $0.drives[name.hash]) }
+                (state.watches[name.hash] ?? [:]).values.sorted { $0.number < $1.number }.map {
+                    ($0, $0.drives[name.hash])
+                }
             }
         }
         for (watch, drive) in due { watch.changed(drive) }
@@ -89,11 +99,11 @@ package final class DriveWatchers: Sendable {
     private func sweep() async {
         for round in 1... {
             do { try await self.cluster.loop.sleep(for: Self.sweepPeriod) } catch { break }
-            let watches = self.state.withLock { $0.watches.values.flatMap(\.values) }
+            let watches = self.state.withLock { $0.all }
             let now = self.cluster.loop.now
             for watch in watches { watch.expire(at: now) }
             if round.isMultiple(of: Self.sweepsPerRefresh) { await self.refreshGroups(watches) }
-            for group in self.state.withLock({ $0.groups }) { self.heads.follow(group) }
+            for group in self.state.withLock({ $0.groups }).sorted() { self.heads.follow(group) }
             let isOver = self.state.withLock { state in
                 if state.watches.isEmpty { (state.isSweeping, state.groups) = (false, []) }
                 return state.watches.isEmpty
@@ -106,7 +116,7 @@ package final class DriveWatchers: Sendable {
     /// Looks up the drives' groups again, since slots may have moved.
     private func refreshGroups(_ watches: [DriveWatch]) async {
         var groups: Set<GroupID> = []
-        for slot in Set(watches.flatMap { $0.drives.values.map(\.slot) }) {
+        for slot in Set(watches.flatMap { $0.drives.values.map(\.slot) }).sorted() {
             do throws(ClusterError) {
                 groups.insert(
                     try await self.cluster.owner(
@@ -129,10 +139,14 @@ package final class DriveWatch: Sendable {
         var action: (@Sendable () -> Void)?
     }
 
+    let number: UInt64
     let drives: [NameHash: BucketName]
     private let state = Mutex(State())
 
-    init(_ drives: [NameHash: BucketName]) { self.drives = drives }
+    init(_ number: UInt64, _ drives: [NameHash: BucketName]) {
+        self.number = number
+        self.drives = drives
+    }
 
     /// Returns the drives that may have changed since the last call. If there are none, waits for a
     /// change until about `deadline`.
