@@ -155,11 +155,15 @@ enum SyncStateFormat {
         writer.write(entry.id.rawValue)
         writer.write(entry.isFolder)
         writer.write(entry.isExcluded)
-        // The local node comes first, so that its spelling of the name is the one that is kept.
         writer.writeOptional(entry.local, self.write)
         for node in [entry.synced, entry.remote] {
-            writer.write(node == entry.local)
-            if node != entry.local { writer.writeOptional(node, self.write) }
+            // Equal names can be spelled differently, and each side knows only its own spelling.
+            let isSame =
+                node == entry.local
+                && node?.place.name.utf8.elementsEqual(entry.local?.place.name.utf8 ?? "".utf8)
+                    != false
+            writer.write(isSame)
+            if !isSame { writer.writeOptional(node, self.write) }
         }
         writer.writeOptional(entry.localStamp) { writer, stamp in
             writer.write(stamp.inode)
