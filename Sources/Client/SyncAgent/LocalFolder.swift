@@ -35,6 +35,8 @@ final class LocalFolder {
     init(_ tree: any FolderTree, _ trees: SyncTrees, _ setup: Setup) throws(FileError) {
         do { try tree.createFolder(Array(StatePath.temporary.utf8)) } catch .exists {}
         try tree.open(StatePath.clock, .openOrCreate).close()
+        // The store syncs its contents, but not its own name.
+        try tree.sync([Array(StatePath.store.utf8)])
         self.tree = tree
         self.trees = trees
         self.hasExecutableBit = [true, false].allSatisfy { bit in
