@@ -63,7 +63,8 @@ final class DriveWriter: @unchecked Sendable {
         let folder = self.random.pick(listing.filter { $0.item.kind == .folder } + [nil]) ?? nil
         let place = RemotePlace(
             parent: folder?.remote.number ?? self.drive.number,
-            name: self.random.pick(self.scenario.names) ?? "")
+            name: self.random.pick(self.scenario.names.filter { $0 != SyncScenario.ignoredName })
+                ?? "")
         let path = (folder.map { $0.item.path + "/" } ?? "") + place.name
         let target = self.random.pick(listing.filter { $0.item.path != SyncRun.sharedFolder })
         switch (self.random.below(5), target) {

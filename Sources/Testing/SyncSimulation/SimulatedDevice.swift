@@ -10,6 +10,7 @@ import SyncAgent
 /// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 final class SimulatedDevice: @unchecked Sendable {
     static let folder = "/synced"
+    private static let stateFolder = "/synced/.holdfast"
     private static let unmountedFolder = "/unmounted"
     /// The most edits that race with the agent. Each causes more system calls, and so more races.
     private static let maxRaces = 40
@@ -57,7 +58,7 @@ final class SimulatedDevice: @unchecked Sendable {
         }
         try self.changeMounts { root throws(FileError) in
             try root.createFolder(Self.name(Self.folder))
-            try root.createFolder(Self.name(Self.folder) + Array("/.holdfast".utf8))
+            try root.createFolder(Self.name(Self.stateFolder))
         }
         for _ in 0..<(self.writes ? self.random.below(6) : 0) { self.user.act() }
         self.user.finish()
@@ -212,7 +213,7 @@ final class SimulatedDevice: @unchecked Sendable {
         defer { self.machine.disk.capacityBytes = capacity }
         let root = try self.machine.openFolder("/")
         try body(root)
-        try root.sync([Self.name(Self.folder)])
+        try root.sync([Self.name(Self.stateFolder)])
     }
 
     private static func name(_ path: String) -> [UInt8] { Array(path.utf8.dropFirst()) }

@@ -66,8 +66,12 @@ struct SyncScenario {
         self.rates = rates
         let count = self.devices.count + self.nodeCount
         let common = FaultPlan(rates, nodeCount: count, span: span, maxDown: count, &random)
+        let own = hasFaults ? Self.faults(of: self.devices.count, span, &random) : []
         self.faults = FaultPlan(
-            common.events + (hasFaults ? Self.faults(of: self.devices.count, span, &random) : []))
+            (common.events + own).map {
+                FaultPlan.Event(
+                    start: $0.start, length: min($0.length, span - $0.start), fault: $0.fault)
+            })
     }
 
     private static func fileSystem(_ random: inout SeededGenerator) -> FolderConditions {
