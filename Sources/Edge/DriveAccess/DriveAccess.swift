@@ -146,6 +146,9 @@ package final class DriveAccess: Sendable {
         package var conditions: SaveFile.Conditions?
         /// If set, the content becomes an old version of the file.
         var imported: ImportedVersion?
+        /// Whether an owner's small file is stored without a preflight. A refusal doesn't end a
+        /// request with many files, so they need it.
+        var mayOmitPreflight = true
 
         package init(to path: ItemPath, in drive: BucketName, by subject: some SubjectConvertible) {
             self.path = path
@@ -165,9 +168,10 @@ package final class DriveAccess: Sendable {
         let bucket = try await self.open(upload.drive, deadline: deadline)
         let isOwn = bucket.bucket.owner == upload.subject.user.owner
         let size = upload.stated.sizeBytes
-        let isInline = size.map { $0 <= CatalogLimits.inlineBytes } ?? false
+        let isInline = size.map { $0 <= self.objects.bodies.inlineBytes } ?? false
+        let isTrusted = isOwn && upload.mayOmitPreflight && size ?? 0 <= Self.largeFileBytes
         // An old version doesn't count against the quota for files.
-        if upload.imported == nil, isOwn ? size ?? 0 > Self.largeFileBytes : !isInline {
+        if upload.imported == nil, !isTrusted, !isInline {
             try await self.preflight(for: upload, deadline: deadline)
         }
         if !isOwn, !isInline {
@@ -200,12 +204,14 @@ package final class DriveAccess: Sendable {
     /// Throws if the group would refuse the file, so that large bodies aren't sent and stored in
     /// vain. The group still decides at commit. Owners' small files skip this, since they arrive
     /// faster than the check. So do all inline files, which reach no store before the commit.
-    private func preflight(for upload: Upload, deadline: Instant) async throws(DriveError) {
-        let size = upload.stated.sizeBytes ?? 0
-        let drive = self.drive(upload.drive, for: upload.subject, deadline: deadline)
-        if let refusal = try await drive.refusalOfUpload(
-            to: upload.path, sizeBytes: size, checksLocks: true)
-        {
+    func preflight(for upload: Upload, deadline: Instant) async throws(DriveError) {
+        var query = UploadPreflightQuery(
+            for: upload.stated.sizeBytes ?? 0, at: upload.path, in: upload.drive, by: upload.subject
+        )
+        query.now = self.environment.wallClock
+        query.precondition = upload.precondition
+        query.createsParents = upload.createsParents
+        if let refusal = try await self.query(query, deadline: deadline).refusal {
             throw .refused(refusal)
         }
     }

@@ -74,13 +74,11 @@ package struct DriveHandle<Failure: Error> {
         }
     }
 
-    /// Returns why the drive would refuse a file of this size at a path, or `nil` if it wouldn't.
-    package func refusalOfUpload(
-        to path: ItemPath, sizeBytes: UInt64 = 0, checksLocks: Bool = false
-    ) async throws(Failure) -> DriveRefusal? {
-        var query = UploadPreflightQuery(for: sizeBytes, at: path, in: self.name, by: self.subject)
-        if checksLocks { query.now = self.access.environment.wallClock }
-        return try await self.query(query).refusal
+    /// Returns why the drive would refuse any file at or below a path, or `nil` if it wouldn't.
+    package func refusalOfUpload(to path: ItemPath) async throws(Failure) -> DriveRefusal? {
+        try await self.query(
+            UploadPreflightQuery(for: 0, at: path, in: self.name, by: self.subject)
+        ).refusal
     }
 
     /// Returns the locks that cover an item or are on its descendants.

@@ -1,4 +1,5 @@
 import Catalog
+import Cryptography
 import IORuntime
 import ObjectAccess
 import Primitives
@@ -112,16 +113,70 @@ extension DriveAccess {
         on loop: any EventLoop, deadline: Instant
     ) async throws(DriveError) -> [Result<FileBatch.Outcome, DriveError>] {
         let bucket = try await self.open(drive, deadline: deadline)
-        let files = try await self.write(batch.files, in: bucket, on: loop, deadline: deadline)
+        let subject = try await sender.current(deadline: deadline)
+        let known = await self.preflight(batch.files, in: drive, by: subject, deadline: deadline)
+        let files = zip(batch.files, known).filter { $1 == nil }.map(\.0)
+        var results = try await self.commit(
+            files, in: bucket, by: sender, on: loop, deadline: deadline)[...]
+        return known.map { $0 ?? results.removeFirst() }
+    }
+
+    /// Returns the result of each file that mustn't be written, and `nil` for the others. A refused
+    /// file's chunks would take up space that nobody is charged for. Inline files have none.
+    private func preflight(
+        _ files: [FileBatch.File], in drive: BucketName, by subject: Subject, deadline: Instant
+    ) async -> [Result<FileBatch.Outcome, DriveError>?] {
+        let chunked = files.indices.filter {
+            files[$0].bytes.count > self.objects.bodies.inlineBytes
+        }
+        let checks = await Self.concurrently(chunked.map { files[$0] }) {
+            (file) async throws(DriveError) -> FileBatch.Outcome? in
+            var upload = Upload(to: file.path, in: drive, by: subject)
+            upload.stated.sizeBytes = UInt64(file.bytes.count)
+            upload.precondition = file.precondition
+            upload.createsParents = true
+            do throws(DriveError) {
+                try await self.preflight(for: upload, deadline: deadline)
+                return nil
+            } catch {
+                guard error == .refused(.changed) else { throw error }
+                // The file is a single block.
+                let hash = SHA256.hash(SHA256.hash(file.bytes))
+                return try await self.findSame(file, hash, in: drive, for: subject, by: deadline)
+                    .get()
+            }
+        }
+        var results = [Result<FileBatch.Outcome, DriveError>?](repeating: nil, count: files.count)
+        for (index, check) in zip(chunked, checks) {
+            switch check {
+            case .success(let outcome): results[index] = outcome.map { .success($0) }
+            case .failure(let error): results[index] = .failure(error)
+            }
+        }
+        return results
+    }
+
+    /// Writes the files' content, and stores them with one command.
+    private func commit(
+        _ sent: [FileBatch.File], in bucket: OpenBucket, by sender: LiveSubject,
+        on loop: any EventLoop, deadline: Instant
+    ) async throws(DriveError) -> [Result<FileBatch.Outcome, DriveError>] {
+        guard !sent.isEmpty else { return [] }
+        let drive = bucket.bucket.name
+        let files = try await self.write(sent, in: bucket, on: loop, deadline: deadline)
         let subject = try await sender.current(deadline: deadline)
         let outcomes = try await self.submit(
             PutFiles(files, in: drive, by: subject), deadline: deadline)
         var results: [Result<FileBatch.Outcome, DriveError>] = []
-        for (file, outcome) in zip(files, outcomes.files) {
+        for (index, outcome) in zip(files.indices, outcomes.files) {
+            let file = files[index].file
             switch outcome {
-            case .stored(let stored): results.append(.success(.stored(stored, file.file)))
+            case .stored(let stored): results.append(.success(.stored(stored, file)))
             case .refused(.changed):
-                results.append(await self.findSame(file, in: drive, for: subject, by: deadline))
+                results.append(
+                    await self.findSame(
+                        sent[index], file.details.contentHash, in: drive, for: subject, by: deadline
+                    ))
             case .refused(let refusal): results.append(.failure(.refused(refusal)))
             case .bucketReplaced:
                 results.append(.failure(.access(self.objects.buckets.bucketReplaced(bucket))))
@@ -134,14 +189,17 @@ extension DriveAccess {
 
     /// Returns the file at the destination if it has the same name, content hash, time and flags.
     private func findSame(
-        _ file: PutFiles.File, in drive: BucketName, for subject: Subject, by deadline: Instant
+        _ file: FileBatch.File, _ contentHash: [UInt8]?, in drive: BucketName, for subject: Subject,
+        by deadline: Instant
     ) async -> Result<FileBatch.Outcome, DriveError> {
         if case .at = file.precondition { return .failure(.refused(.changed)) }
+        var details = file.details
+        details.contentHash = contentHash
         do throws(DriveError) {
             let place = try await self.find(file.path, in: drive, for: subject, deadline: deadline)
                 .place
             let isSame =
-                place.isPresent && place.item.file?.details == file.file.details
+                place.isPresent && place.item.file?.details == details
                 && file.path.names.last ?? place.item.name == place.item.name
             return isSame ? .success(.unchanged(place)) : .failure(.refused(.changed))
         } catch { return .failure(error == .refused(.noSuchItem) ? .refused(.changed) : error) }

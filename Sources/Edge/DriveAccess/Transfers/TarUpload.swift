@@ -198,6 +198,7 @@ package struct TarUpload: Sendable {
             }
             var upload = DriveAccess.Upload(to: path, in: self.drive, by: subject)
             upload.createsParents = true
+            upload.mayOmitPreflight = false
             if entry.kind == .file { upload.stated.sizeBytes = entry.sizeBytes }
             upload.details = entry.details
             let stored = try await self.drives.store(
