@@ -31,6 +31,7 @@ package struct FilesAPI: EdgeAPI {
     private let drives: DriveAccess
     private let accounts: Accounts
     private let users: UserAuthenticator
+    private let budgets = RequestMemory.Budgets()
 
     /// Returns whether a web page from another origin may use the session cookie of a request to
     /// this host.
@@ -70,7 +71,9 @@ package struct FilesAPI: EdgeAPI {
                 try self.checkCookieRequest(exchange)
             }
             var request = try FilesRequest(
-                exchange, self.drives, self.accounts, self.users, signedIn, signer, captures)
+                exchange, self.drives, self.accounts, self.users, signedIn, signer, captures,
+                self.budgets)
+            defer { request.memory.release() }
             request.receivedDocument = document
             if route.acceptsCompressedBody { request.timedSince = exchange.loop.now }
             try await Self.check(request, isFrom: route.audience)

@@ -23,6 +23,7 @@ struct FilesRequest {
     let signer: Subject?
     /// The decoded path segments that matched each `{}` of the route.
     let captures: [String]
+    let memory: RequestMemory
     /// The JSON body, if it was read before the operation began.
     var receivedDocument: JSONBody?
     /// When the operation began, if its response has a `Server-Timing` header.
@@ -32,7 +33,7 @@ struct FilesRequest {
     init(
         _ exchange: APIExchange, _ drives: DriveAccess, _ accounts: Accounts,
         _ users: UserAuthenticator, _ signedIn: SignedInUser?, _ signer: Subject?,
-        _ captures: [String]
+        _ captures: [String], _ budgets: RequestMemory.Budgets
     ) throws(Refusal) {
         self.exchange = exchange
         self.drives = DriveAccess(drives, lease: exchange.lease)
@@ -46,6 +47,7 @@ struct FilesRequest {
         self.signedIn = signedIn
         self.signer = signer
         self.captures = captures
+        self.memory = RequestMemory(budgets, for: exchange)
         self.query = try Self.parameters(exchange.head.query)
     }
 
@@ -223,19 +225,40 @@ struct FilesRequest {
     // MARK: Request body
 
     private static let documentLimitBytes = 64 << 10
-    /// Enough for 10,000 chunks with a dozen members each.
-    private static let maxDocumentValues = 1 << 17
 
-    func document(
-        limitBytes: Int = FilesRequest.documentLimitBytes
-    ) async throws(Refusal) -> JSONBody {
+    /// Reads a small JSON body.
+    func document() async throws(Refusal) -> JSONBody {
         if let receivedDocument { return receivedDocument }
-        return try await Self.readDocument(of: self.exchange, limitBytes: limitBytes)
+        return try await Self.readDocument(of: self.exchange, limitBytes: Self.documentLimitBytes)
+    }
+
+    /// Reads a JSON body that may be large, within the edge's memory budgets.
+    ///
+    /// - Parameter bufferBytes: The memory that the operation needs besides the document.
+    func document(limitBytes: Int, bufferBytes: Int = 0) async throws(Refusal) -> JSONBody {
+        if let receivedDocument { return receivedDocument }
+        try Self.checkIsJSON(self.exchange)
+        let bytes = try await self.largeBody(limitBytes: limitBytes)
+        try await self.memory.reserve(
+            forDocumentOf: bytes.count, bufferBytes: bufferBytes, by: try self.subject.user)
+        return try Self.parse(bytes)
+    }
+
+    /// Reads a whole body, once the edge has memory for it.
+    func largeBody(limitBytes: Int) async throws(Refusal) -> [UInt8] {
+        let sizeBytes = Int(min(self.exchange.head.contentLength ?? .max, UInt64(limitBytes)))
+        try await self.memory.reserve(forBodyOf: sizeBytes, by: try self.subject.user)
+        return try await Self.read(self.exchange, limitBytes: limitBytes, capacityBytes: sizeBytes)
     }
 
     static func readDocument(
         of exchange: APIExchange, limitBytes: Int
     ) async throws(Refusal) -> JSONBody {
+        try self.checkIsJSON(exchange)
+        return try self.parse(try await self.read(exchange, limitBytes: limitBytes))
+    }
+
+    private static func checkIsJSON(_ exchange: APIExchange) throws(Refusal) {
         // Cross-site requests can send other types without a preflight.
         let type = exchange.head.headers.text("content-type")?.lowercased() ?? ""
         guard type.isEmpty || type.hasPrefix("application/json") else {
@@ -243,21 +266,29 @@ struct FilesRequest {
                 .unsupportedMediaType, code: "wrong-type", "The body must be application/json",
                 field: "Content-Type")
         }
+    }
+
+    private static func read(
+        _ exchange: APIExchange, limitBytes: Int, capacityBytes: Int = 0
+    ) async throws(Refusal) -> [UInt8] {
         let body = ExchangeBody(exchange, limitBytes: UInt64(limitBytes))
         var bytes: [UInt8] = []
+        bytes.reserveCapacity(capacityBytes)
         while true {
             let next: [UInt8]
             do throws(BodyError) { next = try await body.next(upTo: 64 << 10) } catch {
                 throw body.refusal ?? Refusal(of: error)
             }
-            if next.isEmpty { break }
+            if next.isEmpty { return bytes }
             bytes += next
         }
-        guard let value = JSONValue(bytes, maxValues: Self.maxDocumentValues), value.names != nil
-        else {
+    }
+
+    private static func parse(_ bytes: [UInt8]) throws(Refusal) -> JSONBody {
+        guard let document = JSONBody(parsing: bytes) else {
             throw .invalid("body", "The body must be a JSON object")
         }
-        return JSONBody(value)
+        return document
     }
 
     // MARK: Response

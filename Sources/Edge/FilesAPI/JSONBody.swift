@@ -120,3 +120,16 @@ struct JSONBody {
         return user
     }
 }
+
+extension JSONBody {
+    /// Enough for 10,000 chunks with a dozen members each.
+    private static let maxValues = 1 << 17
+
+    /// Returns `nil` unless the bytes are a JSON object.
+    init?(parsing bytes: [UInt8]) {
+        guard let value = JSONValue(bytes, maxValues: Self.maxValues), value.names != nil else {
+            return nil
+        }
+        self.init(value)
+    }
+}

@@ -377,7 +377,7 @@ package final class APIExchange {
     }
 
     /// Counts bytes against the client's bandwidth limit.
-    func moved(_ count: Int) async {
+    package func moved(_ count: Int) async {
         guard let pause = self.pace?(count) else { return }
         do { try await self.loop.sleep(for: pause) } catch {
             // The connection is closing anyway.

@@ -3,15 +3,21 @@ import Formats
 import Primitives
 import SimulatedAPI
 import SimulatedRuntime
+import Simulation
 import Testing
 
 extension APIClient {
     /// Sends a batch, and returns the status of each change.
-    fileprivate func statuses(_ changes: JSONValue, content: String = "") async throws -> [Int] {
-        let body = (["changes": changes] as JSONValue).line + Array(content.utf8)
+    fileprivate func statuses(_ changes: JSONValue, content: [UInt8]) async throws -> [Int] {
+        let body = (["changes": changes] as JSONValue).line + content
         return try await self.expect(
             200, "POST batch", body: body, headers: ["Content-Type": "application/octet-stream"]
         ).list("results").map { $0["problem"]?["status"]?.integer(as: Int.self) ?? 200 }
+    }
+
+    /// The bytes on all disks of the cluster.
+    fileprivate var storedBytes: Int {
+        self.testbed.cluster.machines.reduce(0) { $0 + Int($1.disk.usedBytes) }
     }
 }
 
@@ -140,12 +146,64 @@ extension RemoteItem {
             let paths = ["ben/locked", "ada/a", "ben/..", "ben/new/a"]
             let puts = paths.map { ["action": "put", "path": "\($0)", "size": 1] as JSONValue }
             expectEqual(
-                try await ben.statuses(.array(puts), content: "wxyz"), [423, 404, 400, 200])
+                try await ben.statuses(.array(puts), content: Array("wxyz".utf8)),
+                [423, 404, 400, 200])
             expectEqual(try await ben.content("ben/new/a"), "z")
             try await ben.expect(400, "POST batch", ["changes": [puts[3]]])
             let id = try await ben.id("ben/new/a")
             try await ada.expect(200, "POST fetch", ["files": [["id": "\(id)"]]])
                 .has(["problem": ["status": 404]])
+        }
+    }
+
+    @Test func `a put that is bound to fail, or is a retry, writes no content`() throws {
+        try APIClient.run { _, ben in
+            let size = 100_000
+            func put(_ path: String) -> JSONValue {
+                ["action": "put", "path": "\(path)", "size": .integer(size), "if_absent": true]
+            }
+            func statuses(_ paths: [String], seed: UInt64) async throws -> [Int] {
+                try await ben.statuses(
+                    .array(paths.map(put)), content: bytes(size * paths.count, seed))
+            }
+            expectEqual(try await statuses(["ben/a"], seed: 1), [200])
+            try await ben.wait(.seconds(2))
+            let before = ben.storedBytes
+            expectEqual(
+                try await statuses(["ada/x", "ben/a", "ben/a/b"], seed: 2), [404, 412, 409])
+            expectEqual(try await statuses(["ben/a"], seed: 1), [200])
+            var archive: [UInt8] = []
+            for size in [102_400, 307_200] {
+                archive += TarWriter.header(
+                    of: ArchiveEntry("a/\(size)", .file, sizeBytes: UInt64(size)))
+                archive += bytes(size, 4)
+            }
+            try await ben.expect(200, "PUT archive/ben", body: archive + TarWriter.end)
+                .has(["files": 0])
+            expectTrue(ben.storedBytes - before < size)
+            expectEqual(try await statuses(["ben/a", "ben/b"], seed: 3), [412, 200])
+            expectTrue(ben.storedBytes - before > size)
+        }
+    }
+
+    @Test func `stalled batches use up only their sender's share of memory`() throws {
+        try APIClient.run { ada, ben in
+            var stalled: [OpenRequest] = []
+            for _ in 0..<8 {
+                let headers = ["Content-Type: application/octet-stream", "Content-Length: 8388608"]
+                stalled.append(try await OpenRequest(ben, "POST batch", headers: headers))
+            }
+            try await ben.wait(.milliseconds(100))
+            try await ada.expect(200, "POST batch", ["changes": []])
+            let headers = ["Connection: close", "Content-Length: 2"]
+            var refused: [OpenRequest] = []
+            for line in ["POST batch", "POST fetch", "POST uploads"] {
+                refused.append(
+                    try await OpenRequest(ben, line, headers: headers, body: [123, 125]))
+            }
+            for request in refused { expectEqual(try await request.read().status, 503) }
+            try await stalled[0].close()
+            try await ben.expect(200, "POST batch", ["changes": []])
         }
     }
 

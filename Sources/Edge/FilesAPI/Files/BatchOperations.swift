@@ -49,8 +49,8 @@ struct BatchOperations: Sendable {
     private static func changes(
         of request: FilesRequest
     ) async throws(Refusal) -> [Result<BatchChange, Refusal>] {
-        let body = BatchBody(of: request)
-        let document = try await body.document()
+        let body = try await BatchBody(of: request)
+        let document = body.document
         guard let values = try document.list("changes", limit: Self.maxChanges) else {
             throw .invalid("changes", "changes is missing")
         }
@@ -78,7 +78,7 @@ struct BatchOperations: Sendable {
                 changes.append(.failure(error))
             }
         }
-        return zip(changes, try await body.contents(ofSizes: sizes)).map { parsed, content in
+        return zip(changes, try body.contents(ofSizes: sizes)).map { parsed, content in
             parsed.map { change in
                 var change = change
                 change.content = content

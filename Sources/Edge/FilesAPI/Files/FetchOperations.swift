@@ -14,9 +14,12 @@ enum FetchOperations {
     private static let documentLimitBytes = 512 << 10
     /// The amount of output to buffer before it is sent.
     private static let pieceBytes = 256 << 10
+    /// What a stalled response holds: manifests, files that were read ahead, and its output.
+    private static let bufferBytes = 4 << 20
 
     static func run(_ request: FilesRequest) async throws(Refusal) {
-        let document = try await request.document(limitBytes: Self.documentLimitBytes)
+        let document = try await request.document(
+            limitBytes: Self.documentLimitBytes, bufferBytes: Self.bufferBytes)
         let (files, drive) = try self.files(in: document)
         try await request.checkLife(try document.text("life"), of: drive)
         let fetch = FileFetch(

@@ -11,6 +11,7 @@ final class PatchedBody: BodySource {
     private static let readAheadBytes = 4 << 10
 
     private let patch: any BodySource
+    private let exchange: APIExchange
     private let reader: ObjectReader
     private let base: ObjectBody
     private var parser: Patch.Parser
@@ -22,7 +23,9 @@ final class PatchedBody: BodySource {
     private var hasEnded = false
     private var invalid: FormatError?
 
-    init(_ patch: any BodySource, base: ObjectReader, outputBytes: UInt64) {
+    init(_ patch: any BodySource, of exchange: APIExchange, base: ObjectReader, outputBytes: UInt64)
+    {
+        self.exchange = exchange
         self.patch = patch
         self.reader = base
         self.base = ObjectBody(base)
@@ -44,6 +47,8 @@ final class PatchedBody: BodySource {
         let bytes: [UInt8]
         if self.isCopying {
             bytes = try await self.base.next(upTo: wanted)
+            // The bandwidth limit counts what a patch builds, like what a decoder does.
+            await self.exchange.moved(bytes.count)
         } else if self.input.isEmpty {
             bytes = try await self.patch.next(upTo: wanted)
         } else {

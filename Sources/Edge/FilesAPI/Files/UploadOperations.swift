@@ -187,7 +187,7 @@ enum UploadOperations {
         var patched: PatchedBody?
         if isPatch {
             let base = try await self.base(of: upload, name, request)
-            patched = PatchedBody(body, base: base, outputBytes: size)
+            patched = PatchedBody(body, of: request.exchange, base: base, outputBytes: size)
         }
         let stored: (etag: ObjectETag, file: LocatedItem?)?
         do throws(DriveError) {
