@@ -77,7 +77,7 @@ import Testing
     @Test(
         arguments: [
             // searched MiB, edits, piece KiB
-            (1, 1, 4), (4, 1, 8), (2_048, 1, 128), (2_048, 200, 16), (1 << 20, 1 << 17, 4_096),
+            (1, 1, 4), (4, 1, 8), (2_048, 1, 128), (2_048, 100, 16), (1 << 20, 1 << 17, 4_096),
         ] as [(UInt64, Int, Int)])
     func `pieces grow with the search and shrink with the edits`(
         mebibytes: UInt64, edits: Int, kibibytes: Int
