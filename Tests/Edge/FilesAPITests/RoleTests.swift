@@ -40,9 +40,8 @@ import Testing
         guard line.contains("owner") || body.contains(existing) else { return }
         func outcome(_ line: String, _ body: [UInt8]) async throws -> String {
             let response = try await fixture[.stranger].request(line, body: body)
-            let problem = response.isProblem ? response.json.with(["request_id": .null]) : nil
-            return
-                "\(response.status) \(String(decoding: problem?.bytes ?? response.body, as: UTF8.self))"
+            let id = response.requiredHeader("x-amz-request-id")
+            return "\(response.status) \(response.text.replacing(id, with: ""))"
         }
         expectEqual(
             try await outcome(line, body),
