@@ -4,8 +4,10 @@ The model is from Hughes, Pierce, Arts and Norell, "Mysteries of Dropbox: Proper
 Synchronization Service" (ICST 2016). A test sees only reads, writes and stable states. Uploads and downloads are
 hidden, and a history is explained if they can be inserted so that the model agrees with all that the test saw.
 
-It differs from the paper in two rules:
+It differs from the paper in three rules:
 - In a conflict either value may keep the name, since the later edit wins and not the first to arrive.
+- The later edit takes the name in two steps: it first copies the server's value, so that a crash can't lose it. If the
+  file changes again between the steps, that copy stays although it is no longer needed.
 - A download takes time, so it may install a value that the server has replaced meanwhile. A device never goes back
   to an older value, though.
 
@@ -37,6 +39,7 @@ class Device(NamedTuple):
     value: str | None = None
     is_dirty: bool = False
     missed: tuple = ()  # The server's values that it has yet to download. In the paper's terms, "fresh" if empty.
+    copied: str | None = None  # The server's value that it has made a conflict copy of, in order to replace it.
 
 
 class State(NamedTuple):
@@ -76,21 +79,25 @@ def observe(state, event):
     if device.value != event.old:
         return None
     is_dirty = device.is_dirty or event.new != event.old
-    return state.with_device(event.device, Device(event.new, is_dirty, device.missed))
+    return state.with_device(event.device, device._replace(value=event.new, is_dirty=is_dirty))
 
 
 def hidden_steps(state):
-    """Yields the states after each possible upload or download."""
+    """Yields the states after each possible upload, copy or download."""
     for index, device in enumerate(state.devices):
         if device.is_dirty:
             yield from uploads(state, index)
+            for value in device.missed if device.value else ():
+                if value not in (None, device.value):
+                    yield state._replace(conflicts=state.conflicts | {value}).with_device(
+                        index, device._replace(copied=value))
         else:
             for position, value in enumerate(device.missed):
                 yield state.with_device(index, Device(value, missed=device.missed[position + 1:]))
 
 
 def uploads(state, index):
-    value, _, missed = state.devices[index]
+    value, _, missed, copied = state.devices[index]
     won = state._replace(
         value=value, devices=tuple(device._replace(missed=(*device.missed, value)) for device in state.devices)
     ).with_device(index, Device(value))
@@ -101,6 +108,7 @@ def uploads(state, index):
         yield won
     elif value is None:  # and one that arrives later.
         yield lost
+    elif copied == state.value:
+        yield won
     else:
-        yield won._replace(conflicts=state.conflicts | {state.value})
         yield lost._replace(conflicts=state.conflicts | {value})

@@ -17,6 +17,8 @@ CORRECT = {
     "the first to arrive keeps the name": [*CONCURRENT, Read(2, "b"), Stable("b", {"c"})],
     "the second to arrive takes the name": [*CONCURRENT, Read(2, "b"), Stable("c", {"b"})],
     "three concurrent edits": [*CONCURRENT, Write(2, "d", "a"), Stable("c", {"b", "d"})],
+    "an edit is deleted after its rival was copied": [*CONCURRENT, Write(1, None, "c"), Stable("b", {"b"})],
+    "a rival is edited after it was copied": [*CONCURRENT, Write(0, "d", "b"), Stable("c", {"b", "d"})],
     "equal content is no conflict": [*SYNCED, Write(0, "b", "a"), Write(1, "b", "a"), Stable("b")],
     "a deletion spreads": [*SYNCED, Write(0, None, "a"), Stable(None)],
     "an edit beats an earlier deletion": [*SYNCED, Write(0, None, "a"), Read(2, None), Write(1, "b", "a"), Stable("b")],
