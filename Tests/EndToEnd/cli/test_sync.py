@@ -8,6 +8,7 @@ import re
 import select
 import shlex
 import shutil
+import signal
 import subprocess
 import time
 
@@ -161,6 +162,21 @@ def test_install_writes_a_service_that_systemd_accepts(ada):
 
     ada.run("sync", "remove", folder)
     assert f"--user disable --now {unit.name}\n" in (ada.home / "calls").read_text() and not unit.exists()
+
+
+@pytest.mark.long
+def test_status_reports_an_agent_that_does_not_respond(laptop):
+    laptop.start().agent.send_signal(signal.SIGSTOP)
+    assert "not responding" in laptop.status["error"]
+
+
+@pytest.mark.long
+def test_an_agent_without_enough_watches_says_so_and_scans(laptop):
+    laptop.save({f"{number}/plan": "first" for number in range(5)})
+    laptop.start(prefix=["unshare", "-r", "sh", "-ec", 'echo 2 >/proc/sys/user/max_inotify_watches; exec "$@"', "-"])
+    assert "fs.inotify.max_user_watches" in laptop.run("sync", "status")
+    laptop.save({f"{number}/new": "second" for number in range(5)})
+    laptop.wait_for_status(files=10, seconds=60)
 
 
 @pytest.mark.long
@@ -328,6 +344,7 @@ def test_deleting_most_of_a_folder_waits_for_restore_or_confirm(laptop):
     laptop.run("sync", "restore")
     assert laptop.files == files
 
+    laptop.run("sync", "second", f"{laptop}/{unique('second')}", "--once")
     shutil.rmtree(laptop / "photos")
     assert laptop.start(state="incomplete").status["heldDeletions"] >= 20
     assert remote_paths(laptop) == files.keys()
@@ -359,6 +376,18 @@ def test_a_folder_that_is_not_mounted_is_not_taken_for_empty(laptop):
     wait_for("the edit is uploaded", lambda: laptop.attempt("cat", f"{laptop.remote}/plan").stdout == "second")
 
 
+@pytest.mark.long
+def test_a_folder_that_is_deleted_on_the_server_is_kept_and_a_moved_one_is_followed(laptop):
+    laptop.save({"plan": "first"})
+    laptop.start().run("rm", "--recursive", laptop.remote)
+    assert "trash" in laptop.wait_for_status(state="error")["error"] and laptop.files == {"plan": "first"}
+    laptop.run("trash", "restore", laptop.remote)
+    laptop.run("mv", laptop.remote, f"{laptop.remote}-moved")
+    laptop.save({"plan": "second"})
+    laptop.sync()
+    assert laptop.run("cat", f"{laptop.remote}-moved/plan") == "second"
+
+
 def test_a_full_drive_keeps_back_only_what_does_not_fit(new_shell, new_device):
     laptop = new_device(new_shell("ada", "--quota", "100000"))
     laptop.save({"large": "x" * 200_000, "small": "fits"})
@@ -387,6 +416,13 @@ def test_a_full_disk_keeps_the_old_version_until_there_is_space(laptop, desktop)
     assert (desktop / "video").read_text() == "old"
     (desktop / "filler").unlink()
     desktop.wait_for_files(laptop.files, seconds=90)
+
+    # A paused agent lets go of the disk.
+    desktop.run("sync", "pause")
+    subprocess.run(["nsenter", "-Um", "-t", str(desktop.agent.pid), "--preserve-credentials", "umount",
+                    desktop.home / "folder"], check=True, timeout=60)
+    desktop.run("sync", "resume")
+    assert "mounted" in desktop.sync(status=FAILED)
 
 
 def test_an_edit_of_a_locked_file_is_kept_and_retried(laptop):

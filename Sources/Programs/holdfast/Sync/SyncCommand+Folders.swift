@@ -99,9 +99,12 @@ extension SyncCommand {
     }
 
     /// Saves a folder's settings, and waits until its process, if any, has applied them.
-    func save(_ folder: SyncedFolder) async throws(CommandError) {
+    ///
+    /// - Returns: Whether there is such a process.
+    @discardableResult
+    func save(_ folder: SyncedFolder) async throws(CommandError) -> Bool {
         try await self.registry.save(folder)
-        _ = try await SyncControl(folder, self.registry).send(.reload)
+        return try await SyncControl(folder, self.registry).send(.reload) != nil
     }
 
     /// Returns a client of the signed-in user, with the folder's bandwidth limits.

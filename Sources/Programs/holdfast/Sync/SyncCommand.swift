@@ -74,6 +74,7 @@ struct SyncCommand {
     }
 
     private static let settingNames = ["exclude", "include", "upload-limit", "download-limit"]
+    private static let statusTimeout: Duration = .seconds(5)
 
     let options: ParsedOptions
     let registry: SyncRegistry
@@ -130,12 +131,15 @@ struct SyncCommand {
         case .pause, .resume:
             for var folder in try await self.selectedFolders() {
                 folder.isPaused = self.verb == .pause
-                try await self.save(folder)
+                let isRunning = try await self.save(folder)
                 let word = folder.isPaused ? "paused" : "resumed"
                 OutputLine.write("\(word) \(TransferText.printable(folder.path))")
+                if !isRunning, !folder.isPaused {
+                    ErrorLine.note("no process is syncing it; start one with holdfast sync FOLDER")
+                }
             }
-        case .confirm: return try await self.pass(.confirm, try await self.selectedFolder())
-        case .restore: return try await self.pass(.restore, try await self.selectedFolder())
+        case .confirm: return try await self.pass(.confirm, try await self.holdingFolder())
+        case .restore: return try await self.pass(.restore, try await self.holdingFolder())
         case .resolve: return try await self.resolve()
         case .remove: try await self.remove()
         }
@@ -182,9 +186,25 @@ struct SyncCommand {
     }
 
     private func report(of folder: SyncedFolder) async throws(CommandError) -> SyncReport {
-        if let report = try await SyncControl(folder, self.registry).send(.status) { return report }
-        let last = try await self.registry.lastReport(of: folder) ?? SyncReport(folder)
-        return last.withoutAgent(isPaused: folder.isPaused)
+        var last = (try await self.registry.lastReport(of: folder) ?? SyncReport(folder))
+            .withoutAgent(isPaused: folder.isPaused)
+        do throws(CommandError) {
+            let control = SyncControl(folder, self.registry)
+            return try await control.send(.status, timeout: Self.statusTimeout) ?? last
+        } catch {
+            (last.state, last.error) = (.error, error.description)
+            return last
+        }
+    }
+
+    /// Returns the selected folder, or among several the only one with held deletions.
+    private func holdingFolder() async throws(CommandError) -> SyncedFolder {
+        var holding: [SyncedFolder] = []
+        for folder in try await self.selectedFolders()
+        where try await self.report(of: folder).heldDeletions > 0 {
+            holding.append(folder)
+        }
+        return holding.count == 1 ? holding[0] : try await self.selectedFolder()
     }
 
     private func resolve() async throws(CommandError) -> Int32 {

@@ -16,8 +16,6 @@ struct SyncControl: Sendable {
     private let environment: RealEnvironment
     private let path: String
 
-    /// A response may have to wait for an agent to stop.
-    private static let responseTimeout: Duration = .seconds(30)
     private static let requestTimeout: Duration = .seconds(1)
     private static let maxMessageBytes = 4 << 20
 
@@ -28,8 +26,12 @@ struct SyncControl: Sendable {
     }
 
     /// Sends a request. Returns `nil` if no process is syncing the folder.
-    func send(_ request: Request) async throws(CommandError) -> SyncReport? {
-        let deadline = self.environment.now + Self.responseTimeout
+    ///
+    /// - Parameter timeout: The default allows for an agent that takes long to stop.
+    func send(
+        _ request: Request, timeout: Duration = .seconds(30)
+    ) async throws(CommandError) -> SyncReport? {
+        let deadline = self.environment.now + timeout
         do throws(StreamError) {
             let stream = try await self.socket.connect()
             defer { stream.close() }

@@ -56,11 +56,10 @@ final class SyncDisplay: Sendable {
         let now = self.environment.now
         let isLive = self.isTerminal && !self.isQuiet && !isLast
         self.state.withLock { state in
-            // A scan withdraws warnings that it is about to find again.
-            let warnings = report.warnings
-            var lines = warnings.filter { !state.warnings.contains($0) }
-            state.warnings =
-                report.state.isBusy && warnings.isEmpty ? state.warnings : Set(warnings)
+            // During a scan, the warnings are those from before it.
+            let warnings = report.state == .scanning ? nil : report.warnings
+            var lines = warnings?.filter { !state.warnings.contains($0) } ?? []
+            if let warnings { state.warnings = Set(warnings) }
 
             let progress = Self.progress(report, &state.rate, at: now)
             let isDue = !report.state.isBusy || now - state.loggedAt >= Self.progressInterval
