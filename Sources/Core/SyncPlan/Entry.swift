@@ -160,7 +160,10 @@ package struct Entry: Equatable, Sendable {
     package subscript(side: Side) -> Node? { side == .local ? self.local : self.remote }
 
     /// Whether the entry needs no work. A settled entry always exists on the server.
-    package var isSettled: Bool {
+    package var isSettled: Bool { self.sent.isEmpty && self.agrees }
+
+    /// Whether the three trees agree. A change that is on its way can still end that.
+    var agrees: Bool {
         guard let remote else { return false }
         if self.isExcluded { return self.local == nil && self.synced == nil }
         return self.local == remote && self.synced == remote

@@ -10,6 +10,7 @@ import Primitives
 //   edited, edited       the later edit keeps the name, and the other becomes a conflict copy
 extension Planner {
     func decide(_ entry: Entry) -> Decision {
+        if entry.agrees, !entry.sent.isEmpty { return .record(.unsent(entry.id)) }
         switch (entry.local, entry.remote) {
         case (nil, nil):
             return entry.synced == nil && entry.sent.isEmpty

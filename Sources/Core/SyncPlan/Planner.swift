@@ -51,6 +51,8 @@ package struct Planner {
         case synced(EntryID, Node)
         /// A deletion is complete, or is overruled.
         case unsynced(EntryID)
+        /// The changes that were sent have not been applied, and are no longer needed.
+        case unsent(EntryID)
         /// A local entry and a new remote one are the same item.
         case paired(EntryID, remote: EntryID)
     }

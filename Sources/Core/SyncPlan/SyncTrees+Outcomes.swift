@@ -140,6 +140,7 @@ extension SyncTrees {
             let missing: Side = entry.local == nil ? .local : .remote
             // A folder that was moved on one side survives a deletion on the other as a whole.
             self.unsync(id, missingOn: missing, isRecursive: entry.isMoved(on: missing.other))
+        case .unsent(let id): self.update(id) { $0.sent = [] }
         case .paired(let id, let remote): self.moveRemote(from: remote, to: id)
         }
     }

@@ -182,7 +182,7 @@ package final class SyncTrees {
         var (batch, puts) = (WriteBatch(), WriteBatch())
         puts.put(Format.family, Format.key(.header), Format.encode(self.header))
         for id in self.changed.keys.sorted() {
-            guard var entry = self.open[id], let old = self.changed[id] else { continue }
+            guard let entry = self.open[id], let old = self.changed[id] else { continue }
             let (isSettled, pendingKey) = (entry.isSettled, Format.key(.pending, id.rawValue))
             if let old, old.isSettled {
                 let keys = Format.keys(of: old)
@@ -192,7 +192,6 @@ package final class SyncTrees {
             }
             self.recordConflict(entry, in: &puts)
             if isSettled {
-                entry.sent = []
                 let keys = Format.keys(of: entry)
                 puts.put(Format.family, keys.row, Format.encode(entry))
                 for key in keys.indexes { puts.put(Format.family, key, keys.row) }

@@ -51,6 +51,38 @@ struct SyncTreesTests {
         return rows
     }
 
+    @Test func `each side keeps its own spelling of a name`() throws {
+        let trees = try SyncTrees(self.store)
+        trees.position.number = 1
+        #expect(self.apply([self.item(2, in: 1, "\u{fc}")], to: trees))
+        let (id, stamp) = (
+            trees.openIDs[0], LocalStamp(inode: 7, created: 1, modified: 0, changed: 0)
+        )
+        trees.didWriteLocal(id, Node(Place(.root, "u\u{308}")), stamp: stamp)
+        try trees.commit()
+        let entry = try #require(try SyncTrees(self.store)[id])
+        #expect([entry.local, entry.remote].map { $0?.place.name.utf8.count } == [3, 2])
+    }
+
+    @Test func `a move that is undone while it is being sent is still our own`() throws {
+        let trees = try self.committedTrees()
+        let id = try #require(trees.entry(withNumber: 2)?.id)
+        func steps(busy: Set<EntryID> = []) -> [Step] {
+            let context = Planner.Context(
+                isWritable: true, now: Timestamp(milliseconds: 0), user: "", busy: busy)
+            return Planner(trees, context).plan().steps.filter { $0.id == id }
+        }
+        trees.update(id) { $0.local?.place.name = "c" }
+        #expect(steps().compactMap(trees.willSend).count == 1)
+        trees.update(id) { $0.local?.place.name = "a" }
+        #expect(steps(busy: [id]) == [])
+        try trees.commit()
+        var moved = self.item(2, in: 1, "c")
+        moved.stamp.change += 1
+        #expect(self.apply([moved], to: trees))
+        #expect(steps().map(\.operation) == [.move(.remote, to: Place(.root, "a"))])
+    }
+
     @Test func `reopening restores everything, and loads only the entries that differ`() throws {
         let (old, new) = try (self.committedTrees(), SyncTrees(self.store))
         let ids = (2...4).map { EntryID(rawValue: $0) }
