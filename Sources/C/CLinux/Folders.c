@@ -44,6 +44,7 @@ int holdfast_entry_status(int folder, const char *name, holdfast_entry *entry) {
         .created = found.stx_mask & STATX_BTIME ? nanoseconds(found.stx_btime) : 0,
         .modified = nanoseconds(found.stx_mtime),
         .changed = nanoseconds(found.stx_ctime),
+        .is_mount_point = found.stx_attributes & STATX_ATTR_MOUNT_ROOT,
     };
     return 0;
 }

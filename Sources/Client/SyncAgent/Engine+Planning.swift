@@ -18,41 +18,45 @@ extension Engine {
 
     // MARK: Deletions
 
-    /// Returns the local deletions whose grace period is over.
+    /// Returns the local deletions whose grace period is over, unless they wait for the user.
     func dueDeletions() -> [EntryID] {
-        guard !self.deletionGuard.isHolding else { return [] }
         let now = self.now
-        return self.schedule.deletions.filter { !self.holds.contains($0, at: now) }
+        return self.schedule.deletions.filter {
+            !self.holds.contains($0, at: now) && !self.deletionGuard.held.contains($0)
+        }
     }
 
-    private var waitingDeletions: [EntryID] {
-        self.trees.openIDs.filter { self.trees[$0]?.awaitsApproval == true }
+    /// Returns the deletions among `ids`, except of what has only been given an unusable name.
+    func deletions(among ids: [EntryID]) -> [EntryID] {
+        let renamed = Set(self.scanner.skipped.values.flatMap { $0.values.compactMap(\.inode) })
+        return ids.filter { id in
+            guard let entry = self.trees[id], entry.awaitsApproval else { return false }
+            return renamed.isEmpty
+                || !sequence(first: entry) { $0.remote.flatMap { self.trees[$0.place.parent] } }
+                    .prefix(SyncTrees.maxDepth).prefix { $0.local == nil }
+                    .contains { $0.localStamp.map { renamed.contains($0.inode) } == true }
+        }
     }
 
     /// Approves the `due` deletions that the scan has confirmed, or does as the user has decided.
     func approve(_ due: [EntryID], _ decision: Requests.Decision?) {
-        guard decision != nil || !due.isEmpty || self.deletionGuard.isHolding else { return }
+        guard decision != nil || (!due.isEmpty && !self.scanner.isDirty) else { return }
+        let (waiting, now) = (self.deletions(among: self.trees.openIDs), self.now)
         if let decision {
-            for id in self.waitingDeletions {
+            for id in waiting {
                 switch decision {
                 case .confirm: self.trees.approveDeletion(id)
                 case .restore: self.trees.undoDeletion(id)
                 }
             }
             self.deletionGuard = DeletionGuard()
+            return
         }
-        let (waiting, totals) = (
-            self.isWritable ? self.waitingDeletions.count : 0, self.trees.totals
-        )
-        self.deletionGuard.review(
-            waiting: waiting, total: Int(clamping: totals.files + totals.folders), at: self.now)
-        guard !self.deletionGuard.isHolding, !self.scanner.isDirty else { return }
-        let now = self.now
-        let approved = due.filter {
-            self.trees[$0]?.awaitsApproval == true && !self.holds.contains($0, at: now)
-        }
+        let totals = self.trees.totals
+        let approved = self.deletionGuard.approve(
+            self.deletions(among: due).filter { !self.holds.contains($0, at: now) },
+            waiting: waiting, total: Int(clamping: totals.files + totals.folders), at: now)
         for id in approved { self.trees.approveDeletion(id) }
-        self.deletionGuard.didApprove(approved.count, at: now)
     }
 
     // MARK: Planning

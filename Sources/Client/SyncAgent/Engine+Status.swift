@@ -53,28 +53,31 @@ extension Engine {
         self.status.bytes = totals.bytes
         (self.status.pendingItems, self.status.pendingBytes) = (0, 0)
         (self.status.problems, self.status.problemCount) = ([], 0)
-        self.schedule.deletions = []
+        var deleted: [EntryID] = []
         for id in self.trees.openIDs {
             guard let entry = self.trees[id], !entry.isLeftover else { continue }
             self.status.pendingItems += 1
             let changed = [entry.remote, entry.local].lazy.compactMap { $0?.content }
                 .first { $0 != entry.synced?.content }
             self.status.pendingBytes += changed?.sizeBytes ?? 0
-            if entry.awaitsApproval { self.schedule.deletions.append(id) }
+            if entry.awaitsApproval { deleted.append(id) }
             if let problem = self.holds.problem(of: id) {
                 self.addProblem(self.path(of: id), problem)
             }
         }
         for id in self.schedule.readOnly { self.addProblem(self.path(of: id), .readOnly) }
         for (folder, names) in self.scanner.skipped.sorted(by: { $0.key < $1.key }) {
-            for (name, error) in names.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
+            for (name, (error, _)) in names.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) })
+            {
                 let parts = [self.path(of: folder), String(decoding: name, as: UTF8.self)]
                 self.addProblem(parts.filter { !$0.isEmpty }.joined(separator: "/"), error)
             }
         }
         self.status.conflicts = self.trees.conflictCopies.prefix(SyncStatus.maxListed)
             .compactMap { self.trees.path(of: $0, on: .local) }
-        self.status.heldDeletions = self.deletionGuard.isHolding ? self.schedule.deletions.count : 0
+        self.schedule.deletions = self.deletions(among: deleted)
+        self.deletionGuard.keep(self.schedule.deletions)
+        self.status.heldDeletions = self.deletionGuard.held.count
     }
 
     private func addProblem(_ path: @autoclosure () -> String, _ error: ItemError) {

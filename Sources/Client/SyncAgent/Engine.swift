@@ -28,6 +28,8 @@ struct Report: Sendable {
 final class Engine {
     private static let scanInterval = Duration.seconds(3_600)
     private static let unwatchedScanInterval = Duration.seconds(30)
+    /// How soon the other names of a changed file are looked for.
+    private static let hardLinkScanDelay = Duration.seconds(1)
     /// Periodic scans take at most one part in this many of the time.
     private static let scanShare = 20
 
@@ -49,6 +51,7 @@ final class Engine {
     var status = SyncStatus()
     var hasScannedAll = false
     private var nextFullScan: Instant
+    private var fullScanDuration = Duration.zero
     /// The state of the ignore file when it was last read, or `nil` if it must be read.
     private var ignoreFile: EntryStatus??
 
@@ -92,7 +95,13 @@ final class Engine {
 
     /// Runs one round. After an error the engine must be closed.
     func advance(_ round: Round) throws(SyncError) -> Report {
-        try Self.checkMounted(self.folder.tree, self.setup)
+        let identity = try Self.checkMounted(self.folder.tree, self.setup)
+        let known = exchange(&self.trees.position.localIdentity, with: identity)
+        if known != identity, known != 0 {
+            // The copy may be incomplete, and what it lacks must not count as deleted.
+            try self.reset(keepsFolder: true)
+            throw .outdatedState(reason: "the folder is a copy of a synced one")
+        }
         self.folder.author.time = self.serverTime.time + (self.now - self.serverTime.at)
         for result in round.arrivals.results { self.finish(result) }
         self.holdUploadsOverQuota()
@@ -189,15 +198,15 @@ final class Engine {
         for (id, change) in changes where self.isContinuous {
             self.holds.hold(id, until: self.now + change.delay)
         }
-        let interval = self.scanner.isWatching ? Self.scanInterval : Self.unwatchedScanInterval
-        let next = self.now + max(interval, (self.now - start) * Self.scanShare)
+        if isFull { self.fullScanDuration = self.now - start }
+        var interval = self.scanner.isWatching ? Self.scanInterval : Self.unwatchedScanInterval
+        if self.scanner.hasMissedLinks { interval = Self.hardLinkScanDelay }
+        let next = self.now + max(interval, self.fullScanDuration * Self.scanShare)
         self.nextFullScan = isFull ? next : min(self.nextFullScan, next)
         if isFull {
             self.hasScannedAll = true
-            if !self.scanner.skipped.values.contains(where: { $0.values.contains(.noLongerIgnored) }
-            ) {
-                self.trees.position.formerRules = nil
-            }
+            let errors = self.scanner.skipped.values.lazy.flatMap(\.values).map(\.error)
+            if !errors.contains(.noLongerIgnored) { self.trees.position.formerRules = nil }
         }
         self.status.isWatching = self.scanner.isWatching || !self.isContinuous
     }
@@ -244,11 +253,18 @@ final class Engine {
 
     // MARK: Opening
 
-    private static func checkMounted(_ tree: any FolderTree, _ setup: Setup) throws(SyncError) {
+    /// Returns the state folder's birth time, or else its inode, which not all file systems keep.
+    @discardableResult
+    private static func checkMounted(_ tree: any FolderTree, _ setup: Setup) throws(SyncError)
+        -> UInt64
+    {
         let state = Array(SyncRules.stateFolder.utf8)
         guard tree.isInPlace(),
-            try onFolder({ () throws(FileError) in try tree.status(state) })?.kind == .directory
+            let status = try onFolder({ () throws(FileError) in try tree.status(state) }),
+            status.kind == .directory
         else { throw .notMounted(folder: setup.options.folder) }
+        let created = UInt64(bitPattern: status.identity.createdNanoseconds)
+        return created != 0 ? created : status.identity.inode
     }
 
     /// Opens the state. A corrupt one is replaced, since merging both sides loses nothing.

@@ -4,7 +4,8 @@ import SyncPlan
 /// The entries that must wait: until a file is quiet, or before a retry.
 struct Holds {
     private static let maxDelay = Duration.seconds(120)
-    /// After this many failures, which take 6 s, a transient error is reported too.
+    private static let maxInUseDelay = Duration.seconds(2)
+    /// After this many failures, which take 5 s or more, a transient error is reported too.
     private static let maxTransientFailures = 8
 
     private struct Hold {
@@ -25,14 +26,15 @@ struct Holds {
 
     /// Holds an entry that has just changed, in place of any earlier hold.
     mutating func hold(_ id: EntryID, until time: Instant) {
-        self.holds[id] = Hold(until: time, failures: self.holds[id]?.failures ?? 0)
+        self.holds[id] = Hold(until: time)
     }
 
     /// Holds an entry for twice as long as after its previous failure.
     mutating func fail(_ id: EntryID, _ error: ItemError, at now: Instant) {
         var hold = self.holds[id] ?? Hold(until: now)
         let first = Duration.milliseconds(error.isTransient ? 50 : 1_000)
-        hold.until = now + min(first * (1 << min(hold.failures, 12)), Self.maxDelay)
+        let limit = error == .inUse ? Self.maxInUseDelay : Self.maxDelay
+        hold.until = now + min(first * (1 << min(hold.failures, 12)), limit)
         hold.failures += 1
         hold.problem = error.isTransient && hold.failures < Self.maxTransientFailures ? nil : error
         self.holds[id] = hold

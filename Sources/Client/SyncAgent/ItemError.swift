@@ -27,6 +27,9 @@ struct ItemError: Error, Equatable, Sendable {
         code: "invalid-name", message: "its name isn't UTF-8 or has control characters; rename it")
     static let unsupportedType = ItemError(
         code: "unsupported-type", message: "sockets, pipes and devices aren't synced")
+    static let mountPoint = ItemError(
+        code: "mount-point",
+        message: "another disk is mounted there; sync it separately, or ignore it")
     static let tooDeep = ItemError(code: "too-deep", message: "it is nested too deeply")
     static let excluded = ItemError(
         code: "excluded", message: "selective sync excludes this path; rename or include it")

@@ -24,9 +24,9 @@ extension LocalFolder {
         if entry.local != nil, self.tree.isOpenForWriting(path) { throw .inUse }
         let (new, installed) = try onItem { () throws(FileError) in
             if self.hasExecutableBit, !content.isLink {
-                let inherits = entry.local?.content?.isLink == false
-                if inherits { try self.tree.copyPermissions(from: path, to: download) }
-                if isExecutable != (inherits && entry.local?.isExecutable == true) {
+                let model = self.permissionSource(for: entry, at: place)
+                if let model { try self.tree.copyPermissions(from: model.path, to: download) }
+                if isExecutable != (model?.isExecutable == true) {
                     try self.tree.setExecutable(download, isExecutable)
                 }
             }
@@ -50,6 +50,20 @@ extension LocalFolder {
             self.unscanned.append(place)
         }
         self.log(.downloaded(text))
+    }
+
+    /// Returns the file whose permissions a download gets: the one that it replaces, or that it is
+    /// a conflict copy of.
+    private func permissionSource(
+        for entry: Entry, at place: Place
+    ) -> (path: [UInt8], isExecutable: Bool)? {
+        let original = ConflictName.original(of: place.name).flatMap {
+            self.trees.entry(at: Place(place.parent, $0), on: .local)
+        }
+        guard let source = entry.local == nil ? original : entry, let node = source.local,
+            node.content?.isLink == false, let path = self.trees.path(of: source.id, on: .local)
+        else { return nil }
+        return (Array(path.utf8), node.isExecutable)
     }
 
     func removeFile(_ entry: Entry, at path: [UInt8]) throws(ItemError) {

@@ -20,17 +20,23 @@ extension Scanner {
             let isFolder = item.status.kind == .directory
             if rules.ignores(itemPath, isFolder: isFolder) {
                 if let entry { self.trees.untrack(entry.id) }
+            } else if item.status.isMountPoint {
+                // Its files would look deleted once it is unmounted, and those below it do now.
+                if let covered = entry ?? missing.removeValue(forKey: item.name) {
+                    self.trees.untrack(covered.id)
+                }
+                self.skip(item.name, in: folder, item.status, .mountPoint)
             } else if let entry {
                 self.update(entry, at: place, item.status)
                 if entry.isFolder, case .subtree = scope { self.work.append((entry.id, .subtree)) }
             } else if !SyncRules.isValid(name: place.name) || Array(place.name.utf8) != item.name {
-                self.skipped[folder, default: [:]][item.name] = .invalidName
+                self.skip(item.name, in: folder, item.status, .invalidName)
             } else if item.status.kind == .special {
-                self.skipped[folder, default: [:]][item.name] = .unsupportedType
+                self.skip(item.name, in: folder, item.status, .unsupportedType)
             } else if isDeepest || rules.deselects(itemPath) {
-                self.skipped[folder, default: [:]][item.name] = isDeepest ? .tooDeep : .excluded
+                self.skip(item.name, in: folder, item.status, isDeepest ? .tooDeep : .excluded)
             } else if formerRules?.ignores(itemPath, isFolder: isFolder) == true {
-                self.skipped[folder, default: [:]][item.name] = .noLongerIgnored
+                self.skip(item.name, in: folder, item.status, .noLongerIgnored)
             } else {
                 arrivals.append((place, item.status))
             }
@@ -41,12 +47,20 @@ extension Scanner {
         for (place, status) in arrivals { self.identify(place, status, scope) }
     }
 
+    private func skip(
+        _ name: [UInt8], in folder: EntryID, _ status: EntryStatus, _ error: ItemError
+    ) {
+        // An entry that was renamed to this name must not be deleted on the server.
+        let stamp = LocalStamp(status)
+        let isRenamed = self.trees.entry(withInode: stamp.inode)?.localStamp?.isSameFile(as: stamp)
+        self.skipped[folder, default: [:]][name] = (error, isRenamed == true ? stamp.inode : nil)
+    }
+
     /// Finds or creates the entry for a name that the local tree doesn't have.
     private func identify(_ place: Place, _ status: EntryStatus, _ scope: Scope) {
         let name = Array(place.name.utf8)
         guard self.trees.entry(at: place, on: .local) == nil else {
-            self.skipped[place.parent, default: [:]][name] = .nameCollision
-            return
+            return self.skip(name, in: place.parent, status, .nameCollision)
         }
         let isFolder = status.kind == .directory
         let owner = self.owner(of: place, isFolder: isFolder)
@@ -125,6 +139,7 @@ extension Scanner {
         guard node != entry.local || stamp != entry.localStamp else { return }
         self.trees.update(entry.id) { ($0.local, $0.localStamp) = (node, stamp) }
         guard !entry.isFolder else { return }
+        if status.hasHardLinks { self.hasMissedLinks = true }
         let isMoved = entry.synced.map { $0.place != place && entry.local?.place != place } == true
         self.changes.append((entry.id, isMoved ? .moved : .written))
     }

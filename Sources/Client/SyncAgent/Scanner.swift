@@ -36,7 +36,9 @@ final class Scanner {
     /// Whether every folder has a watch.
     private(set) var isWatching: Bool
     /// The names that can't be synced, by folder. The empty name is the folder itself.
-    var skipped: [EntryID: [[UInt8]: ItemError]] = [:]
+    var skipped: [EntryID: [[UInt8]: (error: ItemError, inode: UInt64?)]] = [:]
+    /// Whether a file with hard links has changed since the last full scan.
+    var hasMissedLinks = false
     private var watches: [Int32: EntryID] = [:]
     private var dirty: [EntryID: Scope] = [.root: .subtree]
 
@@ -88,7 +90,8 @@ final class Scanner {
     /// Scans what has been marked, and returns the changes of files and the deletions.
     func scan(isCancelled: () -> Bool) throws(SyncError) -> [(id: EntryID, change: Change)] {
         var oldWatches: [Int32] = []
-        if self.willScanAll {
+        let isFull = self.willScanAll
+        if isFull {
             oldWatches = self.watches.keys.sorted()
             (self.watches, self.skipped, self.isWatching) = ([:], [:], self.watcher != nil)
         }
@@ -107,6 +110,7 @@ final class Scanner {
             self.hasMovedFolder = false
         }
         self.removeDetached()
+        if isFull { self.hasMissedLinks = false }
         for (id, scope) in self.work + Self.ordered(self.stalled) + (self.undecided ?? [])
         where id == .root || self.trees.path(of: id, on: .local) != nil {
             self.mark(id, scope)
@@ -134,7 +138,7 @@ final class Scanner {
             self.stall(id, scope)
             if let place = self.trees[id]?.local?.place { self.visitLater(place) }
         } catch {
-            self.skipped[id, default: [:]][[]] = ItemError(error)
+            self.skipped[id, default: [:]][[]] = (ItemError(error), nil)
         }
     }
 
@@ -172,7 +176,7 @@ final class Scanner {
         _ names: Set<[UInt8]>, in id: EntryID, at path: String
     ) throws(FileError) -> Listing? {
         if let skipped = self.skipped[id],
-            skipped[[]] != nil || skipped.values.contains(.nameCollision)
+            skipped[[]] != nil || skipped.values.contains(where: { $0.error == .nameCollision })
         {
             return nil
         }

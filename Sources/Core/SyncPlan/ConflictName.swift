@@ -38,6 +38,11 @@ package enum ConflictName {
         return stem + suffix
     }
 
+    /// Returns whether a copy's name is so long that it may lack the end of the original's.
+    package static func mayBeShortened(_ name: String) -> Bool {
+        name.utf8.count > Self.maxNameBytes - 4
+    }
+
     /// Returns the name of the file that `name` is a conflict copy of, or `nil` if it isn't one.
     package static func original(of name: String) -> String? {
         guard name.containsByte("(") else { return nil }

@@ -2,32 +2,45 @@ import Primitives
 
 /// Stops local deletions from being sent once there are so many that they may be an accident.
 package struct DeletionGuard: Sendable {
-    package static let maxItems = 1_000
+    private static let maxItems = 1_000
     /// Fewer items than this may be deleted even if they are most of the folder.
-    package static let minItems = 10
-    package static let window = Duration.seconds(600)
+    private static let minItems = 10
+    private static let window = Duration.seconds(600)
+    /// Deletions that follow held ones this closely are part of the same action.
+    private static let maxGap = Duration.seconds(5)
 
-    /// Whether deletions wait for the user.
-    package private(set) var isHolding = false
+    /// The deletions that wait for the user. Later, unrelated ones are judged by themselves.
+    package private(set) var held: Set<EntryID> = []
+    private var lastHeld: Instant?
     private var approvals: [(time: Instant, items: Int)] = []
 
     package init() {}
 
-    /// Decides whether the deletions that are waiting may be sent. Once they may not, that holds
-    /// until none are left.
+    /// Forgets the held deletions that are not among `waiting`, because the items are back.
+    package mutating func keep(_ waiting: [EntryID]) { self.held.formIntersection(waiting) }
+
+    /// Returns those of the `due` deletions that may be sent.
     ///
-    /// - Parameter total: The number of items on the server.
-    package mutating func review(waiting: Int, total: Int, at now: Instant) {
+    /// - Parameters:
+    ///   - waiting: All deletions that have not been approved, including those not yet due.
+    ///   - total: The number of items on the server.
+    package mutating func approve(
+        _ due: [EntryID], waiting: [EntryID], total: Int, at now: Instant
+    ) -> [EntryID] {
+        self.keep(waiting)
         self.approvals.removeAll { now - $0.time > Self.window }
+        let due = due.filter { !self.held.contains($0) }
+        guard !due.isEmpty else { return [] }
         let approved = self.approvals.reduce(0) { $0 + $1.items }
-        let deleted = approved + waiting
+        let deleted = approved + waiting.count - self.held.count
         let isTooMany =
             deleted > Self.maxItems || (deleted >= Self.minItems && 2 * deleted > total + approved)
-        self.isHolding = waiting > 0 && (self.isHolding || isTooMany)
-    }
-
-    /// Counts deletions that were approved without asking the user.
-    package mutating func didApprove(_ items: Int, at now: Instant) {
-        if items > 0 { self.approvals.append((now, items)) }
+        if isTooMany || (!self.held.isEmpty && self.lastHeld.map { now - $0 < Self.maxGap } == true)
+        {
+            (self.held, self.lastHeld) = (Set(waiting), now)
+            return []
+        }
+        self.approvals.append((now, due.count))
+        return due
     }
 }

@@ -3,6 +3,8 @@ import Primitives
 
 /// Which remote folder is synced, and how far the remote tree has followed its change feed.
 package struct SyncPosition: Equatable, Sendable {
+    /// Identifies the local folder, so that a copy of it is recognized. It is 0 at first.
+    package var localIdentity: UInt64 = 0
     /// The remote folder as the user named it.
     package var remotePath = ""
     package var drive = ""
@@ -110,6 +112,7 @@ enum SyncStateFormat {
             writer.writeString(text)
         }
         writer.write(position.number)
+        writer.write(position.localIdentity)
         writer.write(position.digestChecked.milliseconds)
         writer.write(position.wasRevoked)
         writer.writeOptional(position.formerRules) { $0.writeBytes($1.patterns) }
@@ -131,6 +134,7 @@ enum SyncStateFormat {
         header.position.life = try reader.readString()
         header.position.cursor = try reader.readString()
         header.position.number = try reader.read()
+        header.position.localIdentity = try reader.read()
         header.position.digestChecked = Timestamp(milliseconds: try reader.read())
         header.position.wasRevoked = try reader.readBool()
         header.position.formerRules = try reader.readOptional { (reader) throws(FormatError) in

@@ -93,6 +93,9 @@ package struct EntryStatus: Sendable, Equatable {
     package var changedNanoseconds: Int64
     /// Whether it is a regular file that its owner may execute.
     package var isExecutable: Bool
+    /// Whether it is a file with further names, for which its changes cause no events.
+    package var hasHardLinks = false
+    package var isMountPoint = false
 
     package init(
         kind: FileKind, identity: FileIdentity, sizeBytes: UInt64, modifiedNanoseconds: Int64,

@@ -238,8 +238,14 @@ extension PosixFolderTree {
 
     private func descriptor(_ path: [UInt8], _ flags: Int32) throws(FileError) -> Int32 {
         try self.validate(path)
-        let name = Self.terminated(path.isEmpty ? [UInt8(ascii: ".")] : path[...])
-        let number = try self.folder([]).use { holdfast_open_beneath($0, name, flags) }
+        // A path that is too long for one call is resolved from one of its ancestors.
+        let slash =
+            path.count < PATH_MAX ? nil : path.suffix(Int(PATH_MAX)).firstIndex(of: Self.slash)
+        let rest = slash.map { path[($0 + 1)...] } ?? path[...]
+        let name = Self.terminated(rest.isEmpty ? [UInt8(ascii: ".")] : rest)
+        let number = try self.folder(Array(path[..<(slash ?? 0)])).use {
+            holdfast_open_beneath($0, name, flags)
+        }
         try self.check(number, "open", path)
         return number
     }
@@ -348,5 +354,7 @@ extension EntryStatus {
             sizeBytes: kind == .file || kind == .symbolicLink ? entry.size_bytes : 0,
             modifiedNanoseconds: entry.modified, changedNanoseconds: entry.changed,
             isExecutable: kind == .file && entry.mode & S_IXUSR != 0)
+        self.hasHardLinks = kind == .file && entry.link_count > 1
+        self.isMountPoint = entry.is_mount_point
     }
 }

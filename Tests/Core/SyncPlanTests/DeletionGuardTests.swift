@@ -3,32 +3,37 @@ import SyncPlan
 import Testing
 
 struct DeletionGuardTests {
-    private let start = Instant(nanoseconds: 0)
+    private var deletions = DeletionGuard()
+    private var nextID: UInt64 = 2
+
+    /// Deletes items while the held ones keep waiting, and returns whether they are held too.
+    private mutating func isHeld(_ items: Int, of total: Int = 9_000, at seconds: Int = 0) -> Bool {
+        let ids = (0..<UInt64(items)).map { EntryID(rawValue: self.nextID + $0) }
+        self.nextID += UInt64(items)
+        return self.deletions.approve(
+            ids, waiting: self.deletions.held + ids, total: total,
+            at: Instant(nanoseconds: 0) + .seconds(seconds)) != ids
+    }
 
     @Test(arguments: [
         (1_000, 9_000, false), (1_001, 9_000, true), (50, 100, false), (51, 100, true),
         (9, 9, false), (10, 10, true),
     ])
-    func `more than 1,000 items or half of the folder are held`(items: Int, of: Int, isHeld: Bool) {
-        var deletions = DeletionGuard()
-        deletions.review(waiting: items, total: of, at: self.start)
-        #expect(deletions.isHolding == isHeld)
+    mutating func `many deletions, or most of a folder, are held`(items: Int, of: Int, isHeld: Bool)
+    {
+        let result = self.isHeld(items, of: of)
+        #expect(result == isHeld)
     }
 
     @Test(arguments: [(600, true), (601, false)])
-    func `deletions add up for ten minutes`(seconds: Int, isHeld: Bool) {
-        var deletions = DeletionGuard()
-        deletions.didApprove(1_000, at: self.start)
-        deletions.review(waiting: 1, total: 9_000, at: self.start + .seconds(seconds))
-        #expect(deletions.isHolding == isHeld)
+    mutating func `deletions add up for ten minutes`(seconds: Int, isHeld: Bool) {
+        let results = [self.isHeld(1_000), self.isHeld(1, at: seconds)]
+        #expect(results == [false, isHeld])
     }
 
-    @Test func `a hold lasts until no deletion is waiting`() {
-        var deletions = DeletionGuard()
-        let holds = [1_001, 1, 0].map { waiting in
-            deletions.review(waiting: waiting, total: 9_000, at: self.start)
-            return deletions.isHolding
-        }
-        #expect(holds == [true, true, false])
+    @Test mutating func `a hold takes in the rest of the action, but no later deletion`() {
+        let results = [self.isHeld(1_001), self.isHeld(1, at: 4), self.isHeld(1, at: 9)]
+        #expect(results == [true, true, false])
+        #expect(self.deletions.held.count == 1_002)
     }
 }

@@ -388,6 +388,50 @@ def test_a_folder_that_is_deleted_on_the_server_is_kept_and_a_moved_one_is_follo
     assert laptop.run("cat", f"{laptop.remote}-moved/plan") == "second"
 
 
+def test_an_incomplete_copy_of_a_synced_folder_deletes_nothing(laptop, desktop):
+    laptop.save({"a": "copied", "b": "left out"})
+    laptop.sync()
+    shutil.copytree(laptop.folder, desktop.folder, dirs_exist_ok=True, ignore=shutil.ignore_patterns("b"))
+    desktop.sync()
+    assert desktop.files == laptop.files
+
+
+def test_a_folder_that_gets_an_unusable_name_is_not_deleted(laptop):
+    laptop.save({"Plans/a": "", "drafts/b": ""})
+    laptop.sync()
+    (laptop / "drafts").rename(laptop / "plans")
+    assert "case" in laptop.sync(status=FAILED)
+    assert remote_paths(laptop) == {"Plans/a", "drafts/b"}
+    (laptop / "plans").rename(laptop / "more plans")
+    assert "uploaded" not in laptop.sync()
+    assert remote_paths(laptop) == {"Plans/a", "more plans/b"}
+
+
+@pytest.mark.long
+def test_a_disk_that_is_mounted_inside_the_folder_is_left_alone(laptop):
+    laptop.save({"disk/below": "covered"})
+    laptop.sync()
+    laptop.start(state="incomplete", prefix=[
+        "unshare", "-rm", "sh", "-ec", 'mount -t tmpfs none folder/disk; echo >folder/disk/above; exec "$@"', "-"])
+    assert "mount-point" in [problem["code"] for problem in laptop.status["problems"]]
+    laptop.kill()
+    laptop.sync()
+    assert remote_paths(laptop) == {"disk/below"}
+
+
+@pytest.mark.long
+def test_a_slowly_written_file_and_its_hard_link_are_sent_once_it_is_closed(laptop, desktop):
+    laptop.save({"log": "", "old/a": ""})
+    os.link(laptop / "log", laptop / "old/log")
+    laptop.start()
+    desktop.start()
+    with open(laptop / "log", "a", buffering=1) as log:
+        for line in range(15):
+            print(line, file=log)
+            time.sleep(0.3)
+    desktop.wait_for_files(laptop.files, seconds=8)
+
+
 def test_a_full_drive_keeps_back_only_what_does_not_fit(new_shell, new_device):
     laptop = new_device(new_shell("ada", "--quota", "100000"))
     laptop.save({"large": "x" * 200_000, "small": "fits"})

@@ -128,6 +128,7 @@ typedef struct {
     int64_t created;
     int64_t modified;
     int64_t changed;
+    bool is_mount_point;
 } holdfast_entry;
 
 /// Describes an entry without following a link, or the descriptor itself if `name` is empty.

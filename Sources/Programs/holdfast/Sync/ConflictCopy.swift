@@ -12,6 +12,7 @@ struct ConflictCopy: Sendable {
 
     let path: String
     let original: String
+    private let name: String
 
     /// Returns `nil` unless the absolute path has a conflict copy's name.
     init?(_ path: String) {
@@ -20,6 +21,7 @@ struct ConflictCopy: Sendable {
             let original = ConflictName.original(of: String(name))
         else { return nil }
         self.path = path
+        self.name = String(name)
         self.original = path[..<slash] + "/" + original
     }
 
@@ -62,6 +64,9 @@ struct ConflictCopy: Sendable {
             try files.remove(self.path)
         case .copy:
             guard isOnlyCopy else { return "the file has several copies; name the one to keep" }
+            guard kinds[1] != nil || !ConflictName.mayBeShortened(self.name) else {
+                return "the original's name isn't known; rename the copy by hand"
+            }
             if kinds[1] != nil, try self.isOriginalIgnored(in: folder, files) {
                 return
                     "the original is ignored, so it couldn't be restored; rename the copy by hand"
