@@ -86,7 +86,8 @@ extension Engine {
         let planner = self.planner(at: self.now)
         var jobs: [Job] = []
         for lane in Lane.allCases {
-            let limits = lane.limits(pace)
+            var limits = lane.limits(pace)
+            if lane == .send { limits.items = min(limits.items, self.schedule.maxBatchItems) }
             for _ in 0..<max(0, limits.jobs - self.schedule.running[lane, default: 0]) {
                 let steps = self.take(from: lane, limits.items, limits.bytes) {
                     isPlanFresh || planner.isCurrent($0)

@@ -25,6 +25,7 @@ extension Engine {
     /// Removes the files that the server has, and moves everything else to `unsynced`. The engine
     /// must be closed afterwards.
     func revoke() throws(SyncError) {
+        guard !self.trees.position.cursor.isEmpty else { return }
         self.scanner.mark(.root, .subtree)
         try self.scan()
         var synced: [(entry: Entry, path: [UInt8])] = []
@@ -39,7 +40,7 @@ extension Engine {
         }
         // The state goes first. Otherwise a crash would turn the removals into the user's.
         try onState { () throws(StoreError) in try self.trees.check() }
-        try self.reset(keepsFolder: false, isRevoked: true)
+        try self.reset(keepsFolder: true, isRevoked: true)
         let tree = self.folder.tree
         for (entry, path) in synced.reversed() {
             // What can't be removed is kept with the rest.

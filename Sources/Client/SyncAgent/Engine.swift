@@ -143,6 +143,7 @@ final class Engine {
         position.remotePath = Self.normalized(self.setup.options.remotePath)
         (position.drive, position.number) = (pull.folder.drive, pull.folder.number)
         (position.life, position.cursor) = (pull.folder.life, pull.state.cursor)
+        position.user = pull.user
         self.trees.position = position
         self.isWritable = pull.state.isWritable
         self.serverTime = (pull.state.serverTime, self.now)
@@ -203,11 +204,10 @@ final class Engine {
         if self.scanner.hasMissedLinks { interval = Self.hardLinkScanDelay }
         let next = self.now + max(interval, self.fullScanDuration * Self.scanShare)
         self.nextFullScan = isFull ? next : min(self.nextFullScan, next)
-        if isFull {
-            self.hasScannedAll = true
-            let errors = self.scanner.skipped.values.lazy.flatMap(\.values).map(\.error)
-            if !errors.contains(.noLongerIgnored) { self.trees.position.formerRules = nil }
-        }
+        if isFull { self.hasScannedAll = true }
+        let errors = self.scanner.skipped.values.flatMap { $0.values.map(\.error) }
+        if !errors.contains(.noLongerIgnored) { self.trees.position.formerRules = nil }
+        if !errors.contains(.setAside) { self.trees.position.wasRevoked = false }
         self.status.isWatching = self.scanner.isWatching || !self.isContinuous
     }
 
@@ -242,9 +242,6 @@ final class Engine {
             } catch .notFound { return }
         }
         self.ignoreFile = .some(status)
-        if self.trees.position.wasRevoked {
-            patterns = Array("/\(Self.unsynced)/\n".utf8) + patterns
-        }
         let rules = SyncRules(patterns: patterns, excludedPaths: self.setup.options.excludedPaths)
         guard rules != self.trees.rules else { return }
         self.trees.setRules(rules)

@@ -30,6 +30,12 @@ struct ItemError: Error, Equatable, Sendable {
     static let mountPoint = ItemError(
         code: "mount-point",
         message: "another disk is mounted there; sync it separately, or ignore it")
+    static let setAside = ItemError(
+        code: "set-aside",
+        message: "it has your edits from when the share was revoked; move them out, and delete it")
+    static let tooLarge = ItemError(
+        code: "too-large",
+        message: "a proxy refuses requests of this size (HTTP 413); raise its limit")
     static let tooDeep = ItemError(code: "too-deep", message: "it is nested too deeply")
     static let excluded = ItemError(
         code: "excluded", message: "selective sync excludes this path; rename or include it")
@@ -54,6 +60,12 @@ extension ItemError {
     }
 
     init(_ refusal: EdgeRefusal) {
+        guard !refusal.code.isEmpty else {
+            let error = ItemError(
+                code: "proxy-error", message: "a proxy answered with HTTP \(refusal.status)")
+            self = refusal.status == 413 ? .tooLarge : error
+            return
+        }
         // The change feed explains a failed condition or a missing item.
         let isTransient =
             [404, 409, 412].contains(refusal.status)

@@ -25,21 +25,22 @@ struct RemoteFeed {
     /// Finds the remote folder: by path the first time, and afterwards wherever it has moved.
     static func connect(_ setup: Setup, _ engine: SharedEngine) async throws(SyncError) -> Self {
         let (position, client, path) = (engine.position, setup.client, setup.options.remotePath)
-        do throws(FileClientError) {
-            let user = try await client.drives?.names().first ?? ""
-            let folder =
-                position.number == 0
-                ? try await RemoteFolder.open(path, createsMissing: true, client: client)
-                : RemoteFolder(
-                    client: client, drive: position.drive, number: position.number,
-                    life: position.life)
-            return RemoteFeed(
-                folder: folder, cursor: position.cursor, user: user, remotePath: path,
-                engine: engine)
-        } catch {
-            throw position.wasRevoked && error.isMissing
-                ? .revoked(remotePath: path) : .remote(error)
+        let user: String
+        do { user = try await client.drives?.names().first ?? "" } catch { throw .remote(error) }
+        guard position.user.isEmpty || position.user == user else {
+            throw .otherUser(position.user)
         }
+        var folder = RemoteFolder(
+            client: client, drive: position.drive, number: position.number, life: position.life)
+        if position.number == 0 {
+            let isID = path.splitBytes(separator: "/").first.map(String.init)?.containsByte(":")
+            if isID == true, !position.drive.isEmpty { throw .outdatedID(remotePath: path) }
+            do {
+                folder = try await RemoteFolder.open(path, createsMissing: true, client: client)
+            } catch { throw .remote(error) }
+        }
+        return RemoteFeed(
+            folder: folder, cursor: position.cursor, user: user, remotePath: path, engine: engine)
     }
 
     /// Returns the changes since the last call.
@@ -112,7 +113,6 @@ struct RemoteFeed {
 extension FileClientError {
     /// Whether an item doesn't exist or can't be accessed, which the server doesn't tell apart.
     fileprivate var isMissing: Bool {
-        if case .noSuchDrive = self { return true }
         guard case .refused(let refusal, _) = self else { return false }
         return refusal.code == "no-such-file" || refusal.code == "forbidden"
     }

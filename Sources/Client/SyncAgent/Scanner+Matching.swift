@@ -35,6 +35,8 @@ extension Scanner {
                 self.skip(item.name, in: folder, item.status, .unsupportedType)
             } else if isDeepest || rules.deselects(itemPath) {
                 self.skip(item.name, in: folder, item.status, isDeepest ? .tooDeep : .excluded)
+            } else if itemPath == Engine.unsynced, self.trees.position.wasRevoked {
+                self.skip(item.name, in: folder, item.status, .setAside)
             } else if formerRules?.ignores(itemPath, isFolder: isFolder) == true {
                 self.skip(item.name, in: folder, item.status, .noLongerIgnored)
             } else {

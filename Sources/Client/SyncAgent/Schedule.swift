@@ -15,6 +15,7 @@ struct Schedule {
     var readOnly: [EntryID] = []
     /// The local deletions that awaited approval after the last plan.
     var deletions: [EntryID] = []
+    var maxBatchItems = Int.max
     /// The smallest upload that has just been refused for lack of space.
     var overQuota: [Lane: (sizeBytes: UInt64, error: ItemError)] = [:]
     /// Whether the current round has changed something that the plan doesn't reflect.

@@ -8,9 +8,13 @@ package enum SyncError: Error, Equatable, Sendable {
     case notMounted(folder: String)
     /// The local folder is already synced with another remote folder.
     case syncedElsewhere(remotePath: String)
+    /// The folder is synced for a user other than the one who is signed in.
+    case otherUser(String)
+    /// The remote folder was named by an ID, which a restore may have given to another folder.
+    case outdatedID(remotePath: String)
     /// The remote folder was deleted, or can't be accessed for now.
     case remoteFolderMissing(remotePath: String)
-    /// The share or the team membership has ended.
+    /// The share was revoked.
     case revoked(remotePath: String)
     /// The agent's copy of the remote tree is wrong. It merges both sides again.
     case outdatedState(reason: String)
@@ -26,11 +30,21 @@ extension SyncError: CustomStringConvertible {
             "\(folder)/.holdfast is missing; sync resumes when the folder is mounted again"
         case .syncedElsewhere(let path):
             "the folder is already synced with \(path); run 'holdfast sync remove' on it first"
+        case .otherUser(let user):
+            "the folder is synced as \(user); sign in as \(user), or run 'holdfast sync remove'"
+        case .outdatedID(let path):
+            "the server was restored from a backup, so the ID \(path) may have changed; "
+                + "run 'holdfast sync remove', and sync the folder again"
         case .remoteFolderMissing(let path):
-            "\(path) was not found on the server; sync resumes if it is restored from the trash"
+            "\(path) was deleted, or you can no longer view it; sync resumes if it comes back"
         case .revoked(let path):
             "you no longer have access to \(path); any unsent edits are in the folder Unsynced"
         case .outdatedState(let reason): "\(reason); comparing all files again"
+        case .remote(.retriesExhausted(_, let edge, let last, let reason, let attempts)):
+            FileClientError.retriesExhausted(
+                subject: "can't reach the drive", edge: edge, last: last, reason: reason,
+                attempts: attempts
+            ).description
         case .remote(let error): "\(error)"
         case .file(let error): "\(error)"
         case .state(let error): "can't save the sync state: \(error)"

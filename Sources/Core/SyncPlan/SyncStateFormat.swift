@@ -7,6 +7,8 @@ package struct SyncPosition: Equatable, Sendable {
     package var localIdentity: UInt64 = 0
     /// The remote folder as the user named it.
     package var remotePath = ""
+    /// The user whose view of the folder this is.
+    package var user = ""
     package var drive = ""
     /// The remote folder's item number, or 0 before it has been listed.
     package var number: UInt64 = 0
@@ -15,7 +17,7 @@ package struct SyncPosition: Equatable, Sendable {
     package var cursor = ""
     /// When the remote tree's digest last matched the server's.
     package var digestChecked = Timestamp(milliseconds: 0)
-    /// Whether access has ever been revoked, which leaves a folder of unsent edits behind.
+    /// Whether access was revoked, until it is back and the unsent edits have been dealt with.
     package var wasRevoked = false
     /// The rules before the server last changed the ignore file. Local files that they ignore
     /// aren't uploaded until the user confirms, since another user may have made the change.
@@ -108,7 +110,9 @@ enum SyncStateFormat {
         var writer = ByteWriter()
         let position = header.position
         writer.write(Self.version)
-        for text in [position.remotePath, position.drive, position.life, position.cursor] {
+        for text in [
+            position.remotePath, position.user, position.drive, position.life, position.cursor,
+        ] {
             writer.writeString(text)
         }
         writer.write(position.number)
@@ -130,6 +134,7 @@ enum SyncStateFormat {
         var header = StateHeader()
         try reader.readVersion(Self.version)
         header.position.remotePath = try reader.readString()
+        header.position.user = try reader.readString()
         header.position.drive = try reader.readString()
         header.position.life = try reader.readString()
         header.position.cursor = try reader.readString()

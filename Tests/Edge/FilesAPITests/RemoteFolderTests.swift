@@ -99,7 +99,7 @@ import Testing
         }
     }
 
-    @Test func `a folder is revoked when its share or team ends, but not when it is deleted`()
+    @Test func `a folder is revoked with its share, but not when it is merely missing`()
         throws
     {
         try APIClient.run { ada, ben in
@@ -118,7 +118,8 @@ import Testing
             }
             try await ben.withFolder("crew (team)/new") { folder in
                 try await ada.expect(204, "DELETE teams/crew/members/ben")
-                try await ben.eventually { try await folder.isRevoked() }
+                try await ben.eventually { try await ben.get("mounts").list("mounts").count == 1 }
+                expectTrue(try await !folder.isRevoked())
             }
             for (owner, path) in [(ada, "notes (ada)/sub"), (ben, "ben/own")] {
                 try await ben.withFolder(path) { folder in

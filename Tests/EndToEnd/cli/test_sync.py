@@ -380,7 +380,7 @@ def test_a_folder_that_is_not_mounted_is_not_taken_for_empty(laptop):
 def test_a_folder_that_is_deleted_on_the_server_is_kept_and_a_moved_one_is_followed(laptop):
     laptop.save({"plan": "first"})
     laptop.start().run("rm", "--recursive", laptop.remote)
-    assert "trash" in laptop.wait_for_status(state="error")["error"] and laptop.files == {"plan": "first"}
+    assert "deleted" in laptop.wait_for_status(state="error")["error"] and laptop.files == {"plan": "first"}
     laptop.run("trash", "restore", laptop.remote)
     laptop.run("mv", laptop.remote, f"{laptop.remote}-moved")
     laptop.save({"plan": "second"})
@@ -394,6 +394,14 @@ def test_an_incomplete_copy_of_a_synced_folder_deletes_nothing(laptop, desktop):
     shutil.copytree(laptop.folder, desktop.folder, dirs_exist_ok=True, ignore=shutil.ignore_patterns("b"))
     desktop.sync()
     assert desktop.files == laptop.files
+
+
+def test_signing_in_as_another_user_changes_nothing(laptop, new_shell):
+    laptop.save({"plan": "first"})
+    laptop.sync()
+    shutil.copy(new_shell("other").session_file, laptop.session_file)
+    assert f"synced as {laptop.name}" in laptop.sync(status=FAILED)
+    assert laptop.files == {"plan": "first"}
 
 
 def test_a_folder_that_gets_an_unusable_name_is_not_deleted(laptop):

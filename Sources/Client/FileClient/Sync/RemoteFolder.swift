@@ -73,8 +73,8 @@ package struct RemoteFolder: Sendable {
         return ([id] + words.dropFirst()).joined(separator: "/")
     }
 
-    /// Returns whether the user has lost the folder because its share was revoked or they left its
-    /// team. If it may be missing for another reason, such as a deletion, the result is `false`.
+    /// Returns whether the user has lost the folder because a share was revoked. If it may be
+    /// missing for another reason, such as a deleted team or a restore, the result is `false`.
     package func isRevoked() async throws(FileClientError) -> Bool {
         let id = self.id(self.number)
         do throws(FileClientError) {
@@ -92,7 +92,10 @@ package struct RemoteFolder: Sendable {
             try DriveClient.list("mounts", in: response, about: id) { $0["id"]?.text }
             + DriveClient.list("hidden", in: response, about: id) { $0.text }
             + [JSONValue(response.body)?["own_drive"]?.text ?? self.drive]
-        return revoked.contains(id) || !current.contains { DrivePath($0).drive == self.drive }
+        // The folder may be below the revoked one.
+        let isInDrive = { (id: String) in DrivePath(id).drive == self.drive }
+        return revoked.contains(id)
+            || (revoked.contains(where: isInDrive) && !current.contains(where: isInDrive))
     }
 
     /// Returns a file's current version and up to 1,000 older ones, newest first, each with its
