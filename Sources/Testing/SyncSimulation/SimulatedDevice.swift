@@ -90,7 +90,7 @@ final class SimulatedDevice: @unchecked Sendable {
         while loop.now < end {
             try await loop.sleep(for: SyncScenario.pause(&self.random))
             self.attend()
-            if self.scenario.unmounts, self.random.chance(0.04) {
+            if self.writes, self.scenario.unmounts, self.random.chance(0.04) {
                 try self.setMounted(false)
                 try await loop.sleep(for: self.random.duration(in: .zero...(.seconds(5))))
                 while !self.machine.hasPower { try await loop.sleep(for: .milliseconds(100)) }
@@ -158,7 +158,7 @@ final class SimulatedDevice: @unchecked Sendable {
 
     private func interrupt() {
         guard self.machine.isRunning else { return }
-        guard self.random.chance(0.4) else {
+        guard self.writes, self.random.chance(0.4) else {
             for node in self.cluster.machines {
                 self.simulator.network.resetConnections(between: self.machine, and: node)
             }

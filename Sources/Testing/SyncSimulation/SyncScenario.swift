@@ -10,7 +10,8 @@ struct SyncScenario {
     /// The file system of each device.
     let devices: [FolderConditions]
     /// Whether only the first device's user writes. Its agent must then never change the folder,
-    /// which rules out false conflicts and deleted files that return.
+    /// which rules out false conflicts and deleted files that return. The other agents then keep
+    /// running, because one that is killed during a download can bring a deleted file back.
     let hasOneWriter: Bool
     /// Whether a program also changes the drive through the API.
     let hasDriveWriter: Bool
@@ -67,8 +68,11 @@ struct SyncScenario {
         let count = self.devices.count + self.nodeCount
         let common = FaultPlan(rates, nodeCount: count, span: span, maxDown: count, &random)
         let own = hasFaults ? Self.faults(of: self.devices.count, span, &random) : []
+        let readers = self.hasOneWriter ? 1..<self.devices.count : 0..<0
         self.faults = FaultPlan(
-            (common.events + own).map {
+            (common.events + own).filter {
+                !readers.contains(Self.machine(stoppedBy: $0.fault) ?? -1)
+            }.map {
                 FaultPlan.Event(
                     start: $0.start, length: min($0.length, span - $0.start), fault: $0.fault)
             })
@@ -105,6 +109,17 @@ struct SyncScenario {
                     start: event.start, length: event.length,
                     fault: .fullDisk(device, freeBytes: freeBytes % 16_384))
             }
+    }
+
+    private static func machine(stoppedBy fault: Fault) -> Int? {
+        switch fault {
+        case .crash(let machine), .powerCut(let machine), .crashDuringIO(let machine, _, _),
+            .fullDisk(let machine, _):
+            machine
+        case .pause, .partition, .clog, .resetConnections, .slowDisk, .failedSync, .wallClockJump,
+            .clockDrift, .packetLoss:
+            nil
+        }
     }
 
     /// Returns a writer's pause between two actions. Some are shorter than a sync, others longer.
