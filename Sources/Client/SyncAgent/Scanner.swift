@@ -133,6 +133,7 @@ final class Scanner {
             guard try self.folder.hasFolder(id, at: path) else { throw .notFound(path: path) }
             if let watch = listing.watch { self.watches[watch] = id }
             if listing.isWhole { self.skipped[id] = nil }
+            if listing.isWhole, listing.found.isEmpty { self.trees.didFindEmpty(id) }
             self.compare(listing, of: id, at: path, scope)
         } catch .notFound {
             self.stall(id, scope)
@@ -160,7 +161,9 @@ final class Scanner {
     }
 
     private func read(_ id: EntryID, at path: String, _ scope: Scope) throws(FileError) -> Listing {
-        if case .names(let names) = scope, let listing = try self.read(names, in: id, at: path) {
+        if case .names(let names) = scope, self.trees[id]?.isLeftover != true,
+            let listing = try self.read(names, in: id, at: path)
+        {
             return listing
         }
         // The watch comes first, so that no change falls between the listing and the events.

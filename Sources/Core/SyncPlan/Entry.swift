@@ -149,8 +149,9 @@ package struct Entry: Equatable, Sendable {
     /// Whether the local copy was excluded, so that its absence may be the agent's own work, which
     /// a crash kept from being recorded. It isn't stored: scan and plan before the first commit.
     var wasExcluded = false
-    /// The remote version whose history has confirmed a conflict. It isn't stored.
-    var conflictingVersion: String?
+    /// Whether the local file may be a download that was never recorded, because of a crash or
+    /// because the state is new. It isn't stored.
+    var mayBeDownloaded = false
 
     init(id: EntryID, isFolder: Bool) {
         self.id = id

@@ -192,7 +192,9 @@ extension Planner {
         guard theirs.hash != nil else { return .run(.hash(.remote)) }
         guard self.context.isWritable else { return .run(.download(keepsLocal: true)) }
         if theirs == synced.content { return .run(.upload) }
-        if entry.conflictingVersion != entry.remoteStamp?.version { return .run(.checkHistory) }
+        if entry.mayBeDownloaded || entry.sent.contains(where: { $0.content != nil }) {
+            return .run(.checkHistory)
+        }
         return self.resolveConflict(entry, remote, synced)
     }
 
@@ -204,9 +206,13 @@ extension Planner {
         guard min(ours.modified, self.context.now.nanoseconds) > theirTime else {
             return .run(.download(keepsLocal: true))
         }
-        // Every device derives the same name, so a retry or a third device finds the copy.
+        // Every device derives the same name, so a retry or a third device finds the copy. One
+        // that is older than the version may be its source, whose deletion is on its way.
         let copy = self.freePlace(
-            in: remote.place.parent, accepting: { $0.remote?.content == remote.content }
+            in: remote.place.parent,
+            accepting: {
+                $0.remote?.content == remote.content && $0.remoteStamp?.change ?? 0 > theirs.change
+            }
         ) {
             ConflictName.make(
                 remote.place.name, isFolder: false, user: theirs.updatedBy,

@@ -55,8 +55,8 @@ extension SyncTrees {
             }
             if let applied { entry.confirm(applied) }
             entry.sent.removeAll { $0.content != nil }
-            // A version that came after the synced one is no edit, but for example a download that
-            // a crash kept from being recorded.
+            // Otherwise old content is an edit, as when a conflict copy replaces its original.
+            guard exchange(&entry.mayBeDownloaded, with: false) else { return }
             let base = entry.synced?.content?.hash
             let newer = versions.prefix { base == nil || $0.hash != base }
             if let ours = entry.local?.content, ours.hash != nil,
@@ -64,7 +64,6 @@ extension SyncTrees {
             {
                 entry.synced?.content = ours
             }
-            entry.conflictingVersion = entry.remoteStamp?.version
         }
     }
 
@@ -76,6 +75,7 @@ extension SyncTrees {
             let place = entry.synced?.place ?? node.place
             (entry.local, entry.localStamp, entry.synced) = (node, stamp, node)
             entry.synced?.place = place
+            entry.mayBeDownloaded = false
             entry.sent.removeAll { $0.content != nil }
         }
     }
@@ -96,6 +96,12 @@ extension SyncTrees {
             entry.unsync()
             entry.isExcluded = true
         }
+    }
+
+    /// Records that a folder is empty. If it is a leftover, its deletion can now be completed.
+    package func didFindEmpty(_ id: EntryID) {
+        guard self[id]?.isLeftover == true else { return }
+        self.update(id) { ($0.synced, $0.isExcluded) = ($0.local, false) }
     }
 
     /// Forgets a local entry and its contents without deleting them on the server, because they
@@ -166,6 +172,7 @@ extension SyncTrees {
             entry.synced = entry.synced ?? entry.local.map { Node(mergeBaseOf: $0, remote) }
             (entry.remote, entry.remoteStamp) = (remote, old.remoteStamp)
             entry.isExcluded = old.isExcluded
+            entry.mayBeDownloaded = old.mayBeDownloaded || self.isNew
         }
         guard old.isFolder else { return }
         for child in self.children(of: oldID, on: .remote) {

@@ -48,7 +48,12 @@ package final class SyncTrees {
             do { self.header = try Format.header(bytes) } catch { throw .corrupt("\(error)") }
         }
         self.storedHeader = self.header
-        self.scan(Format.key(.pending)) { if let entry = self.decode($0.value) { self.add(entry) } }
+        self.scan(Format.key(.pending)) { row in
+            guard var entry = self.decode(row.value) else { return }
+            entry.mayBeDownloaded =
+                entry.remote != nil && entry.remote?.content != entry.synced?.content
+            self.add(entry)
+        }
         self.scan(Format.key(.conflict)) {
             self.conflicts.insert(
                 EntryID(rawValue: $0.key.dropFirst().reduce(0) { $0 << 8 | UInt64($1) }))
@@ -61,6 +66,8 @@ package final class SyncTrees {
         set { self.header.position = newValue }
     }
 
+    /// Whether no remote tree has been committed yet.
+    var isNew: Bool { self.storedHeader.position.cursor.isEmpty }
     package var totals: TreeTotals { self.header.totals }
     package var rules: SyncRules { self.header.rules }
     /// The local conflict copies.

@@ -112,6 +112,28 @@ struct PlannerTests {
         #expect(try self.result(world) == "a/ a/x=2 b/ f=4")
     }
 
+    @Test func `a conflict copy that replaces its original survives another conflict`() throws {
+        let world = try self.world()
+        let (ann, bob) = (world.devices[0], world.devices[1])
+        world.edit(ann, "write f 3")
+        world.edit(bob, "write f 4")
+        #expect(try self.result(world) == "a/ a/x=2 b/ f(conflict)=3 f=4")
+        // The drive has the copy's content and time in `f` before it has the copy's deletion.
+        ann.disk.run("write f 3", at: Timestamp(milliseconds: 120_000))
+        try world.settle([ann])
+        world.edit(bob, "write f 5")
+        try world.settle()
+        #expect(world.server.items.values.count { $0.value == 3 } == 2)
+    }
+
+    @Test func `a new file is an edit even if it equals an old version`() throws {
+        let world = try self.world()
+        world.edit(nil, "write g 3")
+        world.edit(nil, "write g 4")
+        world.devices[0].disk.run("write g 3", at: Timestamp(milliseconds: 0))
+        #expect(try self.result(world) == "a/ a/x=2 b/ f=1 g(conflict)=3 g=4")
+    }
+
     @Test func `going back to an old version is an edit`() throws {
         let world = try self.world()
         world.edit(nil, "write f 3")
