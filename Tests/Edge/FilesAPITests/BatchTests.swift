@@ -1,9 +1,11 @@
 import FileClient
 import Formats
+import Node
 import Primitives
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import Telemetry
 import Testing
 
 extension APIClient {
@@ -15,9 +17,13 @@ extension APIClient {
         ).list("results").map { $0["problem"]?["status"]?.integer(as: Int.self) ?? 200 }
     }
 
-    /// The bytes on all disks of the cluster.
-    fileprivate var storedBytes: Int {
-        self.testbed.cluster.machines.reduce(0) { $0 + Int($1.disk.usedBytes) }
+    /// Each node's metric of the chunks that it has stored.
+    fileprivate var storedChunks: [String] {
+        let cluster = self.testbed.cluster
+        return cluster.machines.flatMap { machine in
+            (cluster.node(on: machine)?.registry.exposition ?? "").splitBytes(separator: "\n")
+                .filter { $0.hasPrefix("holdfast_store_chunks_stored_total") }.map(String.init)
+        }
     }
 }
 
@@ -142,7 +148,7 @@ extension RemoteItem {
     @Test func `a lock, a missing role or an invalid name fails only its own change`() throws {
         try APIClient.run { ada, ben in
             try await ben.create("ben/locked")
-            try await DAVClient(ben, root: "/dav/ben").lock("locked")
+            try await DAVClient(ben, root: "/dav/ben/").lock("locked")
             let paths = ["ben/locked", "ada/a", "ben/..", "ben/new/a"]
             let puts = paths.map { ["action": "put", "path": "\($0)", "size": 1] as JSONValue }
             expectEqual(
@@ -168,7 +174,7 @@ extension RemoteItem {
             }
             expectEqual(try await statuses(["ben/a"], seed: 1), [200])
             try await ben.wait(.seconds(2))
-            let before = ben.storedBytes
+            let before = ben.storedChunks
             expectEqual(
                 try await statuses(["ada/x", "ben/a", "ben/a/b"], seed: 2), [404, 412, 409])
             expectEqual(try await statuses(["ben/a"], seed: 1), [200])
@@ -180,9 +186,9 @@ extension RemoteItem {
             }
             try await ben.expect(200, "PUT archive/ben", body: archive + TarWriter.end)
                 .has(["files": 0])
-            expectTrue(ben.storedBytes - before < size)
+            expectEqual(ben.storedChunks, before)
             expectEqual(try await statuses(["ben/a", "ben/b"], seed: 3), [412, 200])
-            expectTrue(ben.storedBytes - before > size)
+            expectTrue(ben.storedChunks != before)
         }
     }
 
