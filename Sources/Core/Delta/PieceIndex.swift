@@ -33,7 +33,7 @@ package struct PieceIndex: Sendable {
     private let weakSums: Set<UInt32>
     /// A bit for each value of the weak checksums' low bits. Its size is a power of two.
     private let filter: [UInt64]
-    /// For each byte, what cancels it from the checksum when it leaves the window.
+    /// What cancels each byte value from the checksum when it leaves the window.
     private let leaving: [UInt32]
 
     /// - Parameter pieces: In the order of their offsets. A short piece is never found.
