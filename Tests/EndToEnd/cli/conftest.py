@@ -1,8 +1,11 @@
 """Fixtures for tests of the `holdfast` command."""
 
+import contextlib
+
 import pytest
 
 from cli.shell import Shell
+from cli.sync_device import Device
 from support.cluster import unique
 
 
@@ -40,3 +43,26 @@ def plan(ada):
 def notes(ada, plan):
     """The path of the folder that contains `plan`."""
     return f"{ada}/notes"
+
+
+@pytest.fixture
+def new_device(tmp_path_factory):
+    """Creates a device of a user, which syncs with a new folder in their drive by default."""
+    with contextlib.ExitStack() as stack:
+        yield lambda user, remote=None: stack.enter_context(
+            Device(user, tmp_path_factory.mktemp("device"), remote or f"{user}/{unique('work')}"))
+
+
+@pytest.fixture(scope="module")
+def owner(new_shell):
+    return new_shell("owner")
+
+
+@pytest.fixture
+def laptop(new_device, owner):
+    return new_device(owner)
+
+
+@pytest.fixture
+def desktop(new_device, owner, laptop):
+    return new_device(owner, laptop.remote)

@@ -88,3 +88,21 @@ class Device(Shell):
         with contextlib.suppress(AssertionError):
             wait_for("the folder has the files", lambda: self.files == files, seconds)
         assert self.files == files, self.status
+
+
+def sync(*devices):
+    for device in devices:
+        device.sync()
+
+
+def remote_file(device, path):
+    return device.api.send("GET", f"files?path={device.remote}/{path}")
+
+
+def remote_paths(device):
+    keys = [line["key"] for line in device.json("ls", "--recursive", f"{device.remote}/")]
+    return {key.split("/", 1)[1] for key in keys if not key.endswith("/")}
+
+
+def problems(device):
+    return {problem["path"]: problem["code"] for problem in device.status["problems"]}
