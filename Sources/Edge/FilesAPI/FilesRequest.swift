@@ -28,6 +28,8 @@ struct FilesRequest {
     var receivedDocument: JSONBody?
     /// When the operation began, if its response has a `Server-Timing` header.
     var timedSince: Instant?
+    /// The deadline for calls to the metadata groups.
+    private(set) var deadline: Instant
     private let query: [(name: String, value: String)]
 
     init(
@@ -47,16 +49,18 @@ struct FilesRequest {
         self.signedIn = signedIn
         self.signer = signer
         self.captures = captures
+        self.deadline = exchange.deadline
         self.memory = RequestMemory(budgets, for: exchange)
         self.query = try Self.parameters(exchange.head.query)
     }
 
     /// Authenticates a long-running request again, since its session may be revoked and its teams
-    /// may change.
+    /// may change. The result has a new deadline.
     func renewed() async throws(Refusal) -> FilesRequest {
         var request = self
+        request.deadline = self.exchange.loop.now + .seconds(10)
         request.signedIn = try await self.users.user(
-            asking: self.exchange, deadline: self.exchange.loop.now + .seconds(10))
+            asking: self.exchange, deadline: request.deadline)
         guard request.signedIn != nil else { throw .notSignedIn }
         return request
     }
@@ -94,9 +98,6 @@ struct FilesRequest {
     }
 
     // MARK: Reading from drives
-
-    /// The deadline for calls to the metadata groups.
-    var deadline: Instant { self.exchange.deadline }
 
     func query<Q: Query>(_ query: Q) async throws(Refusal) -> Q.Answer {
         do throws(DriveError) {
