@@ -46,8 +46,10 @@ final class WatchedStream: ByteStream {
                 since = since ?? now
                 return since ?? now
             }
-            if Task.isCancelled { throw .closed }
-            if self.hasFailed(now - since) { throw .unresponsive(self.remoteAddress) }
+            // After any other error, `HTTPClient` would try again on a new connection.
+            if Task.isCancelled || self.hasFailed(now - since) {
+                throw .unresponsive(self.remoteAddress)
+            }
             let limit = min(deadline, now + Self.checkInterval)
             do throws(StreamError) { return try await ready(limit) } catch {
                 guard error == .deadlineExceeded, limit < deadline else { throw error }
