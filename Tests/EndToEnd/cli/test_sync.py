@@ -233,7 +233,7 @@ def test_another_device_cant_upload_or_replace_an_ignored_file(laptop, desktop):
     sync(laptop, desktop)
     desktop.save({"secret (conflict, bob, 2026-12-26 1402)": "forged"})
     sync(desktop, laptop)
-    laptop.run("sync", "resolve", laptop.folder, "--keep", "copy", status=FAILED)
+    assert "ignored" in laptop.stderr(FAILED, "sync", "resolve", laptop.folder, "--keep", "copy")
     assert (laptop / "secret").read_text() == "mine"
 
     for change in (lambda: desktop.save({".holdfastignore": ""}), (desktop / ".holdfastignore").unlink):
