@@ -144,7 +144,7 @@ package struct RemoteFolder: Sendable {
 
 extension FileClientError {
     /// Whether an edge has answered that an item doesn't exist or isn't accessible.
-    var isNotFound: Bool {
+    package var isNotFound: Bool {
         if case .refused(let refusal, _) = self { refusal.code == "no-such-file" } else { false }
     }
 

@@ -37,8 +37,8 @@ extension SyncCommand {
         let known = folders.first { $0.path == path }
         guard var folder = known ?? remote.map({ SyncedFolder(path: path, remotePath: $0) }) else {
             throw .usage(
-                "'\(self.operands[0])' is neither a command nor a synced folder; to sync it, add "
-                    + "DRIVE[/PATH] (see holdfast sync --help)")
+                "'\(self.operands[0])' is neither a command nor a synced folder; the commands are "
+                    + "\(Self.verbList), and a new folder needs DRIVE[/PATH]")
         }
         guard remote ?? folder.remotePath == folder.remotePath else {
             throw .usage(
@@ -73,8 +73,19 @@ extension SyncCommand {
         where folder.contains(await self.registry.resolve(own)) {
             throw .usage("cannot sync \(folder.path): it contains this device's \(own)")
         }
+        let local = try await self.registry.withFiles { files throws(FileError) in
+            try files.status(folder.path)
+        }
+        guard local?.isDirectory != false else { throw .usage("\(folder.path) is not a folder") }
         do throws(FileClientError) {
-            _ = try await RemoteFolder.open(folder.remotePath, createsMissing: true, client: client)
+            let path = folder.remotePath
+            do throws(FileClientError) {
+                _ = try await RemoteFolder.open(path, createsMissing: false, client: client)
+            } catch {
+                guard error.isNotFound else { throw error }
+                _ = try await RemoteFolder.open(path, createsMissing: true, client: client)
+                if !self.options.flag("quiet") { ErrorLine.note("created \(path) on the server") }
+            }
         } catch { throw .transfer(error) }
         try await self.registry.withFiles { files throws(FileError) in
             try files.makeDirectoryDurably(folder.statePath)
@@ -85,6 +96,9 @@ extension SyncCommand {
         var folder = saved
         for (name, path) in self.options.repeated {
             try folder.setExcluded(name == "exclude", path)
+            if path.containsByte("*") {
+                ErrorLine.note("--\(name) takes a path; patterns belong in .holdfastignore")
+            }
         }
         for (name, limit) in [
             ("upload-limit", \SyncedFolder.maxUploadBytesPerSecond),

@@ -73,6 +73,7 @@ struct SyncCommand {
         case install, status, list, set, pause, resume, confirm, restore, resolve, remove
     }
 
+    static let verbList = Verb.allCases.map(\.rawValue).joined(separator: ", ")
     private static let settingNames = ["exclude", "include", "upload-limit", "download-limit"]
     private static let statusTimeout: Duration = .seconds(5)
 
@@ -103,6 +104,9 @@ struct SyncCommand {
         for name in Self.settingNames + ["once", "quiet", "json", "keep"]
         where options.isGiven(name) && !allowed.contains(name) {
             throw .usage("option '--\(name)' cannot be used with \(form)")
+        }
+        if self.verb == nil, self.operands.count > counts.upperBound {
+            throw .usage("expected FOLDER [DRIVE[/PATH]], or one of the commands \(Self.verbList)")
         }
         if self.operands.count > counts.upperBound {
             throw .usage("unexpected argument '\(self.operands[counts.upperBound])'")

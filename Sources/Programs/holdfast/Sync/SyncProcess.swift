@@ -103,7 +103,7 @@ final class SyncProcess: Sendable {
         guard client.options.edges.contains(where: { folder.edges.contains("\($0)") }) else {
             throw .failed(
                 "\(folder.path) is synced with another server, \(folder.edges.first ?? ""); if its "
-                    + "address has changed, run holdfast sync FOLDER \(folder.remotePath)")
+                    + "address has changed, run holdfast sync \(folder.path) \(folder.remotePath)")
         }
         let agent = SyncAgent(
             self.environment, loop: loop, client: client, stores: RocksStoreFactory(),
