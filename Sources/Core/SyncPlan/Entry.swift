@@ -192,10 +192,14 @@ package struct Entry: Equatable, Sendable {
         return node.place != synced.place
     }
 
-    /// Records that the server has applied `change`, which makes all earlier ones obsolete.
+    /// Records that the server has applied `change`, which makes earlier ones obsolete.
     mutating func confirm(_ change: SentChange) {
         guard let index = self.sent.lastIndex(of: change) else { return }
-        self.sent.removeFirst(index + 1)
+        // A later move or mode change says nothing about whether an upload has arrived.
+        let uploads = self.sent[..<index].filter { $0.content != nil && change.content == nil }
+        self.sent.replaceSubrange(
+            ...index,
+            with: uploads.map { SentChange(content: $0.content, baseVersion: $0.baseVersion) })
         guard var node = self.synced ?? change.place.map({ Node($0) }) else { return }
         node.place = change.place ?? node.place
         node.content = change.content ?? node.content
