@@ -62,7 +62,8 @@ final class DeviceUser {
                 let content = self.model.nextHeader + pattern.utf8
                 return try self.write(content, to: Self.ignoreFile, in: tree)
             }
-            try self.perform(self.random.pick(self.scenario.actions) ?? .create, isRacing: isRacing, in: tree)
+            try self.perform(
+                self.random.pick(self.scenario.actions) ?? .create, isRacing: isRacing, in: tree)
         }
     }
 
@@ -149,7 +150,9 @@ final class DeviceUser {
 // MARK: - Actions
 
 extension DeviceUser {
-    private func perform(_ action: Action, isRacing: Bool, in tree: SimulatedFolderTree) throws(FileError) {
+    private func perform(_ action: Action, isRacing: Bool, in tree: SimulatedFolderTree)
+        throws(FileError)
+    {
         let entries = try self.entries(in: tree).filter { $0.path != Self.ignoreFile }
         let folders = entries.filter { $0.status.kind == .directory }.map { $0.path + [Self.slash] }
         let name = self.random.pick(self.scenario.names) ?? ""

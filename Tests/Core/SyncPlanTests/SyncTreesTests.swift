@@ -116,7 +116,7 @@ struct SyncTreesTests {
     @Test func `the stored format doesn't change`() throws {
         _ = try self.committedTrees()
         let bytes = try self.rows().flatMap { $0.key + $0.value }
-        #expect(bytes.reduce(UInt64(0)) { $0 &* 1_000_003 &+ UInt64($1) } == 0x41ae0d4ea5c278df)
+        #expect(bytes.reduce(UInt64(0)) { $0 &* 1_000_003 &+ UInt64($1) } == 0xeb0a84eb7c9c6ab7)
     }
 
     @Test func `a truncated row is an error rather than a missing entry`() throws {

@@ -45,6 +45,7 @@ struct FolderTreeContractTests {
             #expect(entries.map(\.name) == [names[0], path("a")] + names[1...])
             #expect(entries.map(\.status.sizeBytes) == [3, 0, 3, 3, 3, 3])
             #expect(try entries.map(\.status) == entries.compactMap { try tree.status($0.name) })
+            try tree.remove([0xff])
         }
     }
 
