@@ -154,7 +154,7 @@ def test_a_full_disk_keeps_the_old_version_until_there_is_space(laptop, desktop)
 
     # A paused agent lets go of the disk.
     desktop.run("sync", "pause")
-    subprocess.run(["nsenter", "-Um", "-t", str(desktop.agent.pid), "--preserve-credentials", "umount",
+    subprocess.run(["nsenter", "-U", "-m", "-t", str(desktop.agent.pid), "--preserve-credentials", "umount",
                     desktop.home / "folder"], check=True, timeout=60)
     desktop.run("sync", "resume")
     assert "mounted" in desktop.sync(status=FAILED)
