@@ -79,8 +79,9 @@ def test_mistaken_arguments_change_nothing(laptop):
     laptop.stderr(FAILED, "sync", "folder", "no-such-drive", "--once")
     assert "neither a command nor a synced folder" in laptop.stderr(USAGE, "sync", "staus")
     assert "session" in laptop.stderr(USAGE, "sync", ".", laptop.remote)
+    assert "not a folder" in laptop.stderr(USAGE, "sync", laptop.write("file", ""), laptop.remote)
     assert (os.listdir(laptop.folder), laptop.status) == ([], {})
-    laptop.sync()
+    assert f"created {laptop.remote}" in laptop.sync()
     assert "sync remove" in laptop.stderr(USAGE, "sync", "folder", f"{laptop}/other")
     assert "overlaps" in laptop.stderr(USAGE, "sync", "folder/inner", f"{laptop}/other")
     for arguments in ["set", "--exclude", "../x"], ["set", "--upload-limit", "fast"], ["pause", "--once"]:
