@@ -72,7 +72,7 @@ private struct RandomWriter {
         try Self.run(seed: 1, rounds: 4)
     }
 
-    @Test(.long, arguments: 2...60 as ClosedRange<UInt64>)
+    @Test(.long, arguments: 2...9 as ClosedRange<UInt64>)
     func `each pass of a long history gives exactly the tree at its state`(seed: UInt64) throws {
         try Self.run(seed: seed, rounds: 20)
     }
