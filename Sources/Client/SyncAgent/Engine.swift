@@ -125,6 +125,7 @@ final class Engine {
             self.plan()
         }
         try onState { () throws(StoreError) in try self.trees.check() }
+        if self.trees.hasNewExclusions { try self.commit() }
         let jobs = self.dispatch(round.pace, isPlanFresh: isPlanning)
         try self.commit()
         return self.report(jobs, hasPlanned: isPlanning, nextFullScan: self.nextFullScan)

@@ -184,6 +184,7 @@ extension SyncTrees {
             self[place.parent]?.isExcluded == true || self.rules.deselects(path)
             || self.rules.ignores(path, isFolder: entry.isFolder)
         guard isExcluded != entry.isExcluded else { return false }
+        if isExcluded, entry.local != nil { self.hasNewExclusions = true }
         self.update(entry.id) { entry in
             entry.isExcluded = isExcluded
             entry.wasExcluded = entry.synced != nil

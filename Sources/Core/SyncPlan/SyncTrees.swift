@@ -35,6 +35,9 @@ package final class SyncTrees {
     private var hasStoredChildren: [EntryID: Bool] = [:]
     private var conflicts: Set<EntryID> = []
     private var failure: StoreError?
+    /// Whether a local item has become excluded since the last commit. Commit before removing it,
+    /// or a crash could make that look like the user's deletion.
+    package internal(set) var hasNewExclusions = false
 
     private struct Folder: Hashable {
         let id: EntryID
@@ -215,6 +218,7 @@ package final class SyncTrees {
             throw error
         }
         (self.changed, self.hasStoredChildren) = ([:], [:])
+        self.hasNewExclusions = false
         self.storedHeader = self.header
         if self.open.isEmpty {
             // Release the capacity that a large change has left behind.
