@@ -73,7 +73,9 @@ extension Engine {
                 self.addProblem(parts.filter { !$0.isEmpty }.joined(separator: "/"), error)
             }
         }
-        self.status.conflicts = self.trees.conflictCopies.prefix(SyncStatus.maxListed)
+        let copies = self.trees.conflictCopies
+        self.status.conflictCount = copies.count
+        self.status.conflicts = copies.prefix(SyncStatus.maxListed)
             .compactMap { self.trees.path(of: $0, on: .local) }
         self.schedule.deletions = self.deletions(among: deleted)
         self.deletionGuard.keep(self.schedule.deletions)

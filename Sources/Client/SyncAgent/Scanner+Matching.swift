@@ -28,7 +28,9 @@ extension Scanner {
                 self.skip(item.name, in: folder, item.status, .mountPoint)
             } else if let entry {
                 self.update(entry, at: place, item.status)
-                if entry.isFolder, case .subtree = scope { self.work.append((entry.id, .subtree)) }
+                if entry.isFolder, self.mustDescend(into: entry.id, at: itemPath, scope) {
+                    self.work.append((entry.id, .subtree))
+                }
             } else if !SyncRules.isValid(name: place.name) || Array(place.name.utf8) != item.name {
                 self.skip(item.name, in: folder, item.status, .invalidName)
             } else if item.status.kind == .special {

@@ -143,6 +143,15 @@ final class Scanner {
         }
     }
 
+    /// Returns whether to scan a folder that is where it was. If it has no watch, it is a new one
+    /// that the file system has given the old one's identity.
+    func mustDescend(into id: EntryID, at path: String, _ scope: Scope) -> Bool {
+        if case .subtree = scope { return true }
+        do {
+            return try self.watcher?.add(Array(path.utf8)).map { self.watches[$0] != id } ?? false
+        } catch { return true }
+    }
+
     func stall(_ id: EntryID, _ scope: Scope) {
         self.stalled[id, default: .names([])].include(scope)
     }

@@ -65,8 +65,9 @@ package struct SyncStatus: Equatable, Sendable {
     /// The first `maxListed` of `problemCount` problems.
     package var problems: [Problem] = []
     package var problemCount = 0
-    /// The paths of conflict copies.
+    /// The paths of the first `maxListed` of `conflictCount` conflict copies.
     package var conflicts: [String] = []
+    package var conflictCount = 0
     /// The number of local deletions that wait for `confirm` or `restoreDeletions`.
     package var heldDeletions = 0
     /// Whether all folders are watched. If not, the system has run out of watches, and the agent

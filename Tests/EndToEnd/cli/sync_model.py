@@ -53,6 +53,14 @@ class State(NamedTuple):
 
 def explained_length(history, device_count=3):
     """Returns the length of the longest prefix of `history` that the model can explain."""
+    # Conflict copies never disappear, so only the search for the point of failure has to try others than those seen.
+    seen = frozenset().union(*(event.conflicts for event in history if isinstance(event, Stable)))
+    if search(history, device_count, lambda state: state.conflicts <= seen) == len(history):
+        return len(history)
+    return search(history, device_count, lambda state: True)
+
+
+def search(history, device_count, is_promising):
     stack = [(0, State((Device(),) * device_count))]
     visited, longest = set(), 0
     while stack:
@@ -62,7 +70,7 @@ def explained_length(history, device_count=3):
             break
         if node not in visited:
             visited.add(node)
-            stack += ((position, successor) for successor in hidden_steps(state))
+            stack += ((position, successor) for successor in hidden_steps(state) if is_promising(successor))
             if successor := observe(state, history[position]):
                 stack.append((position + 1, successor))
     return longest

@@ -45,6 +45,7 @@ struct SyncReport: Codable, Equatable, Sendable {
     let problems: [Problem]
     let problemCount: Int
     let conflicts: [String]
+    let conflictCount: Int
     let heldDeletions: Int
     var isWatching: Bool
 
@@ -77,6 +78,7 @@ struct SyncReport: Codable, Equatable, Sendable {
         }
         self.problemCount = status.problemCount
         self.conflicts = status.conflicts
+        self.conflictCount = status.conflictCount
         self.heldDeletions = status.heldDeletions
         self.isWatching = status.isWatching
     }
@@ -102,7 +104,7 @@ struct SyncReport: Codable, Equatable, Sendable {
             return "syncing" + (self.pendingItems > 0 ? ": \(count) left" : "")
                 + (self.pendingBytes > 0 ? ", \(done) of \(TransferText.size(total))" : "")
         case .upToDate:
-            let conflicts = TransferText.counted(self.conflicts.count, "conflict")
+            let conflicts = TransferText.counted(self.conflictCount, "conflict")
             return "up to date: \(TransferText.counted(Int(clamping: self.files), "file")), "
                 + TransferText.size(self.sizeBytes)
                 + (self.conflicts.isEmpty ? "" : ", \(conflicts)")
