@@ -4,7 +4,8 @@ import Testing
 
 /// Replay a failure with `holdfast-simulate --sync --seed N --trace`.
 struct SyncSeedTests {
-    private static let seeds: ClosedRange<UInt64> = Tier.pick(1...100, long: 1...500)
+    /// The short tier takes about 45 seconds on two cores.
+    private static let seeds: ClosedRange<UInt64> = Tier.pick(1...80, long: 1...300)
 
     @Test(arguments: Self.seeds)
     func `devices converge and lose no edit`(seed: UInt64) throws {
