@@ -62,7 +62,9 @@ package final class FileClient: Sendable {
     }
 
     /// How to divide transfers into requests, according to the line's recent speed.
-    package var pace: Pace { self.edges.line.pace }
+    package func pace(for direction: LineEstimator.Direction) -> Pace {
+        self.edges.line.estimate { $0.pace(for: [direction], at: $1) }
+    }
 
     /// The sizes of all bodies so far, as they were on the wire.
     package var traffic: (sentBytes: UInt64, receivedBytes: UInt64) { self.edges.line.traffic }

@@ -10,7 +10,7 @@ package struct FileClientOptions: Sendable {
     /// The region for SigV4 signatures. Edges accept any.
     package var region = "holdfast"
     /// The number of files, or parts of large files, to transfer concurrently, or `nil` to follow
-    /// `FileClient.pace`.
+    /// the measured `Pace`.
     package var jobs: Int?
     /// The part size for large files, or `nil` to derive it from the file size.
     package var partBytes: UInt64?

@@ -9,7 +9,7 @@ import SyncPlan
 struct Round: Sendable {
     let arrivals: Arrivals
     let pull: Pull?
-    let pace: Pace
+    let pace: (upload: Pace, download: Pace)
 }
 
 /// The output of a round. Everything that its jobs rely on has been committed.

@@ -80,7 +80,9 @@ final class Session {
                 isFirst || rescans || arrivals.hasRemoteChanged || arrivals.requests != Requests()
                 || arrivals.results.contains(where: \.needsPull)
             let pull = needsPull ? try await self.feed.pull() : nil
-            let round = Round(arrivals: arrivals, pull: pull, pace: self.setup.client.pace)
+            let client = self.setup.client
+            let pace = (client.pace(for: .upload), client.pace(for: .download))
+            let round = Round(arrivals: arrivals, pull: pull, pace: pace)
             let report = try await self.engine.run { (engine) throws(SyncError) in
                 try engine.advance(round)
             }

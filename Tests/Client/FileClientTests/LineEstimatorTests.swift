@@ -49,6 +49,19 @@ import Testing
         #expect(abs(line.pace.requestBytes - bytes) < 10 && line.pace.requestsInFlight == count)
     }
 
+    @Test func `after a stall, the smallest requests can show that the line is fast`() {
+        var line = Line()
+        line.upload(20_000, bytesPerSecond: 1e4)
+        for _ in 0..<10 { line.upload(UInt64(line.pace.requestBytes), bytesPerSecond: 1e9) }
+        #expect(line.pace.requestBytes == 16 << 20)
+    }
+
+    @Test func `a slow direction doesn't shrink the requests of the other`() {
+        var line = Line()
+        line.upload(bytesPerSecond: 1e4)
+        #expect(line.estimator.pace(for: [.download], at: line.now) == Line().pace)
+    }
+
     @Test func `concurrent transfers add up to the line's speed`() {
         var line = Line()
         line.upload(count: 4, bytesPerSecond: 1e6)

@@ -48,7 +48,8 @@ import Testing
         world.simulator.network.conditions.bytesPerSecond = 500_000
         world.run { client, environment in
             _ = try await Self.transfer(fileBytes: 300_000, client, environment)
-            #expect((350_000...700_000).contains(client.pace.requestBytes), "\(client.pace)")
+            let bytes = [client.pace(for: .upload), client.pace(for: .download)].map(\.requestBytes)
+            #expect((350_000...700_000).contains(bytes.min() ?? 0), "\(bytes)")
         }
     }
 

@@ -102,7 +102,7 @@ extension FileClient {
     /// Returns how many of `count` blocks to transfer in one request: what suits the line, but few
     /// enough to keep several requests in flight.
     func blocksPerRequest(of count: Int) -> Int {
-        let pace = self.pace
+        let pace = self.edges.line.pace
         let suitable = pace.requestBytes / Int(BlockHashes.blockBytes)
         return max(1, min(suitable, count / (4 * pace.requestsInFlight)))
     }

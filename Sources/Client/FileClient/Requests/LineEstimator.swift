@@ -123,7 +123,11 @@ package struct LineEstimator: Sendable {
         if bytes >= Self.minRecoveryBytes { self.halvings = max(self.halvings - 1, 0) }
         let latency = transfer.direction == .upload ? self.minRoundTrip ?? .zero : .zero
         let seconds = max((waited - latency) / .seconds(1), 0) * fraction
-        guard bytes >= Self.minSampleBytes || (bytes > 0 && seconds >= Self.minSlowSampleSeconds)
+        // A request of the advised size always counts, or a low estimate could never rise again.
+        let advised = UInt64(self.pace(for: [transfer.direction], at: now).requestBytes)
+        guard
+            bytes >= min(Self.minSampleBytes, advised / 2)
+                || (bytes > 0 && seconds >= Self.minSlowSampleSeconds)
         else { return }
         var link = self.links[transfer.direction.rawValue]
         if isExact {
@@ -189,10 +193,11 @@ package struct LineEstimator: Sendable {
         return best.level
     }
 
-    /// Returns the pace for the slower direction.
-    package func pace(at now: Instant) -> Pace {
-        let measured = self.links.compactMap { self.measuredBytesPerSecond(of: $0, at: now) }.min()
-        let limit = self.links.map(\.limitBytesPerSecond).min() ?? .infinity
+    /// Returns the pace for the slowest of `directions`.
+    package func pace(for directions: [Direction] = Direction.allCases, at now: Instant) -> Pace {
+        let links = directions.map { self.links[$0.rawValue] }
+        let measured = links.compactMap { self.measuredBytesPerSecond(of: $0, at: now) }.min()
+        let limit = links.map(\.limitBytesPerSecond).min() ?? .infinity
         let rate = min(measured ?? Double(Self.assumedRequestBytes) / Self.requestSeconds, limit)
         let bytes = Int(min(rate * Self.requestSeconds, Double(Self.requestSizes.upperBound)))
         let useful =

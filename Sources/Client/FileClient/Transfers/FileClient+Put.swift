@@ -74,7 +74,7 @@ extension FileClient {
     ) async -> [PlannedUpload] {
         let small = uploads.filter { $0.sizeBytes <= RemoteFolder.maxSmallFileBytes }
         let left = Mutex(uploads.filter { $0.sizeBytes > RemoteFolder.maxSmallFileBytes })
-        let batches = BatchUpload.batches(of: small) { self.pace }
+        let batches = BatchUpload.batches(of: small) { self.pace(for: .upload) }
         await self.inParallel(batches, until: stop) { files in
             do throws(FileClientError) {
                 let failed = try await self.slots.holding { () async throws(FileClientError) in
