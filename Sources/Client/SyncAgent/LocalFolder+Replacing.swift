@@ -99,12 +99,14 @@ extension LocalFolder {
     /// Discards a displaced file, or gives it back. After an error, `cleanUp` tries again.
     private func release(_ name: String) {
         let path = Self.temporary(name)
+        // This comes first, or a program could write and close the file between the two checks.
+        let isOpen = self.tree.isOpenForWriting(path)
         do throws(FileError) {
             guard let status = try self.tree.status(path) else { return }
             let isKnown = name.splitBytes(separator: "_").contains {
                 $0 == Self.fingerprint(status)
             }
-            if isKnown, !self.tree.isOpenForWriting(path) { return try self.tree.remove(path) }
+            if isKnown, !isOpen { return try self.tree.remove(path) }
             try self.giveBack(path, status, of: self.entry(inName: name))
         } catch {
             self.log(.notice("can't put a changed file back yet: \(error)"))

@@ -73,7 +73,7 @@ extension Planner {
             return .record(.unsynced(entry.id))
         }
         if entry.awaitsApproval { return .nothing }
-        // A folder is deleted as a whole, ignored items included, so it is one item in the trash.
+        // A folder is deleted as a whole, so that it is one item in the trash.
         if let parent = self.trees[remote.place.parent], parent.isDeleted(on: .local) {
             return .wait(for: parent.id, .completion)
         }
@@ -82,10 +82,8 @@ extension Planner {
         self.trees.walk(entry.id, on: .remote) { child in
             guard obstacle == nil, let place = child.remote?.place else { return false }
             if child.isExcluded, child.local == nil {
-                // The user can't have meant what selective sync hides.
-                if self.trees.path(to: place, on: .remote).map(self.trees.rules.deselects) == true {
-                    obstacle = .record(.unsynced(place.parent))
-                }
+                // The user can't have meant to delete what this device doesn't show.
+                obstacle = .record(.unsynced(place.parent))
                 return false
             }
             if !child.isDeleted(on: .local) || child.hasChangedRemotely || child.awaitsApproval

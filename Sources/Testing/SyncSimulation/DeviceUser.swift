@@ -59,10 +59,7 @@ final class DeviceUser {
     func act(isRacing: Bool = false) {
         self.change { tree throws(FileError) in
             guard self.openFile == nil else { return try self.closeFile() }
-            // Ignored items on the server go to the trash with their folder, unseen by the user.
-            if self.scenario.changesRules, !self.scenario.actions.contains(.delete),
-                self.random.chance(0.05)
-            {
+            if self.scenario.changesRules, self.random.chance(0.05) {
                 let pattern = self.random.pick(["a", "b/", "/a/b", "*.txt", ""]) ?? ""
                 let content = self.model.nextHeader + pattern.utf8
                 return try self.write(content, to: Self.ignoreFile, in: tree)

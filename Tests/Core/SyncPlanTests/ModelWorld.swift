@@ -140,12 +140,6 @@ final class ModelWorld {
         guard let number = step.perform(disk: &device.disk, server: &self.server) else {
             return line += ": failed"
         }
-        if step.step.operation == .delete(.remote) {
-            // Ignored items go to the trash with their folder.
-            let synced = before.below(number) { device.ignores($0, in: before) }
-            let ignored = Set(before.below(number)).subtracting(synced)
-            self.mustSurvive.subtract(ignored.compactMap { before.items[$0]?.value })
-        }
         if step.step.operation == .download(keepsLocal: true), device.isWritable,
             let value = step.entry.local?.content?.value, value.magnitude >= 100,
             before.items[step.entry.remoteStamp?.number ?? 0]?.versions.contains(value) == true
