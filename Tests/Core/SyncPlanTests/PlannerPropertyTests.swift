@@ -7,8 +7,12 @@ import Testing
 /// that the steps of each plan succeed in any order with the same result.
 struct PlannerPropertyTests {
     /// Runs `body` on synced random trees, and then checks that the copies converge without loss.
+    ///
+    /// - Parameter hasHiddenItems: Whether the server may have items that the devices ignore, which
+    ///   bring a deleted folder back.
     private func forRandomTrees(
-        _ seeds: Int, devices: Int = 2, _ body: (ModelWorld) throws -> Void,
+        _ seeds: Int, devices: Int = 2, hasHiddenItems: Bool = true,
+        _ body: (ModelWorld) throws -> Void,
         finally check: (ModelWorld) throws -> Void = { _ in }
     ) throws {
         for seed in 0..<Tier.pick(seeds, long: 50 * seeds) {
@@ -16,6 +20,10 @@ struct PlannerPropertyTests {
             try world.explaining {
                 world.edit(nil, "mkdir a; mkdir b; write a/c 1")
                 for _ in 0..<seed % 10 { world.editRandomly(nil) }
+                for number in hasHiddenItems ? [] : world.server.below()
+                where world.devices[0].ignores(number, in: world.server) {
+                    world.edit(nil, "rm \(world.server.path(of: number))")
+                }
                 try world.settle()
                 world.performed = []
                 try body(world)
@@ -73,7 +81,7 @@ struct PlannerPropertyTests {
     }
 
     @Test func `the only writer's folder is never changed by its agent`() throws {
-        try self.forRandomTrees(60, devices: 1) { world in
+        try self.forRandomTrees(60, devices: 1, hasHiddenItems: false) { world in
             try self.race(world, editors: world.devices)
         } finally: { world in
             if let step = world.performed.first(where: { $0.changedSide == .local }) {
@@ -83,7 +91,7 @@ struct PlannerPropertyTests {
     }
 
     @Test func `the same edits on two devices are not a conflict`() throws {
-        try self.forRandomTrees(30) { world in
+        try self.forRandomTrees(30, hasHiddenItems: false) { world in
             for _ in 0..<4 {
                 let script = world.randomScript(for: world.devices[0].disk)
                 for device in world.devices where script != "restore" { world.edit(device, script) }

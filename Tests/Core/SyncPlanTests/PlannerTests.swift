@@ -134,6 +134,14 @@ struct PlannerTests {
         #expect(try self.result(world) == "a/ a/x=2 b/ f=1 g(conflict)=3 g=4")
     }
 
+    @Test func `a deleted folder comes back for the ignored files that the server has`() throws {
+        let world = try self.world()
+        world.edit(nil, "write a/y.tmp 3")
+        try world.settle()
+        world.edit(world.devices[0], "rm a")
+        #expect(try self.result(world) == "a/ a/y.tmp=3 b/ f=1")
+    }
+
     @Test func `going back to an old version is an edit`() throws {
         let world = try self.world()
         world.edit(nil, "write f 3")
