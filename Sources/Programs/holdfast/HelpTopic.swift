@@ -97,7 +97,7 @@ struct HelpTopic: Sendable {
             data of an interrupted run, and the file that is replaced. Only the rest is
             transferred. put sends nothing if the drive has the content under any name.
 
-            In a bucket, files over 32 MiB are transferred in parts (--part-mib). put records
+            In buckets, files over 32 MiB are transferred in parts (--part-mib). put records
             its uploads in $XDG_STATE_HOME/holdfast/uploads (by default in ~/.local/state).
             The next run lists the uploaded parts, skips those whose SHA-256 matches the
             file, and sends the rest. If the file's size or modification time has changed,
