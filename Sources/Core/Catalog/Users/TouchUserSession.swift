@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Records the use of a session, and starts its lifetime anew, so that a device stays signed in
+/// Records the use of a session, and renews its lifetime, so that a device stays signed in
 /// while it syncs. Edges send it at most once per `CatalogLimits.sessionUseInterval`.
 package struct TouchUserSession: Command {
     package static let rules = CommandRules(
