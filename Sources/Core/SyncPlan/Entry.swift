@@ -149,8 +149,8 @@ package struct Entry: Equatable, Sendable {
     /// Whether the local copy was excluded, so that its absence may be the agent's own work, which
     /// a crash kept from being recorded. It isn't stored: scan and plan before the first commit.
     var wasExcluded = false
-    /// Whether the local file may be a download that was never recorded, because of a crash or
-    /// because the state is new. It isn't stored.
+    /// Whether the local file may be a download from before the state was dropped. It isn't stored.
+    /// After a crash, this is not assumed: the user may have moved the only copy of a file here.
     var mayBeDownloaded = false
 
     init(id: EntryID, isFolder: Bool) {

@@ -172,7 +172,7 @@ extension SyncTrees {
             entry.synced = entry.synced ?? entry.local.map { Node(mergeBaseOf: $0, remote) }
             (entry.remote, entry.remoteStamp) = (remote, old.remoteStamp)
             entry.isExcluded = old.isExcluded
-            entry.mayBeDownloaded = old.mayBeDownloaded || self.isNew
+            entry.mayBeDownloaded = self.isNew
         }
         guard old.isFolder else { return }
         for child in self.children(of: oldID, on: .remote) {

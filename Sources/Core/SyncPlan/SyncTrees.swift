@@ -52,10 +52,7 @@ package final class SyncTrees {
         }
         self.storedHeader = self.header
         self.scan(Format.key(.pending)) { row in
-            guard var entry = self.decode(row.value) else { return }
-            entry.mayBeDownloaded =
-                entry.remote != nil && entry.remote?.content != entry.synced?.content
-            self.add(entry)
+            if let entry = self.decode(row.value) { self.add(entry) }
         }
         self.scan(Format.key(.conflict)) {
             self.conflicts.insert(

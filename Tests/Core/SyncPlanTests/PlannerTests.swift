@@ -103,13 +103,15 @@ struct PlannerTests {
         #expect(try self.result(world) == "a/ a/x=2 b/ f(conflict)=3 f=4")
     }
 
-    @Test func `a download that a crash kept from being recorded is not an edit`() throws {
+    @Test func `content that equals a newer version is an edit, also after a crash`() throws {
         let world = try self.world()
         world.edit(nil, "write f 3")
         try world.turn(world.devices[0])
         try world.devices[0].restart()
         world.edit(nil, "write f 4")
-        #expect(try self.result(world) == "a/ a/x=2 b/ f=4")
+        // A download that wasn't recorded looks the same as a file that the user moved here.
+        _ = try self.result(world)
+        #expect(world.server.items.values.count { $0.value == 3 || $0.value == 4 } == 2)
     }
 
     @Test func `a conflict copy that replaces its original survives another conflict`() throws {
