@@ -13,16 +13,15 @@ package struct JoiningNode: Sendable {
         package var host: String?
         /// The port to which the node's ID is added, as in `holdfast init`.
         package var basePort: Int?
-        /// Whether the node only serves clients, and has no data and no master keys.
-        package var isEdgeOnly: Bool
+        package var roles: NodeRoles
 
         package init(
-            zone: String? = nil, host: String? = nil, basePort: Int? = nil, isEdgeOnly: Bool = false
+            zone: String? = nil, host: String? = nil, basePort: Int? = nil, roles: NodeRoles = .all
         ) {
             self.zone = zone
             self.host = host
             self.basePort = basePort
-            self.isEdgeOnly = isEdgeOnly
+            self.roles = roles
         }
     }
 
@@ -58,7 +57,7 @@ package struct JoiningNode: Sendable {
             descriptor: NodeDescriptor(
                 id: node, zone: self.preferences.zone ?? Self.zone(of: node, among: nodes)),
             address: self.plan(node, zone: "").peer.description,
-            roles: self.preferences.isEdgeOnly ? .edge : .all)
+            roles: self.preferences.roles)
     }
 
     /// Returns the zone with the fewest active nodes, breaking ties by name. If every node has its
@@ -106,7 +105,8 @@ package struct JoiningNode: Sendable {
             return NodeIdentity(
                 configuration: configuration,
                 authority: self.identity.authority.certificatePEM,
-                node: try authority.issue(node: plan.node, names: [plan.peer.host], now: now),
+                node: try authority.issue(
+                    node: plan.node, roles: record.roles, names: [plan.peer.host], now: now),
                 server: try authority.issueServer(names: NewCluster.serverNames(plan), now: now),
                 masterKeys: record.roles.contains(.meta) ? self.masterKeys : nil, bootstrap: nil)
         } catch { throw .certificate(error) }

@@ -147,7 +147,8 @@ package struct NewCluster: Sendable {
                         configuration: configuration,
                         authority: self.authority.pem.certificatePEM,
                         node: try self.authority.issue(
-                            node: plan.node, names: [plan.peer.host], now: now),
+                            node: plan.node, roles: configuration.roles, names: [plan.peer.host],
+                            now: now),
                         server: try self.authority.issueServer(
                             names: Self.serverNames(plan), now: now),
                         masterKeys: isMeta ? MasterKeyRing(master) : nil,

@@ -77,10 +77,6 @@ package struct NodeConfiguration: Equatable, Sendable {
         "groups",
     ]
 
-    static let roleNames: [(String, NodeRoles)] = [
-        ("meta", .meta), ("store", .store), ("edge", .edge),
-    ]
-
     /// Parses `node.conf`.
     ///
     /// - Throws: `Failure` if a setting is missing, repeated, unknown, invalid or inconsistent.
@@ -136,12 +132,11 @@ package struct NodeConfiguration: Equatable, Sendable {
     package var text: String {
         let peers = self.peers.keys.sorted()
             .compactMap { node in self.peers[node].map { "\(node)@\($0)" } }
-        let roles = Self.roleNames.filter { self.roles.contains($0.1) }.map(\.0)
         return """
             cluster = \(self.cluster)
             node = \(self.node)
             zone = \(self.zone)
-            roles = \(roles.joined(separator: ","))
+            roles = \(self.roles.names.joined(separator: ","))
             peer = \(self.peer)
             edge = \(self.edge)
             https = \(self.https)
@@ -158,10 +153,7 @@ package struct NodeConfiguration: Equatable, Sendable {
     }
 
     private static func roles(_ text: String) -> NodeRoles? {
-        let roles = self.list(text) { name in
-            self.roleNames.first { $0.0 == name }.map(\.1)
-        }
-        return roles.map { $0.reduce(NodeRoles()) { $0.union($1) } }
+        self.list(text) { $0 }.flatMap { NodeRoles(names: $0) }
     }
 
     private static func peers(_ text: String) -> [NodeID: SocketAddress]? {

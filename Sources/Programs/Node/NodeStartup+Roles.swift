@@ -6,6 +6,7 @@ import IORuntime
 import MetaNode
 import ObjectAccess
 import PeerTransport
+import Primitives
 import StoreNode
 import Telemetry
 

@@ -64,12 +64,11 @@ package struct StatusDocument: Sendable {
     package var json: String { String(decoding: self.document.line, as: UTF8.self) }
 
     private var document: JSONValue {
-        let roles = NodeConfiguration.roleNames.filter { self.configuration.roles.contains($0.1) }
         var members: [JSONValue.Member] = [
             .init("node", .number("\(self.configuration.node)")),
             .init("cluster", .text("\(self.configuration.cluster)")),
             .init("zone", .text(self.configuration.zone)),
-            .init("roles", .array(roles.map { .text($0.0) })),
+            .init("roles", .array(self.configuration.roles.names.map { .text($0) })),
             .init("version", .text(Self.version)),
             .init("ready", .bool(self.isReady)),
             .init("durability", .text(self.durability)),

@@ -26,15 +26,15 @@ struct MembershipCommand {
           --host ADDRESS   add: the IP address (default: that of an existing node)
           --base-port P    add: listen on P+ID, P+100+ID, P+200+ID and P+400+ID
                            (default: the base port of an existing node)
-          --edge-only      add: serve clients, but store no data and never vote
+          --roles LIST     add: any of meta,store,edge (default: all three), or cache
           --force          drain: proceed even if fewer than three nodes would remain
           --lost           remove: skip the drain, because the node is permanently gone
           --accept-loss N  remove: accept losing the last copy of exactly N chunks
 
         """
     static let verbs = ["list", "add", "drain", "undrain", "remove"]
-    static let flags = ["lost", "force", "edge-only"]
-    static let values = ["dir", "zone", "host", "base-port", "accept-loss"]
+    static let flags = ["lost", "force"]
+    static let values = ["dir", "zone", "host", "base-port", "roles", "accept-loss"]
     private static let basePortRange = 1024...65_000
     /// How long the command waits for a drain. The drain continues after that.
     private static let drainTimeout: Duration = .seconds(600)
@@ -61,12 +61,16 @@ struct MembershipCommand {
         }
         self.verb = verb
         self.directory = try options.clusterDirectory()
+        let names = options.value("roles")?.splitBytes(separator: ",")
+        guard let roles = names.map({ NodeRoles(names: $0) }) ?? NodeRoles.all else {
+            throw .usage("--roles must list any of meta, store and edge, or be cache")
+        }
         let sources = SettingSources(options: options)
         do throws(SettingsError) {
             self.preferences = JoiningNode.Preferences(
                 zone: options.value("zone"), host: options.value("host"),
                 basePort: try sources.number("base-port", in: Self.basePortRange),
-                isEdgeOnly: options.isGiven("edge-only"))
+                roles: roles)
             self.acceptedLoss = try sources.number("accept-loss", in: 0...Int.max) ?? 0
         } catch { throw .settings(error) }
         self.isLost = options.isGiven("lost")
@@ -75,7 +79,7 @@ struct MembershipCommand {
         }
         self.force = options.isGiven("force")
         if self.force, verb != .drain { throw .option("force", requires: "drain") }
-        if self.preferences.isEdgeOnly, verb != .add { throw .option("edge-only", requires: "add") }
+        if names != nil, verb != .add { throw .option("roles", requires: "add") }
         let number = options.operands.dropFirst().first
         switch verb {
         case .drain, .undrain, .remove:

@@ -48,23 +48,27 @@ package struct CertifiedKey: Equatable, Sendable, CustomStringConvertible, Custo
 }
 
 /// The URI that identifies a node in its certificate's subject alternative names (RFC 5280
-/// §4.2.1.6): `holdfast://CLUSTER/node/7`.
+/// §4.2.1.6): `holdfast://CLUSTER/node/7/store+edge`. The last segment lists the node's roles, and
+/// is absent if the certificate states none.
 enum NodeURI {
     static let lengthLimit = 128
 
-    static func text(_ node: NodeID, of cluster: ClusterID) -> String {
-        "holdfast://\(cluster)/node/\(node)"
+    static func text(_ node: NodeID, of cluster: ClusterID, roles: NodeRoles) -> String {
+        let base = "holdfast://\(cluster)/node/\(node)"
+        return roles.isEmpty ? base : base + "/" + roles.names.joined(separator: "+")
     }
 
     static func authority(of cluster: ClusterID) -> String { "holdfast://\(cluster)/authority" }
 
     /// Parses a node URI. Returns `nil` unless it is in canonical form.
-    static func parse(_ text: String) -> (node: NodeID, cluster: ClusterID)? {
+    static func parse(_ text: String) -> (node: NodeID, cluster: ClusterID, roles: NodeRoles)? {
         let parts = text.splitBytes(separator: "/", omittingEmptySubsequences: false)
-        guard parts.count == 5, let cluster = ClusterID(parts[2]), let number = UInt32(parts[4]),
-            Self.text(NodeID(number), of: cluster) == text
+        guard parts.count >= 5, let cluster = ClusterID(parts[2]), let number = UInt32(parts[4]),
+            let roles = parts.count == 5
+                ? NodeRoles() : NodeRoles(names: parts[5].splitBytes(separator: "+")),
+            Self.text(NodeID(number), of: cluster, roles: roles) == text
         else { return nil }
-        return (NodeID(number), cluster)
+        return (NodeID(number), cluster, roles)
     }
 
     static func parseAuthority(_ text: String) -> ClusterID? {
@@ -155,11 +159,11 @@ package struct CertificateAuthority: Sendable {
     /// - Parameter names: The node's host names and IP addresses.
     /// - Throws: `CertificateError.badName` for an invalid name.
     package func issue(
-        node: NodeID, names: [String], now: Timestamp
+        node: NodeID, roles: NodeRoles, names: [String], now: Timestamp
     ) throws(CertificateError) -> CertifiedKey {
         try self.issue(
             commonName: "Holdfast node \(node)",
-            alternativeNames: ["URI:\(NodeURI.text(node, of: self.cluster))"]
+            alternativeNames: ["URI:\(NodeURI.text(node, of: self.cluster, roles: roles))"]
                 + Self.alternativeNames(names),
             usage: "serverAuth,clientAuth", now: now)
     }

@@ -66,7 +66,7 @@ final class PeerVerifier: @unchecked Sendable {
                 self.reason = "node \(named.node) is revoked"
                 return false
             }
-            self.identity = .node(named.node, cluster: cluster)
+            self.identity = .node(named.node, cluster: cluster, roles: named.roles)
             return true
         }
     }

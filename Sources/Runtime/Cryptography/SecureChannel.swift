@@ -20,8 +20,22 @@ package protocol SecureChannel: ByteStream {
 package enum PeerIdentity: Equatable, Sendable {
     /// The peer presented no node certificate, as is the case with HTTPS.
     case anonymous
-    /// The peer has the certificate of this node.
-    case node(NodeID, cluster: ClusterID)
+    /// The peer has the certificate of this node. `roles` is empty if the certificate states none:
+    /// it is the operator's, or was issued before certificates had roles.
+    case node(NodeID, cluster: ClusterID, roles: NodeRoles = [])
+
+    /// The roles that the peer's certificate states.
+    package var roles: NodeRoles {
+        switch self {
+        case .anonymous: []
+        case .node(_, _, let roles): roles
+        }
+    }
+
+    /// Returns whether the peer has the certificate of `node`.
+    package func isNode(_ node: NodeID, of cluster: ClusterID) -> Bool {
+        self == .node(node, cluster: cluster, roles: self.roles)
+    }
 }
 
 /// This side's role in the handshake, and the peer that it expects.

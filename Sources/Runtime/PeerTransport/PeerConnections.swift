@@ -248,7 +248,7 @@ package final class PeerConnections: Peers {
         do throws(LinkError) {
             let hello = try await Hello.read(from: channel, &decoder, deadline: deadline)
             guard hello.cluster == self.context.cluster, hello.addressee == self.context.node,
-                channel.peer == .node(hello.sender, cluster: self.context.cluster)
+                channel.peer.isNode(hello.sender, of: self.context.cluster)
             else { throw .wrongPeer(claimed: hello.sender) }
             guard !self.state.withLock({ $0.revoked.contains(hello.sender) }) else {
                 throw .revoked(hello.sender)

@@ -232,7 +232,7 @@ final class PeerLane: Sendable {
                 stream, as: .client(of: self.node), deadline: deadline)
         } catch { throw .stream(error) }
         do throws(LinkError) {
-            guard channel.peer == .node(self.node, cluster: context.cluster) else {
+            guard channel.peer.isNode(self.node, of: context.cluster) else {
                 context.metrics.refusedIdentities.add()
                 throw .wrongPeer(claimed: self.node)
             }

@@ -135,7 +135,8 @@ package final class SimulatedCluster: Sendable {
         options.disk = self.settings.disk
         options.janitor = self.settings.janitor
         let peerIdentity = PeerIdentity.node(
-            identity.configuration.node, cluster: identity.configuration.cluster)
+            identity.configuration.node, cluster: identity.configuration.cluster,
+            roles: identity.configuration.roles)
         let security = NodeSecurity(
             peers: PlaintextChannelSecurity(identity: peerIdentity, requiresNode: true), https: nil)
         let started: Result<Node, NodeError>

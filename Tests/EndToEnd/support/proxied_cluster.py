@@ -79,7 +79,7 @@ class ProxiedCluster(Cluster):
             super().__enter__()
             stack.callback(super().__exit__)
             for _ in EDGE_NODES:
-                self.admin("node", "add", "--edge-only")
+                self.admin("node", "add", "--roles", "edge")
             self.node_options = self.proxy.node_options
             self.start(*EDGE_NODES)
             stack.enter_context(self.proxy.serving(self, EDGE_NODES))

@@ -17,9 +17,11 @@ struct TLSFixture {
 
     static let today = Timestamp(milliseconds: Int64(Date().timeIntervalSince1970 * 1000))
 
-    func node(_ number: UInt32, at time: Timestamp = today) throws -> CertifiedKey {
+    func node(
+        _ number: UInt32, roles: NodeRoles = [], at time: Timestamp = today
+    ) throws -> CertifiedKey {
         try self.authority.issue(
-            node: NodeID(number), names: ["127.0.0.1", "localhost"], now: time)
+            node: NodeID(number), roles: roles, names: ["127.0.0.1", "localhost"], now: time)
     }
 
     func peers(

@@ -181,7 +181,8 @@ import Testing
     @Test func `a CA round-trips through PEM and issues valid certificates`() throws {
         let again = try CertificateAuthority(self.ours.authority.pem)
         #expect(again.cluster == self.ours.cluster)
-        let identity = try again.issue(node: NodeID(7), names: [], now: TLSFixture.today)
+        let identity = try again.issue(
+            node: NodeID(7), roles: .all, names: [], now: TLSFixture.today)
         let handshake = Handshake(
             try self.ours.peers(1), as: .client(of: NodeID(7)),
             with: try self.ours.peers(identity: identity))

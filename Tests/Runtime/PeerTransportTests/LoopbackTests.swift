@@ -66,7 +66,7 @@ import Testing
                 return try (1...2).map {
                     try TLSChannelSecurity.peers(
                         identity: authority.issue(
-                            node: NodeID($0), names: ["127.0.0.1"], now: today),
+                            node: NodeID($0), roles: .all, names: ["127.0.0.1"], now: today),
                         authority: authority.pem.certificatePEM, cluster: cluster,
                         isRevoked: { _ in false })
                 }

@@ -30,16 +30,6 @@ package struct NodeRecord: Equatable, Sendable {
     }
 }
 
-/// The roles of a node. Raw values never change.
-package struct NodeRoles: OptionSet, Hashable, Sendable {
-    package let rawValue: UInt8
-    package init(rawValue: UInt8) { self.rawValue = rawValue }
-    package static let meta = NodeRoles(rawValue: 1)
-    package static let store = NodeRoles(rawValue: 2)
-    package static let edge = NodeRoles(rawValue: 4)
-    package static let all: NodeRoles = [.meta, .store, .edge]
-}
-
 extension NodeRecord: WireMessage {
     /// Version 2 appends the edge's ports. A record without them is written as version 1.
     private static let versionWithPorts: UInt8 = 2
@@ -58,9 +48,7 @@ extension NodeRecord: WireMessage {
         let address = try reader.readString(field: "address", limit: CatalogLimits.addressBytes)
         let at = reader.offset
         let roles = NodeRoles(rawValue: try reader.read())
-        guard NodeRoles.all.isSuperset(of: roles) else {
-            throw .invalid(field: "roles", offset: at)
-        }
+        guard roles.isValid else { throw .invalid(field: "roles", offset: at) }
         self.init(descriptor: descriptor, address: address, roles: roles)
         if version >= Self.versionWithPorts { self.edgePorts = try EdgePorts(from: &reader) }
     }

@@ -42,7 +42,6 @@ enum ClusterOperations {
     }
 
     private static func describe(_ node: ClusterOverview.Node) -> JSONValue {
-        let roles: [(NodeRoles, String)] = [(.edge, "edge"), (.meta, "meta"), (.store, "store")]
         let disk = node.store.map { store in
             JSONValue.object([
                 Member("size", .size(store.diskBytes)), Member("free", .size(store.freeBytes)),
@@ -53,7 +52,7 @@ enum ClusterOperations {
         return .object([
             Member("id", .size(UInt64(node.id.rawValue))), Member("zone", .text(node.zone)),
             Member("address", .text(node.address)),
-            Member("roles", .array(roles.filter { node.roles.contains($0.0) }.map { .text($0.1) })),
+            Member("roles", .array(node.roles.names.sorted().map { .text($0) })),
             Member("draining", .bool(node.isDraining)),
             Member("reachable", .bool(node.isReachable)),
             Member("disk", disk ?? .null),

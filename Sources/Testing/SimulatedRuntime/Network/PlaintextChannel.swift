@@ -46,7 +46,7 @@ package struct PlaintextChannelSecurity: ChannelSecurity {
         let server = try await Self.receive(stream, deadline)
         switch role {
         case .client(let node):
-            guard case .node(node, let cluster) = server.identity, self.isOwn(cluster) else {
+            guard case .node(node, let cluster, _) = server.identity, self.isOwn(cluster) else {
                 throw .insecure("expected node \(node), but the peer is \(server.identity)")
             }
         case .clientOfHost(let name):
@@ -64,7 +64,7 @@ package struct PlaintextChannelSecurity: ChannelSecurity {
     ) async throws(StreamError) -> PeerIdentity {
         let client = try await Self.receive(stream, deadline)
         if self.requiresNode {
-            guard case .node(_, let cluster) = client.identity, self.isOwn(cluster) else {
+            guard case .node(_, let cluster, _) = client.identity, self.isOwn(cluster) else {
                 throw .insecure("\(client.identity) is not a node of this cluster")
             }
         }
@@ -74,7 +74,7 @@ package struct PlaintextChannelSecurity: ChannelSecurity {
 
     private func isOwn(_ cluster: ClusterID) -> Bool {
         switch self.identity {
-        case .node(_, let own): own == cluster
+        case .node(_, let own, _): own == cluster
         case .anonymous: true
         }
     }

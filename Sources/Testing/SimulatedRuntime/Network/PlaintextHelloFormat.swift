@@ -5,7 +5,7 @@ import Primitives
 ///
 ///     length      u16  of what follows
 ///     version     u8   1
-///     identity    u8   0: anonymous, 1: a node, then its number (u32) and cluster (16 bytes)
+///     identity    u8   0: anonymous, 1: a node, then its ID (u32), cluster (16 bytes), roles (u8)
 ///     host names  u32 count, then each as a string (u32 length, UTF-8)
 ///     checksum    u32  CRC-32C over what follows the length
 struct PlaintextHello: Equatable {
@@ -27,10 +27,11 @@ struct PlaintextHello: Equatable {
         body.write(Self.version)
         switch self.identity {
         case .anonymous: body.write(UInt8(0))
-        case .node(let node, let cluster):
+        case .node(let node, let cluster, let roles):
             body.write(UInt8(1))
             body.write(node.rawValue)
             body.writeRaw(cluster.bytes)
+            body.write(roles.rawValue)
         }
         body.writeArray(self.hostNames) { $0.writeString($1) }
         body.write(CRC32C.of(body.bytes))
@@ -67,7 +68,8 @@ struct PlaintextHello: Equatable {
             guard let cluster = ClusterID(bytes: Array(try reader.readRaw(16))) else {
                 throw .invalid(field: "cluster", offset: reader.offset)
             }
-            self.identity = .node(node, cluster: cluster)
+            self.identity = .node(
+                node, cluster: cluster, roles: NodeRoles(rawValue: try reader.read()))
         case _: throw .invalid(field: "identity", offset: 1)
         }
         self.hostNames = try reader.readArray(
