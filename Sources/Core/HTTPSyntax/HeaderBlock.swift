@@ -26,6 +26,37 @@ package struct HeaderBlock: Equatable, Sendable {
     /// Creates an empty block with space reserved for `capacityBytes`.
     package init(capacityBytes: Int) { self.bytes.reserveCapacity(capacityBytes) }
 
+    /// The headers that concern one connection or the framing (RFC 9110 §7.6.1), and those that
+    /// `OutgoingRequest` writes itself.
+    private static let hopByHop: [StaticString] = [
+        "connection", "content-length", "expect", "host", "keep-alive", "proxy-authorization",
+        "proxy-connection", "te", "trailer", "transfer-encoding", "upgrade",
+    ]
+
+    /// Copies the end-to-end headers of a received message, as a proxy does. Their values and order
+    /// stay the same, so signatures survive.
+    ///
+    /// - Parameter isIncluded: Selects headers by their lowercase names. `Date` is among them, so
+    ///   exclude it from a response, to which the transport adds its own.
+    package init(relaying headers: Headers, where isIncluded: (ArraySlice<UInt8>) -> Bool) {
+        let options = (headers.joined("connection") ?? []).map(ByteClass.lowered)
+            .split { $0 == ByteClass.comma || $0 == ByteClass.space || $0 == UInt8(ascii: "\t") }
+        // A set, because a client chooses how many options and headers there are.
+        let named = Set(options)
+        for index in 0..<headers.count {
+            let name = headers.name(at: index)
+            let isHopByHop = name.withUnsafeBufferPointer { name in
+                Self.hopByHop.contains { Self.isSame($0, name) }
+            }
+            guard !isHopByHop, !named.contains(name), isIncluded(name) else { continue }
+            // The parser has validated both.
+            self.bytes += name
+            self.bytes += [ByteClass.colon, ByteClass.space]
+            self.bytes += headers.value(at: index)
+            self.endLine()
+        }
+    }
+
     package var isEmpty: Bool { self.bytes.isEmpty }
 
     /// Appends the already validated headers of another block.

@@ -41,6 +41,8 @@ package struct OutgoingRequest: Equatable, Sendable {
     /// The value of the `Host` header.
     package let host: String
     package var headers: HeaderBlock
+    /// Whether to send `Connection: Upgrade`. `headers` must then name the protocol.
+    package var isUpgrade = false
 
     /// Creates a request.
     ///

@@ -8,6 +8,7 @@ final class ClientExchange {
     private let request: OutgoingRequest
     private let body: RequestBody
     private let expectsContinue: Bool
+    private let isAbandoned: (() -> Bool)?
     private let settings: HTTPClientSettings
     private var parser: ResponseParser
 
@@ -20,13 +21,16 @@ final class ClientExchange {
 
     /// How often to check for an early response while writes are blocked.
     private static let responseCheckInterval: Duration = .milliseconds(100)
+    /// How often `isAbandoned` is called while the response is awaited.
+    private static let abandonCheckInterval: Duration = .milliseconds(250)
     /// Bodies up to this size are copied and sent in one write with the head.
     private static let copiedBodyBytes = 16_384
 
     init(
         _ request: OutgoingRequest, _ body: RequestBody, on stream: any ByteStream,
-        expectsContinue: Bool, settings: HTTPClientSettings
+        expectsContinue: Bool, isAbandoned: (() -> Bool)?, settings: HTTPClientSettings
     ) {
+        self.isAbandoned = isAbandoned
         self.request = request
         self.body = body
         if case .none = body {
@@ -60,7 +64,8 @@ final class ClientExchange {
     /// upload; an early success response does not.
     func run(by deadline: Instant) async throws(HTTPClientError) -> ResponseHead {
         self.request.append(
-            to: &self.messages.pending, framing: self.framing, connection: .implied,
+            to: &self.messages.pending, framing: self.framing,
+            connection: self.request.isUpgrade ? .upgrade : .implied,
             expectsContinue: self.expectsContinue)
         if self.expectsContinue {
             let limit = min(deadline, self.messages.loop.now + self.settings.continueTimeout)
@@ -78,15 +83,6 @@ final class ClientExchange {
         return try await self.finalHead(by: deadline)
     }
 
-    /// Sends a request to switch protocols, and waits for 101 or a final response.
-    func upgrade(by deadline: Instant) async throws(HTTPClientError) -> ResponseHead {
-        self.request.append(
-            to: &self.messages.pending, framing: .none, connection: .upgrade,
-            expectsContinue: false)
-        try await self.flush(by: deadline)
-        return try await self.finalHead(by: deadline)
-    }
-
     private var framing: OutgoingFraming {
         switch self.body {
         case .none:
@@ -96,7 +92,7 @@ final class ClientExchange {
             case .get, .head, .delete, .options, .other: .none
             }
         case .bytes(let bytes): .length(UInt64(bytes.count))
-        case .stream(let length, _): .length(length)
+        case .stream(let length, _): length.map { .length($0) } ?? .chunked
         }
     }
 
@@ -132,7 +128,7 @@ final class ClientExchange {
     }
 
     private func sendStream(
-        _ length: UInt64, _ next: () async throws -> ArraySlice<UInt8>?, by deadline: Instant
+        _ length: UInt64?, _ next: () async throws -> ArraySlice<UInt8>?, by deadline: Instant
     ) async throws(HTTPClientError) -> ResponseHead? {
         var given: UInt64 = 0
         while true {
@@ -141,12 +137,18 @@ final class ClientExchange {
             do { piece = try await next() } catch { throw .bodySourceFailed }
             guard let piece else { break }
             given += UInt64(piece.count)
-            guard given <= length else {
+            if let length, given > length {
                 throw .bodyLengthMismatch(stated: length, given: given)
             }
+            let isChunk = length == nil && !piece.isEmpty
+            if isChunk {
+                ChunkedEncoding.appendPrefix(ofChunk: piece.count, to: &self.messages.pending)
+            }
             if let head = try await self.send(piece, by: deadline) { return head }
+            if isChunk { self.messages.pending += ChunkedEncoding.chunkEnd }
         }
-        guard given == length else { throw .bodyLengthMismatch(stated: length, given: given) }
+        if let length, given != length { throw .bodyLengthMismatch(stated: length, given: given) }
+        if length == nil { ChunkedEncoding.appendEnd(to: &self.messages.pending) }
         try await self.flush(by: deadline)
         return nil
     }
@@ -200,10 +202,17 @@ final class ClientExchange {
                 if orInterim, status == .continues { return nil }
             case .needMore:
                 if try self.fillNow() { continue }
-                do throws(StreamError) { try await self.messages.readable(by: deadline) } catch {
-                    throw HTTPClientError(error)
-                }
+                try await self.waitToReceive(by: deadline)
             }
+        }
+    }
+
+    private func waitToReceive(by deadline: Instant) async throws(HTTPClientError) {
+        let check = self.messages.loop.now + Self.abandonCheckInterval
+        let limit = self.isAbandoned == nil ? deadline : min(deadline, check)
+        do throws(StreamError) { try await self.messages.readable(by: limit) } catch {
+            guard error == .deadlineExceeded, limit < deadline else { throw HTTPClientError(error) }
+            if self.isAbandoned?() == true { throw .abandoned }
         }
     }
 

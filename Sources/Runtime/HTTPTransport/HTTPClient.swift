@@ -36,21 +36,29 @@ package final class HTTPClient: Sendable {
     /// That happens only if it is idempotent and its body can be replayed, or if none of its body
     /// was sent (RFC 9112 §9.3.1).
     ///
-    /// - Parameter deadline: Applies up to the response head. The response body is subject to the
-    ///   minimum rate instead.
+    /// - Parameters:
+    ///   - deadline: Applies up to the response head. The response body is subject to the minimum
+    ///     rate instead.
+    ///   - isAbandoned: Polled while the response head is awaited. Returning `true` closes the
+    ///     connection, which a proxy does when its own client has left.
     /// - Throws: `HTTPClientError` if no response arrives. An error status is not thrown.
     package func send(
         _ request: OutgoingRequest, to endpoint: HTTPEndpoint, body: RequestBody = .none,
-        expectsContinue: Bool = false, deadline: Instant
+        expectsContinue: Bool = false, deadline: Instant, isAbandoned: (() -> Bool)? = nil
     ) async throws(HTTPClientError) -> HTTPClientResponse {
+        func exchange(on stream: any ByteStream) -> ClientExchange {
+            ClientExchange(
+                request, body, on: stream, expectsContinue: expectsContinue,
+                isAbandoned: isAbandoned, settings: self.settings)
+        }
         try await self.pool.acquire(endpoint, by: deadline)
         do throws(HTTPClientError) {
             var firstError: HTTPClientError?
             if let stream = self.pool.reusable(endpoint) {
-                let exchange = self.exchange(request, body, on: stream, expectsContinue)
+                let first = exchange(on: stream)
                 do throws(HTTPClientError) {
-                    return try await self.response(exchange, endpoint, by: deadline)
-                } catch  where exchange.canRetry(after: error) {
+                    return try await self.response(first, endpoint, by: deadline)
+                } catch  where first.canRetry(after: error) {
                     // The server had closed the pooled connection. Retry on a new one.
                     firstError = error
                 }
@@ -63,15 +71,14 @@ package final class HTTPClient: Sendable {
                 // never sent.
                 throw firstError ?? error
             }
-            let exchange = self.exchange(request, body, on: stream, expectsContinue)
-            return try await self.response(exchange, endpoint, by: deadline)
+            return try await self.response(exchange(on: stream), endpoint, by: deadline)
         } catch {
             self.pool.release(endpoint, keeping: nil)
             throw error
         }
     }
 
-    /// Opens a WebSocket on a new connection (RFC 6455 §4.1), which the caller must close.
+    /// Opens a WebSocket (RFC 6455 §4.1), which the caller must close.
     ///
     /// - Returns: `nil` if the server declines.
     package func openWebSocket(
@@ -84,29 +91,15 @@ package final class HTTPClient: Sendable {
             try request.headers.add("Sec-WebSocket-Version", "13")
             try request.headers.add("Sec-WebSocket-Key", key)
         } catch { brokenInvariant("the headers of the handshake are valid") }
-        let stream = try await self.connect(endpoint, by: deadline)
-        var socket: WebSocketConnection?
-        defer { if socket == nil { stream.close() } }
-        let exchange = self.exchange(request, .none, on: stream, false)
-        let head = try await exchange.upgrade(by: deadline)
-        if head.status == .switchingProtocols,
-            head.headers.text("sec-websocket-accept") == WebSocketConnection.accept(of: key)
-        {
-            socket = WebSocketConnection(exchange.messages, as: .client(self.environment))
-        }
-        return socket
+        request.isUpgrade = true
+        let response = try await self.send(request, to: endpoint, deadline: deadline)
+        let accept = response.head.headers.text("sec-websocket-accept")
+        guard accept == WebSocketConnection.accept(of: key) else { return nil }
+        return response.switchToWebSocket(self.environment)
     }
 
     /// Closes the idle connections.
     package func closeUnused() { self.pool.closeUnused() }
-
-    private func exchange(
-        _ request: OutgoingRequest, _ body: RequestBody, on stream: any ByteStream,
-        _ expectsContinue: Bool
-    ) -> ClientExchange {
-        ClientExchange(
-            request, body, on: stream, expectsContinue: expectsContinue, settings: self.settings)
-    }
 
     private func response(
         _ exchange: ClientExchange, _ endpoint: HTTPEndpoint, by deadline: Instant

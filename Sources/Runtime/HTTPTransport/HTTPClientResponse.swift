@@ -24,11 +24,22 @@ package final class HTTPClientResponse {
         self.body = BodyReader(messages, framing: head.framing, limits: settings.limits)
         self.pool = pool
         self.endpoint = endpoint
-        self.isReusable = isReusable && head.keepsAlive
-        if self.body.decoder.isEnded { self.release() }
+        self.isReusable = isReusable && head.keepsAlive && head.status != .switchingProtocols
+        if self.body.decoder.isEnded, head.status != .switchingProtocols { self.release() }
     }
 
     deinit { self.close() }
+
+    /// Takes over the connection after a 101, and returns `nil` after any other status. The caller
+    /// must close it.
+    ///
+    /// - Parameter environment: The source of the masks.
+    package func switchToWebSocket(_ environment: any Environment) -> WebSocketConnection? {
+        guard self.head.status == .switchingProtocols, !self.isReleased else { return nil }
+        self.isReleased = true
+        self.pool.release(self.endpoint, keeping: nil)
+        return WebSocketConnection(self.messages, as: .client(environment))
+    }
 
     /// Reads up to `limit` bytes of the body. The result is empty at its end.
     package func read(upTo limit: Int) async throws(HTTPClientError) -> [UInt8] {

@@ -46,7 +46,8 @@ package enum RequestBody {
     case bytes([UInt8])
     /// A body of `length` bytes that `next` returns in pieces, followed by `nil`. `next` is called
     /// only after the previous piece was sent. Once it has been called, the request is not retried.
-    case stream(length: UInt64, next: () async throws -> ArraySlice<UInt8>?)
+    /// Without a length, the body is chunked.
+    case stream(length: UInt64?, next: () async throws -> ArraySlice<UInt8>?)
 }
 
 /// An error in sending a request or reading its response.
@@ -55,6 +56,8 @@ package enum HTTPClientError: Error, Equatable, Sendable {
     /// `.refused` or `.unreachable`.
     case connection(StreamError)
     case deadlineExceeded
+    /// The caller stopped waiting for the response. The server may have processed the request.
+    case abandoned
     /// The response is malformed or exceeds a limit.
     case responseRefused(HTTPRefusal)
     /// The server closed the connection before the end of the body.
@@ -79,6 +82,7 @@ extension HTTPClientError: CustomStringConvertible {
         switch self {
         case .connection(let error): "\(error)"
         case .deadlineExceeded: "timed out"
+        case .abandoned: "the request was abandoned"
         case .responseRefused(let refusal): "malformed response: \(refusal)"
         case .responseTruncated: "the response was truncated"
         case .responseTooLarge(let limit): "the response is larger than \(limit) bytes"

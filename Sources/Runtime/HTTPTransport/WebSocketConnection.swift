@@ -112,4 +112,57 @@ package final class WebSocketConnection {
         }
         return nil
     }
+
+    // MARK: Proxying
+
+    /// How long a spliced server may be silent. Ours ping every 30 seconds.
+    private static let spliceIdleTimeout: Duration = .seconds(120)
+    /// How often a splice checks whether its server is draining.
+    private static let drainCheckInterval: Duration = .seconds(1)
+
+    /// Copies bytes between this connection from a client and one to a server, without interpreting
+    /// them. Closes both when either ends, `upstream` is silent, or our own server drains.
+    package func splice(with upstream: WebSocketConnection) async {
+        let server: ServerState? = if case .server(let state) = self.side { state } else { nil }
+        await withTaskGroup(of: Void.self) { group in
+            for (from, to) in [(self, upstream), (upstream, self)] {
+                let idleTimeout = from === upstream ? Self.spliceIdleTimeout : nil
+                let (source, sink) = (from.messages.stream, to.messages.stream)
+                let early = Array(from.messages.received.bytes)
+                group.addTask {
+                    do throws(StreamError) {
+                        try await Self.copy(early, source, to: sink, server, idleTimeout)
+                    } catch {
+                        // Closing both connections is the only way to report it.
+                    }
+                    source.close()
+                    sink.close()
+                }
+            }
+        }
+    }
+
+    private static func copy(
+        _ early: [UInt8], _ source: any ByteStream, to sink: any ByteStream, _ server: ServerState?,
+        _ idleTimeout: Duration?
+    ) async throws(StreamError) {
+        let loop = source.loop
+        try await sink.write(early, by: loop.now + Self.sendTimeout)
+        let buffer = UnsafeMutableRawBufferPointer.allocate(
+            byteCount: ByteQueue.smallBytes, alignment: 1)
+        defer { buffer.deallocate() }
+        var lastRead = loop.now
+        while server?.isDraining.load(ordering: .relaxed) != true {
+            if let idleTimeout, loop.now - lastRead > idleTimeout { return }
+            if let count = try source.readNow(into: buffer) {
+                guard count > 0 else { return }
+                try await sink.write(Array(buffer[..<count]), by: loop.now + Self.sendTimeout)
+                lastRead = loop.now
+                continue
+            }
+            do throws(StreamError) {
+                try await source.readable(by: loop.now + Self.drainCheckInterval)
+            } catch .deadlineExceeded { continue }
+        }
+    }
 }

@@ -53,6 +53,35 @@ extension HTTPClient {
         }
     }
 
+    @Test func `a body of unknown length is chunked`() throws {
+        try converse { client, endpoint, environment in
+            for _ in 0..<2 {
+                var pieces = ["one ", "", "two"][...]
+                let text = try await client.text(
+                    .put, "/echo", endpoint,
+                    body: .stream(length: nil) { pieces.popFirst().map { ArraySlice($0.utf8) } },
+                    deadline: environment.now + .seconds(10))
+                #expect(text == "200 one two")
+            }
+            #expect(environment.accepted.count == 1)
+        }
+    }
+
+    @Test func `a caller can abandon a request that has no response yet`() throws {
+        let slow = Responding { _, exchange in try await exchange.loop.sleep(for: .seconds(5)) }
+        try converse(slow) { client, endpoint, environment in
+            let (request, began) = (
+                try OutgoingRequest(.get, target: "/", host: "h"), environment.now
+            )
+            await #expect(throws: HTTPClientError.abandoned) {
+                _ = try await client.send(request, to: endpoint, deadline: began + .seconds(60)) {
+                    environment.now >= began + .seconds(1)
+                }
+            }
+            #expect(environment.now - began < .seconds(2))
+        }
+    }
+
     @Test func `a large body goes up and comes down through small buffers`() throws {
         try converse(capacity: 10_000) { client, endpoint, environment in
             let request = try OutgoingRequest(.post, target: "/echo", host: "h")

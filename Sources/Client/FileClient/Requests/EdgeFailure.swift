@@ -58,7 +58,7 @@ extension EdgeFailure {
             self = .timedOut
         case .connection(.reset), .connection(.closed), .connection(.endedEarly),
             .connection(.addressInUse), .connection(.system), .responseTruncated,
-            .tooManyWaiting:
+            .tooManyWaiting, .abandoned:
             self = .broken
         case .responseRefused: throw .malformedResponse(subject: subject)
         case .responseTooLarge(let limit):

@@ -149,7 +149,7 @@ final class Line: Sendable {
 
     private static func pieces(
         of body: RequestBody
-    ) -> (length: UInt64, next: () async throws -> ArraySlice<UInt8>?)? {
+    ) -> (length: UInt64?, next: () async throws -> ArraySlice<UInt8>?)? {
         switch body {
         case .none: return nil
         case .stream(let length, let next): return (length, next)
