@@ -85,7 +85,7 @@ let all: [Target] = [
     module("Sources/Base/Wire", "Primitives"),
 
     module("Sources/Core/CachePolicy", "Primitives Wire"),
-    module("Sources/Core/Catalog", "OrderedStorage Placement Primitives Wire"),
+    module("Sources/Core/Catalog", "OrderedStorage Placement Primitives Signing Wire"),
     module("Sources/Core/ChunkProtocol", "Placement Primitives Wire"),
     module("Sources/Core/Consensus", "Primitives Wire"),
     module("Sources/Core/Delta", "CChecksum Primitives"),
@@ -125,6 +125,12 @@ let all: [Target] = [
         """),
 
     module(
+        "Sources/Edge/CacheNode",
+        """
+        Catalog ClusterClient Cryptography Gateway HTTPSyntax HTTPTransport IORuntime Primitives
+        Telemetry Wire
+        """),
+    module(
         "Sources/Edge/DriveAccess",
         """
         Catalog ClusterClient Cryptography Formats IORuntime ObjectAccess Placement Primitives
@@ -134,8 +140,8 @@ let all: [Target] = [
         "Sources/Edge/EdgeNode",
         """
         Catalog ClusterClient Cryptography DriveAccess FilesAPI Gateway HTTPSyntax HTTPTransport
-        IORuntime NextcloudAPI ObjectAccess PeerTransport Primitives S3API SignedURLs Telemetry
-        WebDAV WebUI Wire
+        IORuntime NextcloudAPI ObjectAccess PeerTransport Primitives S3API SignedURLs Signing
+        Telemetry WebDAV WebUI Wire
         """),
     module(
         "Sources/Edge/FilesAPI",

@@ -1,7 +1,11 @@
 import Catalog
 import IORuntime
 import PeerTransport
+import Placement
 import Primitives
+import Signing
+import Synchronization
+import Wire
 
 /// The one-way messages that edges receive. Any of them may be lost, so none carries state.
 package enum EdgeMessageKind: UInt16, Sendable {
@@ -11,6 +15,8 @@ package enum EdgeMessageKind: UInt16, Sendable {
     case resumeJobs = 0x0304
     /// A guess at a link's password that another edge has counted.
     case passwordGuess = 0x0305
+    /// A `CacheReportMessage` about the sender or one of its cache nodes.
+    case cacheReport = 0x0306
 }
 
 extension ClusterClient {
@@ -55,6 +61,64 @@ extension ClusterClient {
             } catch {
                 // The next check tries again.
             }
+        }
+    }
+}
+
+/// The cache nodes, as an edge knows them from its cached records and from recent reports.
+extension ClusterClient {
+    /// The sites of all cache nodes that weren't removed.
+    package var cacheSites: [CacheSite] {
+        self.nodes.compactMap { $0.isRemoved ? nil : $0.cacheSite }
+    }
+
+    /// Returns a cache node's site, or `nil` if the node is unknown or was removed.
+    package func cacheSite(of node: NodeID) -> CacheSite? {
+        self.state.withLock { $0.nodes.first { $0.id == node && !$0.isRemoved }?.cacheSite }
+    }
+
+    /// Returns the site to which a client is assigned: the one with the longest matching prefix,
+    /// among the nodes that are up and not draining.
+    package func cacheSite(for client: IPAddress) -> CacheSite? {
+        var best: (site: CacheSite, bits: Int)?
+        for record in self.nodes where record.descriptor.state == .active {
+            guard let site = record.cacheSite, let bits = site.matchingBits(of: client),
+                bits > best?.bits ?? -1, self.isCacheNodeUp(record.id)
+            else { continue }
+            best = (site, bits)
+        }
+        return best?.site
+    }
+
+    /// Returns whether a cache node has recently reported that it is ready.
+    package func isCacheNodeUp(_ node: NodeID) -> Bool {
+        guard let last = self.state.withLock({ $0.cacheReports[node] }) else { return false }
+        return last.report.isReady && self.environment.now - last.received < CacheReport.lifetime
+    }
+
+    /// Returns the latest report of an edge or a cache node, however old it is.
+    package func cacheReport(of node: NodeID) -> CacheReport? {
+        self.state.withLock { $0.cacheReports[node]?.report }
+    }
+
+    /// Records a report, and passes it on to the other edges. A node that reports too often doesn't
+    /// cause more messages than `minReportInterval` allows.
+    package func share(_ report: CacheReport, of node: NodeID) {
+        let last = self.state.withLock { $0.cacheReports[node] }
+        if let last, self.environment.now - last.received < Self.minReportInterval { return }
+        let message = CacheReportMessage(node: node, report: report)
+        self.record(message)
+        self.broadcastToEdges(message.encoded, kind: .cacheReport)
+    }
+
+    private static let minReportInterval: Duration = .milliseconds(100)
+
+    /// Records a report, unless its node is unknown.
+    package func record(_ message: CacheReportMessage) {
+        let now = self.environment.now
+        self.state.withLock { state in
+            guard state.nodes.contains(where: { $0.id == message.node }) else { return }
+            state.cacheReports[message.node] = (message.report, now)
         }
     }
 }

@@ -46,6 +46,8 @@ package final class ClusterClient: Sendable {
         var lastRefresh: Instant?
         var nodes: [NodeRecord] = []
         var nodesVersion: UInt64 = 0
+        /// The latest report of each edge and cache node, which only edges receive.
+        var cacheReports: [NodeID: (report: CacheReport, received: Instant)] = [:]
         var nodesChanged: (@Sendable ([NodeRecord]) -> Void)?
         /// The nodes whose process was found to be gone.
         var gone: Set<NodeID> = []

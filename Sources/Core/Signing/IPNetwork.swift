@@ -1,4 +1,4 @@
-internal import Primitives
+package import Primitives
 
 /// An IPv4 or IPv6 address.
 package struct IPAddress: Hashable, Sendable {
@@ -117,13 +117,13 @@ package struct IPNetwork: Hashable, Sendable {
         return UInt8(truncatingIfNeeded: 0xff00 >> bits)
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.write(UInt8(self.address.bytes.count == 4 ? 4 : 6))
         writer.write(UInt8(self.prefixBits))
         writer.writeRaw(self.address.bytes)
     }
 
-    static func read(_ reader: inout ByteReader) throws(FormatError) -> IPNetwork {
+    package static func read(_ reader: inout ByteReader) throws(FormatError) -> IPNetwork {
         let at = reader.offset
         let family = try reader.read(UInt8.self)
         guard family == 4 || family == 6 else { throw .invalid(field: "network", offset: at) }

@@ -22,6 +22,7 @@ import Synchronization
 import Telemetry
 import WebDAV
 import WebUI
+import Wire
 
 /// The edge role: serves all APIs on an HTTP and an optional HTTPS listener.
 ///
@@ -30,6 +31,8 @@ package final class EdgeNode: Sendable {
     package let health: HealthEndpoints
     private let plain: HTTPServer
     private let secure: HTTPServer?
+    /// Serves the cache nodes, whose connections the peer listener accepts.
+    private let cacheNodes: HTTPServer
     private let bound = Mutex<Addresses>(Addresses())
     private let logger: Logger
     private let limits: ClientLimits
@@ -110,6 +113,15 @@ package final class EdgeNode: Sendable {
                 environment, settings: settings.http, security: security, responder: router,
                 isLowOnMemory: isLowOnMemory)
         }
+        self.cacheNodes = HTTPServer(
+            environment, settings: settings.httpForCacheNodes,
+            responder: CacheNodeGate(
+                cluster: cluster, health: self.health, publicURL: settings.publicURL,
+                router: router), isLowOnMemory: isLowOnMemory)
+    }
+
+    private var servers: [HTTPServer] {
+        [self.plain, self.secure, self.cacheNodes].compactMap { $0 }
     }
 
     /// The bound addresses, which are `nil` before `start()`.
@@ -132,6 +144,11 @@ package final class EdgeNode: Sendable {
         self.cluster.loop.spawn { await self.cluster.publish(ports) }
     }
 
+    /// Serves a connection whose certificate belongs to a cache node.
+    package func adopt(_ channel: any SecureChannel, of node: NodeID) async {
+        await self.cacheNodes.adopt(channel, of: node)
+    }
+
     /// Handles a message from another node, ignoring unknown kinds.
     package func receive(_ message: [UInt8], kind: UInt16) {
         switch EdgeMessageKind(rawValue: kind) {
@@ -140,6 +157,10 @@ package final class EdgeNode: Sendable {
         case .resumeJobs:
             let (drives, loop) = (self.drives, self.cluster.loop)
             loop.spawn { await DriveJobs.resume(message, drives, on: loop) }
+        case .cacheReport:
+            if let report = try? CacheReportMessage(decoding: message) {
+                self.cluster.record(report)
+            }
         case nil: break
         }
     }
@@ -157,11 +178,9 @@ package final class EdgeNode: Sendable {
     /// Stops accepting requests, ends long polls and WebSockets, and waits for the other requests.
     /// Any that remain at `deadline` are aborted. Then it flushes the audit entries of their reads.
     package func drain(by deadline: Instant) async {
-        await self.plain.beginDrain(by: deadline)
-        await self.secure?.beginDrain(by: deadline)
+        for server in self.servers { await server.beginDrain(by: deadline) }
         self.drives.objects.driveWatchers.wakeAll()
-        await self.plain.drain(by: deadline)
-        await self.secure?.drain(by: deadline)
+        for server in self.servers { await server.drain(by: deadline) }
         await self.drives.reads.drain(
             on: self.cluster.loop, by: self.drives.environment.now + Self.auditDrainTimeout)
     }

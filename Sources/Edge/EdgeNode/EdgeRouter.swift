@@ -1,3 +1,4 @@
+import Catalog
 import ClusterClient
 import Gateway
 import HTTPSyntax
@@ -53,7 +54,8 @@ final class EdgeRouter: HTTPResponder {
         let id = RequestID(
             incarnation: incarnation ?? 0,
             count: self.requestCount.add(1, ordering: .relaxed).newValue, node: self.cluster.node)
-        let host = self.hosts.meaning(of: request.head.host)
+        let site = request.peer.flatMap { self.siteURL(of: $0, for: request.head) }
+        let host = site == nil ? self.hosts.meaning(of: request.head.host) : .edge
         var bucket: String?
         if case .bucket(let name) = host { bucket = name }
         // Load balancers send any host name, and must not be rate limited or fill the log.
@@ -63,7 +65,8 @@ final class EdgeRouter: HTTPResponder {
         }
         let exchange = APIExchange(
             request, transport, id: id, deadline: began + self.requestTimeout,
-            commonHeaders: self.commonHeaders, bucket: bucket, publicURL: self.hosts.publicURL,
+            commonHeaders: self.commonHeaders, bucket: bucket,
+            publicURL: site ?? self.hosts.publicURL,
             compression: self.compression)
         if exchange.isSecure, EdgeHosts.allowsHSTS(exchange.host) {
             exchange.extendHeaders {
@@ -72,6 +75,12 @@ final class EdgeRouter: HTTPResponder {
         }
         await self.route(exchange, host, isStarting: incarnation == nil)
         if !exchange.isHeld { self.record(exchange, began) }
+    }
+
+    /// Returns a cache node's URL, which stands in for the public URL if the request names it.
+    private func siteURL(of peer: HTTPPeer, for head: RequestHead) -> PublicURL? {
+        let url = self.cluster.cacheSite(of: peer.node).flatMap { PublicURL($0.url) }
+        return url?.host == head.host ? url : nil
     }
 
     private func route(_ exchange: APIExchange, _ host: EdgeHosts.Meaning, isStarting: Bool) async {

@@ -58,7 +58,7 @@ package final class HealthEndpoints: Sendable {
         } catch { exchange.abort() }
     }
 
-    private func notReadyReason() async -> String? {
+    func notReadyReason() async -> String? {
         let cluster = self.cluster
         if self.isDraining.load(ordering: .relaxed) { return "draining" }
         if cluster.isRemoved(cluster.node) { return "removed from the cluster" }
@@ -76,7 +76,7 @@ package final class HealthEndpoints: Sendable {
     }
 
     /// Refreshes the node records in the background, for the next check.
-    private func refreshNodes() {
+    func refreshNodes() {
         let (cluster, now) = (self.cluster, self.cluster.loop.now)
         let isDue = self.lastRefresh.withLock { last in
             if let last, now - last < Self.refreshPeriod { return false }

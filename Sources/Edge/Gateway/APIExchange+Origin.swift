@@ -9,6 +9,9 @@ extension APIExchange {
     /// The client's IP address.
     package var clientAddress: String { self.request.clientAddress }
 
+    /// The cache node that passed the request on. `clientAddress` is then only that node's claim.
+    package var cacheNode: HTTPPeer? { self.request.peer }
+
     /// Whether users reach this origin over HTTPS.
     package var isSecure: Bool { self.publicURL?.isSecure ?? self.request.isSecure }
 

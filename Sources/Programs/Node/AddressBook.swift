@@ -22,7 +22,7 @@ struct AddressBook: Sendable {
 
     func update(by records: [NodeRecord]) {
         var addresses: [NodeID: SocketAddress] = [:]
-        for record in records where !record.isRemoved && record.id != self.node {
+        for record in records where record.isPeer && record.id != self.node {
             guard let address = self.configured[record.id] ?? SocketAddress(record.address) else {
                 self.logger.error(
                     "invalid peer address",

@@ -79,7 +79,7 @@ final class AdminAPI: HTTPResponder {
         StatusDocument(
             configuration: self.identity.configuration,
             isReady: self.cluster.incarnation != nil, toleratedLosses: self.cluster.toleratedLosses,
-            members: self.cluster.nodes.filter { !$0.isRemoved }.map(\.id).sorted(),
+            members: self.cluster.nodes.filter(\.isPeer).map(\.id).sorted(),
             links: await self.links(),
             groups: await self.meta?.groupStatuses() ?? [],
             audits: self.meta?.dutyReports.auditResults ?? [],

@@ -43,7 +43,7 @@ package struct ClusterOperator: Sendable {
             node: OperatorIdentity.node,
             environment: environment, loop: loop, peers: peers)
         self.cluster.onNodesChange { nodes in
-            let addresses = nodes.filter { !$0.isRemoved }.compactMap { record in
+            let addresses = nodes.filter(\.isPeer).compactMap { record in
                 SocketAddress(record.address).map { (record.id, $0) }
             }
             peers.setAddresses(Dictionary(uniqueKeysWithValues: addresses))

@@ -1,5 +1,7 @@
 import ClusterClient
+import Cryptography
 import EdgeNode
+import IORuntime
 import MetaNode
 import PeerTransport
 import Primitives
@@ -49,6 +51,11 @@ final class PeerRouter: PeerResponder {
         } else {
             roles.meta?.receive(message, kind: kind, from: peer)
         }
+    }
+
+    func adopt(_ channel: any SecureChannel, of node: NodeID) async {
+        guard let edge = self.roles.withLock({ $0.edge }) else { return channel.close() }
+        await edge.adopt(channel, of: node)
     }
 
     func peerChanged(_ event: PeerEvent) {

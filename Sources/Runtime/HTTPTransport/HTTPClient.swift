@@ -119,15 +119,13 @@ package final class HTTPClient: Sendable {
         _ endpoint: HTTPEndpoint, by deadline: Instant
     ) async throws(HTTPClientError) -> any ByteStream {
         let limit = min(deadline, self.loop.now + self.settings.connectTimeout)
-        if endpoint.secureHost != nil, self.security == nil { throw .noSecurity }
+        if endpoint.role != nil, self.security == nil { throw .noSecurity }
         do throws(StreamError) {
             let connected = try await self.environment.connect(
                 to: endpoint.address, on: self.loop, deadline: limit)
             let stream = self.wrap(connected, endpoint)
-            guard let host = endpoint.secureHost, let security = self.security else {
-                return stream
-            }
-            return try await security.secure(stream, as: .clientOfHost(host), deadline: limit)
+            guard let role = endpoint.role, let security = self.security else { return stream }
+            return try await security.secure(stream, as: role, deadline: limit)
         } catch {
             throw HTTPClientError(error)
         }

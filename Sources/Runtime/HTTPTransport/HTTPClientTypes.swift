@@ -1,5 +1,7 @@
+import Cryptography
 import HTTPSyntax
 import IORuntime
+import Primitives
 
 /// The limits and timeouts of an `HTTPClient`.
 package struct HTTPClientSettings: Equatable, Sendable {
@@ -33,10 +35,22 @@ package struct HTTPEndpoint: Hashable, Sendable {
     package var address: SocketAddress
     /// The host name that the server's certificate must match, or `nil` for plain HTTP.
     package var secureHost: String?
+    /// The node that the server must prove to be, if `address` is a peer port.
+    package private(set) var node: NodeID?
 
     package init(_ address: SocketAddress, secureHost: String? = nil) {
         self.address = address
         self.secureHost = secureHost
+    }
+
+    package init(_ address: SocketAddress, node: NodeID) {
+        self.address = address
+        self.node = node
+    }
+
+    /// The client's role in the TLS handshake, or `nil` if there is none.
+    var role: ChannelRole? {
+        self.node.map { .client(of: $0) } ?? self.secureHost.map { .clientOfHost($0) }
     }
 }
 

@@ -17,9 +17,11 @@ package protocol HTTPResponder: Sendable {
 package struct HTTPRequest: Sendable {
     package let head: RequestHead
     /// The client's IP address.
-    package let clientAddress: String
+    package var clientAddress: String
     /// Whether the client used TLS.
-    package let isSecure: Bool
+    package var isSecure: Bool
+    /// The node that sent the request, if its connection came from `HTTPServer.adopt`.
+    package internal(set) var peer: HTTPPeer?
     /// The deadline of a request that was held and is now resumed. See `HTTPExchange.hold`.
     package internal(set) var heldUntil: Instant?
 
@@ -28,6 +30,13 @@ package struct HTTPRequest: Sendable {
         self.clientAddress = clientAddress
         self.isSecure = isSecure
     }
+}
+
+/// A node of the cluster that acts as an HTTP client, as its certificate identifies it.
+package struct HTTPPeer: Hashable, Sendable {
+    package let node: NodeID
+    /// The node's IP address.
+    package let address: String
 }
 
 /// An error in reading a request body or writing a response. All except `bodyTooLarge` and

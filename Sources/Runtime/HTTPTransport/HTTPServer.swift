@@ -55,6 +55,14 @@ package final class HTTPServer: Sendable {
         return bound
     }
 
+    /// Serves a connection that another listener has accepted and authenticated.
+    package func adopt(_ channel: any ByteStream, of node: NodeID) async {
+        guard let lane = self.lanes.first(where: { $0.loop === channel.loop }),
+            !self.state.isDraining.load(ordering: .relaxed)
+        else { return channel.close() }
+        await lane.admit(channel, peer: HTTPPeer(node: node, address: channel.remoteAddress.host))
+    }
+
     /// The number of open connections.
     package var connectionCount: Int { self.state.connections.load(ordering: .relaxed) }
 
@@ -126,8 +134,8 @@ actor LoopServer {
         }
     }
 
-    private func admit(_ stream: any ByteStream) {
-        let state = ConnectionState(stream)
+    func admit(_ stream: any ByteStream, peer: HTTPPeer? = nil) {
+        let state = ConnectionState(stream, peer: peer)
         guard self.server.opened(state) else {
             self.reject(stream)
             self.server.closed(state)

@@ -10,9 +10,12 @@ final class ConnectionState: Sendable {
     let isIdle = Atomic<Bool>(true)
     /// The client against whose limit the connection counts, or `nil` if it is exempt.
     let client = Mutex<ClientNetwork?>(nil)
+    /// The node at the other end of an adopted connection.
+    let peer: HTTPPeer?
 
-    init(_ stream: any ByteStream) {
+    init(_ stream: any ByteStream, peer: HTTPPeer? = nil) {
         self.stream = stream
+        self.peer = peer
     }
 }
 
@@ -257,6 +260,7 @@ final class ServerConnection {
             return await Self.respond(.tooManyRequests, "Too many connections.", to: exchange)
         }
         request.heldUntil = heldUntil
+        request.peer = self.state.peer
         await self.responder.respond(to: request, exchange)
     }
 

@@ -214,7 +214,16 @@ package final class PeerConnections: Peers {
         let from = stream.remoteAddress
         var decoder = FrameDecoder()
         do throws(LinkError) {
-            let (channel, hello) = try await self.handshake(stream, &decoder)
+            let deadline = self.context.loop.now + self.context.limits.handshakeTimeout
+            let channel: any SecureChannel
+            do throws(StreamError) {
+                channel = try await self.context.security.secure(
+                    stream, as: .server, deadline: deadline)
+            } catch { throw .stream(error) }
+            if case .node(let node, _, let roles) = channel.peer, roles.contains(.cache) {
+                return await self.responder.adopt(channel, of: node)
+            }
+            let hello = try await self.greet(channel, &decoder, by: deadline)
             let session = PeerSession(
                 peer: hello.sender, channel: channel, context: self.context,
                 budget: self.requestBudget, responder: self.responder)
@@ -236,15 +245,9 @@ package final class PeerConnections: Peers {
         }
     }
 
-    private func handshake(
-        _ stream: any ByteStream, _ decoder: inout FrameDecoder
-    ) async throws(LinkError) -> (any SecureChannel, Hello) {
-        let deadline = self.context.loop.now + self.context.limits.handshakeTimeout
-        let channel: any SecureChannel
-        do throws(StreamError) {
-            channel = try await self.context.security.secure(
-                stream, as: .server, deadline: deadline)
-        } catch { throw .stream(error) }
+    private func greet(
+        _ channel: any SecureChannel, _ decoder: inout FrameDecoder, by deadline: Instant
+    ) async throws(LinkError) -> Hello {
         do throws(LinkError) {
             let hello = try await Hello.read(from: channel, &decoder, deadline: deadline)
             guard hello.cluster == self.context.cluster, hello.addressee == self.context.node,
@@ -254,7 +257,7 @@ package final class PeerConnections: Peers {
                 throw .revoked(hello.sender)
             }
             try await hello.reply.write(to: channel, deadline: deadline)
-            return (channel, hello)
+            return hello
         } catch {
             channel.close()
             throw error

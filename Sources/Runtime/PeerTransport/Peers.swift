@@ -3,6 +3,7 @@
 // `PeerResponder` (the server interface). `PeerConnections` implements the transport around two
 // I/O-free state machines, `CallClient` and `CallServer`.
 
+import Cryptography
 import IORuntime
 import Primitives
 
@@ -56,6 +57,13 @@ package protocol PeerResponder: Sendable {
     /// Receives a one-way message, in order per connection. It must return quickly, because it
     /// blocks reading from that connection.
     func receive(_ message: [UInt8], kind: UInt16, from peer: NodeID)
+
+    /// Takes over the connection of a cache node, which speaks HTTP and can't make calls.
+    func adopt(_ channel: any SecureChannel, of node: NodeID) async
+}
+
+extension PeerResponder {
+    package func adopt(_ channel: any SecureChannel, of node: NodeID) async { channel.close() }
 }
 
 /// One of the two connections from a node to a peer, which keep small calls from queuing behind

@@ -3,8 +3,8 @@ internal import Placement
 package import Primitives
 internal import Wire
 
-/// Adds a node, or changes an existing node's state. A new node's ID must exceed every ID used
-/// before. Removal is permanent.
+/// Adds a node, or changes an existing node's state or cache site. A new node's ID must exceed
+/// every ID used before. Removal is permanent.
 package struct RegisterNode: Command {
     package static let rules = CommandRules(
         tag: 176, scope: .systemGroup, proposer: .operator, isIdempotent: true)
@@ -28,7 +28,9 @@ package struct RegisterNode: Command {
             guard record != known else { return .nodeRegistered }
             guard known.descriptor.state != .removed else { return .nodeRemoved }
             // Two operators adding nodes concurrently may have picked the same ID.
-            guard record == known.with(record.descriptor.state) else { return .nodeIdentityUsed }
+            var changed = known.with(record.descriptor.state)
+            changed.cacheSite = record.cacheSite
+            guard record == changed else { return .nodeIdentityUsed }
         } else {
             guard record.id > (try entry.view.maxNodeID()) else { return .nodeIdentityUsed }
             entry.system.setMaxNodeID(record.id)

@@ -1,0 +1,261 @@
+import Catalog
+import ClusterClient
+import Cryptography
+import Gateway
+import HTTPSyntax
+import HTTPTransport
+import IORuntime
+import Primitives
+import Synchronization
+import Telemetry
+import Wire
+
+/// A cache node's connections to the cluster: HTTP over mutual TLS, to the peer port of one edge.
+///
+/// The node reports to its edge periodically. If that fails, it tries the others, and moves to the
+/// first that is ready. If none is, it stays, because its leases are valid only at that edge.
+package final class OriginClient: Sendable {
+    /// What the client needs from the rest of the process.
+    package struct Delegate: Sendable {
+        /// Returns the peer addresses of the edges.
+        let edges: @Sendable () -> [NodeID: SocketAddress]
+        /// Receives the edges' records whenever they change.
+        let edgesChanged: @Sendable ([NodeRecord]) -> Void
+
+        package init(
+            edges: @escaping @Sendable () -> [NodeID: SocketAddress],
+            edgesChanged: @escaping @Sendable ([NodeRecord]) -> Void
+        ) {
+            self.edges = edges
+            self.edgesChanged = edgesChanged
+        }
+    }
+
+    private struct State {
+        var endpoint: HTTPEndpoint?
+        var assignment: CacheAssignment?
+        /// Returns the current report. It is `nil` unless the client is running.
+        var report: (@Sendable () -> CacheReport)?
+        var isChecking = false
+        var lastCheck: Instant?
+        var isConnected = false
+    }
+
+    /// The timeout of a report or a ping, including the handshakes of a new connection.
+    private static let checkTimeout: Duration = .seconds(3)
+    /// The minimum time between two checks, and their period while no edge is ready.
+    private static let retryPeriod: Duration = .milliseconds(500)
+    private static let pollPeriod: Duration = .milliseconds(20)
+    /// The connections per loop that stay open while there are no requests.
+    private static let warmConnections = 4
+    /// The limit per loop. Each forwarded long poll occupies a connection.
+    private static let maxConnections = 4_096
+    private static let maxAssignmentBytes = 1 << 20
+
+    private let node: NodeID
+    private let loop: any EventLoop
+    private let clients: [(loop: any EventLoop, client: HTTPClient)]
+    private let delegate: Delegate
+    private let logger: Logger
+    private let failovers: Counter
+    private let state = Mutex(State())
+
+    /// - Parameter security: Authenticates connections with the node's peer certificate.
+    package init(
+        node: NodeID, delegate: Delegate, security: any ChannelSecurity,
+        environment: any Environment, registry: MetricsRegistry, logger: Logger
+    ) {
+        var settings = HTTPClientSettings()
+        settings.connectionsPerEndpoint = Self.maxConnections
+        settings.connectTimeout = Self.checkTimeout
+        self.node = node
+        self.loop = environment.loops[0]
+        self.clients = environment.loops.map { loop in
+            (loop, HTTPClient(environment, loop: loop, security: security, settings: settings))
+        }
+        self.delegate = delegate
+        self.logger = logger
+        self.failovers = registry.counter(
+            "holdfast_cache_node_failovers_total", help: "Moves of a cache node to another edge.")
+    }
+
+    /// The edge in use, or `nil` before any has answered.
+    package var edge: NodeID? { self.endpoint?.node }
+    package var endpoint: HTTPEndpoint? { self.state.withLock { $0.endpoint } }
+    /// The node's settings, or `nil` before any edge has answered.
+    package var site: CacheSite? { self.state.withLock { $0.assignment?.site } }
+    /// The scheme and host at which clients reach the cluster without this node.
+    package var clusterURL: String? { self.state.withLock { $0.assignment?.clusterURL } }
+
+    // MARK: Requests
+
+    /// Returns the client of one of the environment's loops.
+    package func client(on loop: any EventLoop) -> HTTPClient {
+        guard let own = self.clients.first(where: { $0.loop === loop }) else {
+            brokenInvariant("every loop of the environment has a client")
+        }
+        return own.client
+    }
+
+    /// Sends a request to the edge, from a task of `loop`. If the connection fails and repeating
+    /// the request is safe, it is sent once more, to the edge that takes over.
+    ///
+    /// - Throws: `HTTPClientError` if no response arrives.
+    package func send(
+        _ request: OutgoingRequest, body: RequestBody = .none, expectsContinue: Bool = false,
+        deadline: Instant, isAbandoned: (() -> Bool)? = nil, on loop: any EventLoop
+    ) async throws(HTTPClientError) -> HTTPClientResponse {
+        let client = self.client(on: loop)
+        let first = self.endpoint
+        var failure = HTTPClientError.connection(.closed)
+        if let first {
+            do throws(HTTPClientError) {
+                return try await client.send(
+                    request, to: first, body: body, expectsContinue: expectsContinue,
+                    deadline: deadline, isAbandoned: isAbandoned)
+            } catch {
+                guard case .connection(let cause) = error else { throw error }
+                if isAbandoned?() == true { throw error }
+                self.recheck()
+                guard Self.mayRepeat(request, body, after: cause) else { throw error }
+                failure = error
+            }
+        }
+        await self.awaitCheck(on: loop, by: min(deadline, loop.now + Self.checkTimeout))
+        guard let next = self.endpoint, next != first else { throw failure }
+        return try await client.send(
+            request, to: next, body: body, expectsContinue: expectsContinue, deadline: deadline,
+            isAbandoned: isAbandoned)
+    }
+
+    private static func mayRepeat(
+        _ request: OutgoingRequest, _ body: RequestBody, after error: StreamError
+    ) -> Bool {
+        if case .refused = error { return true }
+        if case .unreachable = error { return true }
+        guard case .none = body else { return false }
+        return request.method == .get || request.method == .head
+    }
+
+    private func awaitCheck(on loop: any EventLoop, by deadline: Instant) async {
+        while self.state.withLock({ $0.isChecking }), loop.now < deadline {
+            do { try await loop.sleep(for: Self.pollPeriod) } catch { return }
+        }
+    }
+
+    // MARK: Choosing an edge
+
+    /// Starts reporting, and keeps connections open, until `stop` is called.
+    package func start(reporting report: @escaping @Sendable () -> CacheReport) {
+        self.state.withLock { $0.report = report }
+        self.loop.spawn {
+            var last: CacheReport?
+            while let current = self.state.withLock({ $0.report })?() {
+                let isDue = self.state.withLock { state in
+                    !state.isConnected
+                        || state.lastCheck.map { self.loop.now - $0 >= CacheReport.period } != false
+                }
+                if isDue || current.isReady != last?.isReady {
+                    if self.recheck() { last = current }
+                }
+                do { try await self.loop.sleep(for: Self.retryPeriod) } catch { return }
+            }
+        }
+    }
+
+    package func stop() { self.state.withLock { $0.report = nil } }
+
+    /// Checks the edge in the background, and moves to another if it has failed.
+    ///
+    /// - Returns: `false` if a check is running or has just run, so that none was started.
+    @discardableResult
+    package func recheck() -> Bool {
+        let now = self.loop.now
+        let report = self.state.withLock { state -> (@Sendable () -> CacheReport)? in
+            let isRecent = state.lastCheck.map { now - $0 < Self.retryPeriod } ?? false
+            guard !state.isChecking, !isRecent, let report = state.report else { return nil }
+            (state.isChecking, state.lastCheck) = (true, now)
+            return report
+        }
+        guard let report else { return false }
+        self.loop.spawn { await self.check(report()) }
+        return true
+    }
+
+    private func check(_ report: CacheReport) async {
+        for endpoint in self.candidates() {
+            guard let assignment = await self.send(report, to: endpoint) else { continue }
+            self.use(endpoint, assignment)
+            return self.warm(endpoint)
+        }
+        let wasConnected = self.state.withLock { state in
+            defer { (state.isChecking, state.isConnected) = (false, false) }
+            return state.isConnected
+        }
+        if wasConnected { self.logger.warning("no edge is reachable and ready") }
+    }
+
+    /// Returns all edges, beginning with the one in use. The first choice depends on this node's
+    /// ID, which spreads cache nodes over the edges.
+    private func candidates() -> [HTTPEndpoint] {
+        let all = self.delegate.edges().sorted { $0.key < $1.key }
+            .map { HTTPEndpoint($0.value, node: $0.key) }
+        guard !all.isEmpty else { return [] }
+        let edge = self.edge
+        let first = all.firstIndex { $0.node == edge } ?? Int(self.node.rawValue) % all.count
+        return Array(all[first...] + all[..<first])
+    }
+
+    private func send(_ report: CacheReport, to endpoint: HTTPEndpoint) async -> CacheAssignment? {
+        do {
+            let response = try await self.client(on: self.loop).send(
+                Self.request(.post, CachePath.report), to: endpoint, body: .bytes(report.encoded),
+                deadline: self.loop.now + Self.checkTimeout)
+            let body = try await response.collect(limit: Self.maxAssignmentBytes)
+            return response.head.status == .ok ? try CacheAssignment(decoding: body) : nil
+        } catch {
+            self.logger.debug("report failed", ["edge": endpoint.address, "error": "\(error)"])
+            return nil
+        }
+    }
+
+    private func use(_ endpoint: HTTPEndpoint, _ assignment: CacheAssignment) {
+        let before = self.state.withLock { state in
+            defer {
+                (state.endpoint, state.assignment) = (endpoint, assignment)
+                (state.isChecking, state.isConnected) = (false, true)
+            }
+            return state
+        }
+        if before.assignment?.edges != assignment.edges {
+            self.delegate.edgesChanged(assignment.edges)
+        }
+        if let old = before.endpoint, old != endpoint { self.failovers.add() }
+        if !before.isConnected || before.endpoint != endpoint {
+            self.logger.info("connected to an edge", ["address": endpoint.address])
+        }
+    }
+
+    /// Sends concurrent pings, so that a miss finds an open connection and costs one round trip.
+    private func warm(_ endpoint: HTTPEndpoint) {
+        for (loop, client) in self.clients {
+            for _ in 0..<Self.warmConnections {
+                loop.spawn {
+                    do throws(HTTPClientError) {
+                        _ = try await client.send(
+                            Self.request(.get, CachePath.ping), to: endpoint,
+                            deadline: loop.now + Self.checkTimeout)
+                    } catch {
+                        // A request that finds no open connection opens one.
+                    }
+                }
+            }
+        }
+    }
+
+    private static func request(_ method: Method, _ path: String) -> OutgoingRequest {
+        do throws(HeaderError) {
+            return try OutgoingRequest(method, target: path, host: "edge")
+        } catch { brokenInvariant("the path is a valid target") }
+    }
+}

@@ -1,0 +1,74 @@
+import Catalog
+import ClusterClient
+import Gateway
+import HTTPSyntax
+import HTTPTransport
+import IORuntime
+import Primitives
+import Signing
+import Wire
+
+/// Receives the requests of cache nodes, which arrive on the peer port. It checks that the node is
+/// still a member, answers its reports, and passes all else to the router as its client sent it.
+struct CacheNodeGate: HTTPResponder {
+    let cluster: ClusterClient
+    let health: HealthEndpoints
+    let publicURL: PublicURL?
+    let router: any HTTPResponder
+
+    private static let maxReportBytes = 1_024
+
+    func respond(to request: HTTPRequest, _ exchange: HTTPExchange) async {
+        // The node polls every second, so its removal takes effect as fast as a revocation.
+        self.health.refreshNodes()
+        do throws(HTTPExchangeError) {
+            guard let node = request.peer?.node, let site = self.cluster.cacheSite(of: node) else {
+                // The node was removed, or added so recently that this edge doesn't know it yet.
+                return exchange.abort()
+            }
+            if request.head.path.elementsEqual(CachePath.report.utf8) {
+                try await self.acceptReport(of: node, site, exchange)
+            } else if request.head.path.elementsEqual(CachePath.ping.utf8) {
+                try await exchange.respond(OutgoingResponse(.noContent))
+            } else if let resolved = Self.resolve(request) {
+                await self.router.respond(to: resolved, exchange)
+            } else {
+                try await exchange.respond(OutgoingResponse(.badRequest))
+            }
+        } catch {
+            exchange.abort()
+        }
+    }
+
+    /// Returns the request with the client's address and scheme, or `nil` if the address is
+    /// malformed. Without an address, the cache node is the client.
+    private static func resolve(_ received: HTTPRequest) -> HTTPRequest? {
+        let headers = received.head.headers
+        var request = received
+        if let stated = headers.text("holdfast-client") {
+            guard let address = IPAddress(stated) else { return nil }
+            request.clientAddress = address.canonicalText
+        }
+        request.isSecure = headers.text("holdfast-scheme") == "https"
+        return request
+    }
+
+    /// Responds with 503 while this edge isn't ready, so that the cache node looks for another.
+    private func acceptReport(
+        of node: NodeID, _ site: CacheSite, _ exchange: HTTPExchange
+    ) async throws(HTTPExchangeError) {
+        let body = try await exchange.collectBody(limit: Self.maxReportBytes)
+        guard let report = try? CacheReport(decoding: body) else {
+            return try await exchange.respond(OutgoingResponse(.badRequest))
+        }
+        let edges = self.cluster.nodes.filter { $0.roles.contains(.edge) }
+        let own = edges.first { $0.id == self.cluster.node }
+        let isSecure = site.url.hasBytePrefix("https:")
+        guard await self.health.notReadyReason() == nil,
+            let url = self.publicURL?.description ?? own?.edgeURL(prefersHTTPS: isSecure)
+        else { return try await exchange.respond(OutgoingResponse(.unavailable)) }
+        self.cluster.share(report, of: node)
+        let assignment = CacheAssignment(site: site, clusterURL: url, edges: edges)
+        try await exchange.respond(OutgoingResponse(.ok), body: assignment.encoded)
+    }
+}
