@@ -4,6 +4,7 @@
 //
 // Start with `FileClient` and its extensions in Transfers/. `ObjectClient` speaks S3, `DriveClient`
 // speaks the files API, and both send their requests through `EdgeClient`, which retries them.
+// Caches/ downloads through a cache node, by signed URL.
 
 import Cryptography
 import IORuntime
@@ -162,16 +163,16 @@ package final class FileClient: Sendable {
         return results.withLock { $0.compactMap { $0 } }
     }
 
-    /// Runs `work` for each item, at most `slots.count` at a time, until all are done or `stop`
-    /// has an error.
+    /// Runs `work` for each item, at most `perSlot` times `slots.count` at a time, until all are
+    /// done or `stop` has an error.
     func inParallel<Item: Sendable>(
-        _ items: some Sequence<Item>, until stop: TransferStop,
+        _ items: some Sequence<Item>, perSlot: Int = 1, until stop: TransferStop,
         _ work: @escaping @Sendable (Item) async -> Void
     ) async {
         await withTaskGroup(of: Void.self) { group in
             var runningCount = 0
             for item in items {
-                while runningCount >= self.slots.count {
+                while runningCount >= perSlot * self.slots.count {
                     await group.next()
                     runningCount -= 1
                 }

@@ -26,6 +26,8 @@ package struct FileClientOptions: Sendable {
     package var onRetry: @Sendable (FailedAttempt) -> Void = { _ in }
     /// Called repeatedly while an edge has been silent for several seconds.
     package var onWait: @Sendable (EdgeAddress) -> Void = { _ in }
+    /// Called when the client's cache node has failed, and downloads use the edges for a while.
+    package var onCacheFailure: @Sendable (FailedAttempt) -> Void = { _ in }
     /// Prompts the user for their password or two-factor code, which sensitive actions need.
     /// Returns `nil` if the client is not interactive.
     package var askForSecret: @Sendable (_ prompt: String) async -> String? = { _ in nil }

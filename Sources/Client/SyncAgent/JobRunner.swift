@@ -134,8 +134,10 @@ struct JobRunner: Sendable {
     }
 
     private func fetch(_ items: [Work]) async throws(ItemError) -> Outcomes {
-        let files = items.compactMap(\.entry.remoteStamp).map {
-            (number: $0.number, version: $0.version)
+        let files = items.compactMap { work in
+            work.entry.remoteStamp.map {
+                (number: $0.number, version: $0.version, sizeBytes: work.sizeBytes)
+            }
         }
         let contents = try await self.request { () async throws(FileClientError) in
             try await self.remote.fetch(files)

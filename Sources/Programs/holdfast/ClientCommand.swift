@@ -265,6 +265,7 @@ final class RetryNotice: Sendable {
             self.report("retrying: \($0)", after: $0.failure == .timedOut ? .zero : Self.firstPause)
         }
         options.onWait = { self.report("waiting for \($0)", after: .zero) }
+        options.onCacheFailure = { Self.show("cache node failed, using the edges instead: \($0)") }
     }
 
     /// Shows a message, unless one was shown recently or the first was due less than `delay` ago.
@@ -275,7 +276,10 @@ final class RetryNotice: Sendable {
             next = now >= due ? now + Self.interval : due
             return now >= due
         }
-        guard isDue else { return }
+        if isDue { Self.show(message) }
+    }
+
+    private static func show(_ message: String) {
         // Clear the progress bar; it is redrawn on its next update.
         let clearing = Terminal.isTerminal(.errors) ? "\r\u{1B}[K" : ""
         let text = TransferText.printable(message)

@@ -68,7 +68,7 @@ extension RemoteItem {
                 expectEqual(items.map(\.place), contents.indices.map { Self.place("\($0)") })
                 expectEqual(items[1...2].map(\.file?.attributes), [Self.plain, link])
                 let fetched = try await root.fetch(
-                    [(9_999, "1")] + items.map { ($0.number, $0.version) })
+                    [(9_999, "1", 0)] + items.map { ($0.number, $0.version, 0) })
                 expectEqual(fetched.map { try? $0.get() }, [nil] + contents)
             }
             try await ben.wait(.seconds(11))

@@ -4,6 +4,9 @@ import Primitives
 
 /// Downloads a version of a drive's file, in parallel and across edges, and fetches only what the
 /// local machine lacks. Every block is verified, so resuming needs no record of earlier progress.
+///
+/// Blocks come from the client's cache node if it has one. An edge supplies the hashes, the gaps in
+/// blocks that the base mostly has, and whatever the cache node fails to deliver.
 struct BlockDownload: Sendable {
     let remote: DriveVersion
     /// The file to write. It may have blocks from an earlier attempt.
@@ -19,8 +22,12 @@ struct BlockDownload: Sendable {
     /// - Throws: `.corrupted` if a block repeatedly fails its hash.
     func run() async throws(FileClientError) -> BlockHashes {
         do throws(FileClientError) {
+            let url = RenewedURL(self.remote)
+            // The two requests share a round trip.
+            async let signed = url.current()
             let hashes = try await self.remote.hashes()
-            try await self.fill(hashes)
+            _ = await signed
+            try await self.fill(hashes, url)
             self.tally.end(isWhole: true, isResumable: false)
             return hashes
         } catch {
@@ -30,7 +37,7 @@ struct BlockDownload: Sendable {
         }
     }
 
-    private func fill(_ hashes: BlockHashes) async throws(FileClientError) {
+    private func fill(_ hashes: BlockHashes, _ url: RenewedURL) async throws(FileClientError) {
         let missing = try await self.missingBlocks(of: hashes)
         let copies = try await self.copies(for: missing, of: hashes)
         let count = self.client.blocksPerRequest(of: missing.count)
@@ -38,7 +45,18 @@ struct BlockDownload: Sendable {
             Array(missing[$0...].prefix(count))
         }
         _ = try await self.client.inSlots(groups) { (blocks) async throws(FileClientError) in
-            var wrong = try await self.build(blocks, of: hashes, copies)
+            var rest: [Int] = []
+            for block in blocks {
+                let range = hashes.range(block)
+                let gaps = copies.segments(of: range).filter { $0.source == nil }
+                if gaps.reduce(0, { $0 + $1.target.count }) > range.count / 2,
+                    try await self.readFromCacheNode(block, of: hashes, url)
+                {
+                    continue
+                }
+                rest.append(block)
+            }
+            var wrong = try await self.build(rest, of: hashes, copies)
             // The base has changed, or the response was damaged.
             for _ in 0..<TransferLimits.maxCorruptResponses where !wrong.isEmpty {
                 wrong = try await self.build(wrong.map(\.block), of: hashes, CopyList())
@@ -78,6 +96,44 @@ struct BlockDownload: Sendable {
         return try await search.copiesToDownload(blocks)
     }
 
+    /// Writes a block from the cache node, and returns whether it is complete and verified.
+    private func readFromCacheNode(
+        _ block: Int, of hashes: BlockHashes, _ url: RenewedURL
+    ) async throws(FileClientError) -> Bool {
+        guard let current = await url.current() else { return false }
+        let (cache, range) = (self.client.edges.cache, hashes.range(block))
+        var pendingBytes: UInt64 = 0
+        defer { self.tally.progress.rolledBack(pendingBytes) }
+        let isComplete = try await cache.read(range, of: current) {
+            (bytes, offset) async throws(FileClientError) in
+            pendingBytes += try await self.write(bytes, at: offset)
+        }
+        guard isComplete else {
+            url.failed()
+            return false
+        }
+        let hash = try await self.client.environment.onDisk { () throws(FileError) in
+            try self.partial.sha256(range)
+        }
+        guard hash == hashes.blocks[block] else {
+            cache.failed(.corrupted)
+            return false
+        }
+        self.tally.finished(movedBytes: pendingBytes, countedBytes: pendingBytes)
+        pendingBytes = 0
+        return true
+    }
+
+    /// Writes received bytes, counts them as progress, and returns their number.
+    private func write(_ bytes: [UInt8], at offset: UInt64) async throws(FileClientError) -> UInt64
+    {
+        try await self.client.environment.onDisk { () throws(FileError) in
+            try self.partial.write(bytes, at: offset)
+        }
+        self.tally.progress.moved(bytes.count)
+        return UInt64(bytes.count)
+    }
+
     /// Writes blocks from the copies and one request for the gaps between them.
     ///
     /// - Returns: The blocks that failed verification, with their actual hashes.
@@ -91,11 +147,7 @@ struct BlockDownload: Sendable {
         defer { progress.rolledBack(pendingBytes) }
         let gaps = segments.joined().filter { $0.source == nil }.map(\.target)
         try await self.remote.read(gaps) { (bytes, offset) async throws(FileClientError) in
-            try await environment.onDisk { () throws(FileError) in
-                try self.partial.write(bytes, at: offset)
-            }
-            progress.moved(bytes.count)
-            pendingBytes += UInt64(bytes.count)
+            pendingBytes += try await self.write(bytes, at: offset)
         }
         var wrong: [(block: Int, hash: [UInt8])] = []
         for (block, segments) in zip(blocks, segments) {

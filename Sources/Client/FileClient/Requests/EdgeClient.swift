@@ -30,10 +30,11 @@ final class EdgeClient: Sendable {
     private let onRetry: @Sendable (FailedAttempt) -> Void
     let askForSecret: @Sendable (_ prompt: String) async -> String?
     let line: Line
+    let cache: CacheNodeClient
     private let signer: RequestSigner
     private let environment: any Environment
     let loop: any EventLoop
-    private let security: (any ChannelSecurity)?
+    let security: (any ChannelSecurity)?
     private let http: HTTPClient
     private let monitor: EdgeMonitor
     private let turns: Mutex<EdgeRotation>
@@ -61,6 +62,8 @@ final class EdgeClient: Sendable {
         self.loop = loop
         self.security = security
         self.line = Line(environment, loop: loop, options: options)
+        self.cache = CacheNodeClient(
+            environment, line: self.line, options: options, security: security)
         var settings = HTTPClientSettings()
         settings.minBytesPerSecond = TransferLimits.minBytesPerSecond
         if options.edges.count > 1 {
@@ -83,16 +86,19 @@ final class EdgeClient: Sendable {
     func close() {
         self.http.closeUnused()
         self.monitor.close()
+        self.cache.close()
     }
 
     /// Whether all edges use TLS.
     var isSecure: Bool { self.edges.allSatisfy(\.isSecure) }
 
     /// Returns the retry state for a new request, starting at the next edge in the rotation.
-    func attempts() -> EdgeAttempts {
+    func attempts(maxRounds: Int? = nil) -> EdgeAttempts {
         let now = self.loop.now
         let first = self.turns.withLock { $0.next(at: now) }
-        return EdgeAttempts(edgeCount: self.edges.count, first: first, limits: self.limits)
+        var limits = self.limits
+        limits.maxRounds = maxRounds ?? limits.maxRounds
+        return EdgeAttempts(edgeCount: self.edges.count, first: first, limits: limits)
     }
 
     /// Sends a request with a small signed body, and reads the whole response.
@@ -137,7 +143,7 @@ final class EdgeClient: Sendable {
     private func collect(
         _ request: EdgeRequest, _ bodyBytes: UInt64, _ limitBytes: Int, _ body: () -> RequestBody
     ) async throws(FileClientError) -> EdgeResponse {
-        var attempts = self.attempts()
+        var attempts = self.attempts(maxRounds: request.triesEachEdgeOnce ? 1 : nil)
         while true {
             let response = try await self.send(
                 request, &attempts, bodyBytes: bodyBytes, body: body)
@@ -178,6 +184,9 @@ final class EdgeClient: Sendable {
             case .answered(let response):
                 let position = attempts.edge
                 self.turns.withLock { $0.answered(position) }
+                if response.head.status.isSuccess, request.rawPath.starts(with: "/v1/".utf8) {
+                    self.cache.edgeAnswered(response.head)
+                }
                 return try await Self.checkStatus(response, request)
             case .failed(let failure, let reason):
                 try await self.prepareNext(&attempts, after: failure, reason, of: request)

@@ -19,6 +19,8 @@ struct EdgeRequest: Sendable {
     var compressesBody = false
     /// Whether the edge may compress the response, which `EdgeClient` then decodes.
     var acceptsCompression = false
+    /// Whether `EdgeClient.fetch` gives up after one round, because the caller has an alternative.
+    var triesEachEdgeOnce = false
 
     /// The SHA-256 of an empty body.
     private static let emptyHash = Hex.decode(SigV4Payload.emptyHash) ?? []

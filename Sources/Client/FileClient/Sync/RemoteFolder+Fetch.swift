@@ -1,13 +1,59 @@
 import Formats
+import Synchronization
 
 extension RemoteFolder {
-    /// Downloads versions of files of at most `maxSmallFileBytes`, 1,000 per request. After a
-    /// broken connection it continues with the first missing file.
+    /// A version of a file of at most `maxSmallFileBytes`.
+    package typealias SmallFile = (number: UInt64, version: String, sizeBytes: UInt64)
+
+    /// Smaller files arrive sooner in a batch from an edge than one by one from a cache node, which
+    /// asks an edge about each.
+    private static let minCachedBytes = 32 << 10
+    /// The requests to a cache node for each that suits the line. They mostly wait for its leases.
+    private static let cacheRequestsPerSlot = 4
+
+    /// Downloads small files: the larger ones from the client's cache node if it has
+    /// one, and the rest from an edge.
     ///
     /// - Returns: Each file's content, which the caller should verify, or its refusal: 404 if the
     ///   version no longer exists or the file is in the trash.
     package func fetch(
-        _ files: [(number: UInt64, version: String)]
+        _ files: [SmallFile]
+    ) async throws(FileClientError) -> [Result<[UInt8], EdgeRefusal>] {
+        let cached = await self.fetchFromCacheNode(files)
+        var rest = try await self.fetchFromEdge(
+            files.indices.filter { cached[$0] == nil }.map { files[$0] })[...]
+        return files.indices.map { cached[$0].map { .success($0) } ?? rest.removeFirst() }
+    }
+
+    /// Returns the verified content of the files that the cache node delivered, by index.
+    private func fetchFromCacheNode(_ files: [SmallFile]) async -> [Int: [UInt8]] {
+        let cache = self.client.edges.cache
+        guard cache.isUsable else { return [:] }
+        let wanted = files.indices.filter { files[$0].sizeBytes >= Self.minCachedBytes }
+            .prefix(BatchRequest.maxChanges)
+        let urls = await DownloadURL.forCacheNode(
+            wanted.map { self.file(files[$0].number, files[$0].version) })
+        let contents = Mutex<[Int: [UInt8]]>([:])
+        await self.client.inParallel(
+            zip(wanted, urls), perSlot: Self.cacheRequestsPerSlot, until: TransferStop()
+        ) { index, url in
+            guard let url, let hash = url.contentHash, url.sizeBytes == files[index].sizeBytes
+            else { return }
+            var content: [UInt8] = []
+            guard await cache.read(0..<url.sizeBytes, of: url, { bytes, _ in content += bytes })
+            else { return }
+            guard BlockHashes(bytes: content).contentHash == hash else {
+                return cache.failed(.corrupted)
+            }
+            contents.withLock { $0[index] = content }
+        }
+        return contents.withLock { $0 }
+    }
+
+    /// Downloads 1,000 files per request. After a broken connection it continues with the first
+    /// missing file.
+    private func fetchFromEdge(
+        _ files: [SmallFile]
     ) async throws(FileClientError) -> [Result<[UInt8], EdgeRefusal>] {
         var results: [Result<[UInt8], EdgeRefusal>] = []
         var attempts = self.client.edges.attempts()

@@ -60,7 +60,7 @@ extension RemoteFolder {
         ).run()
     }
 
-    private func file(_ number: UInt64, _ version: String) -> DriveVersion {
+    func file(_ number: UInt64, _ version: String) -> DriveVersion {
         DriveVersion(
             client: self.client, file: self.id(number), version: version, life: self.life,
             subject: self.id(number))

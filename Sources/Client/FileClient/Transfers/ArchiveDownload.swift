@@ -6,8 +6,6 @@ import Primitives
 
 /// Downloads a drive folder as one tar archive, unpacking it as it arrives.
 struct ArchiveDownload {
-    /// Folders with a larger average file size are downloaded file by file, in parallel.
-    private static let maxAverageFileBytes: UInt64 = 1 << 20
     /// The minimum number of files for which an archive pays off.
     private static let minFiles = 8
 
@@ -18,10 +16,13 @@ struct ArchiveDownload {
     let report: @Sendable (TransferEvent) -> Void
     let keepsTimes: Bool
 
-    /// Returns whether an archive is faster and supports all of the requested options.
-    static func suits(_ folder: DriveFile, _ options: TransferOptions) -> Bool {
+    /// Returns whether an archive is faster and supports all of the requested options. Folders
+    /// of larger files are downloaded file by file, in parallel.
+    static func suits(
+        _ folder: DriveFile, _ options: TransferOptions, _ client: FileClient
+    ) -> Bool {
         folder.isFolder && folder.fileCount >= Self.minFiles
-            && folder.sizeBytes / UInt64(folder.fileCount) <= Self.maxAverageFileBytes
+            && folder.sizeBytes / UInt64(folder.fileCount) <= client.maxSingleRequestBytes
             && options.filter.choosesAll && !options.verifies && !options.syncs
     }
 

@@ -2,6 +2,11 @@ import IORuntime
 import Primitives
 
 extension FileClient {
+    /// The size up to which a drive's file isn't worth the extra requests of a `BlockDownload`.
+    var maxSingleRequestBytes: Int {
+        self.edges.cache.isUsable ? RemoteFolder.maxSmallFileBytes : TransferLimits.pieceBytes
+    }
+
     /// Downloads the object `path.key`, and every object in the folder of that name, into
     /// `directory`. Never writes outside the directory.
     ///
@@ -17,7 +22,7 @@ extension FileClient {
             if path.isBucket, !file.isFolder {
                 return try await self.get(file, at: path, into: directory, options, progress)
             }
-            if ArchiveDownload.suits(file, options), try await self.isFree(directory) {
+            if ArchiveDownload.suits(file, options, self), try await self.isFree(directory) {
                 let archive = ArchiveDownload(
                     client: self, path: path, directory: directory, progress: progress,
                     report: report, keepsTimes: options.keepsTimes)
@@ -173,7 +178,7 @@ extension FileClient {
         _ remote: RemotePath, _ known: ObjectMetadata? = nil, sizeBytes: UInt64, as name: String,
         in directory: String, _ sync: Bool, _ progress: TransferProgress
     ) async throws(FileClientError) {
-        if remote.home != .bucket, sizeBytes > TransferLimits.pieceBytes {
+        if remote.home != .bucket, sizeBytes > self.maxSingleRequestBytes {
             return try await self.download(
                 fromDrive: remote, as: name, in: directory, sync, progress)
         }

@@ -1,0 +1,94 @@
+import Formats
+import HTTPSyntax
+import IORuntime
+import Primitives
+import Synchronization
+
+/// A signed URL of a file's version, with the hash that an edge gave for its content.
+struct DownloadURL: Sendable {
+    /// The path and query, which every edge and cache node accepts.
+    let target: String
+    let sizeBytes: UInt64
+    /// See `BlockHashes.contentHash`. It is `nil` if the drive hasn't recorded it.
+    let contentHash: [UInt8]?
+
+    private init?(_ value: JSONValue) {
+        guard let url = value["url"]?.text, let size = value["size"].flatMap(DriveFile.size),
+            case let parts = url.splitBytes(separator: "/", maxSplits: 2),
+            parts.count == 3
+        else { return nil }
+        self.target = "/\(parts[2])"
+        self.sizeBytes = size
+        self.contentHash = value["content_hash"]?.text.flatMap { Hex.decode($0) }
+    }
+
+    /// Requests URLs for 1 to 1,000 versions in one drive, in order.
+    ///
+    /// - Parameter retries: Whether to keep trying after every edge has failed once.
+    static func sign(
+        _ versions: [DriveVersion], retries: Bool
+    ) async throws(FileClientError) -> [Result<DownloadURL, EdgeRefusal>] {
+        let first = versions[0]
+        var request = EdgeRequest(.post, filesAPI: ["download-urls"], subject: first.subject)
+        request.headers = [("content-type", "application/json")]
+        request.acceptsCompression = true
+        request.triesEachEdgeOnce = !retries
+        let document: JSONValue = [
+            "life": first.life.map { .text($0) } ?? .null,
+            "files": .array(
+                versions.map { ["id": .text($0.file), "version_id": .text($0.version)] }),
+        ]
+        let response = try await first.client.edges.fetch(request, body: document.bytes)
+        let results: [Result<DownloadURL, EdgeRefusal>] = try DriveClient.list(
+            "files", in: response, about: first.subject
+        ) { value in
+            if let problem = value["problem"] { return .failure(EdgeRefusal(problem: problem)) }
+            return DownloadURL(value).map { .success($0) }
+        }
+        guard results.count == versions.count else {
+            throw .malformedResponse(subject: first.subject)
+        }
+        return results
+    }
+
+    /// Returns URLs for the client's cache node, with `nil` for versions that should come from an
+    /// edge. It sends no request if the client has no usable cache node.
+    static func forCacheNode(_ versions: [DriveVersion]) async -> [DownloadURL?] {
+        if let cache = versions.first?.client.edges.cache, cache.isUsable {
+            do throws(FileClientError) {
+                return try await Self.sign(versions, retries: false).map {
+                    if case .success(let url) = $0 { url } else { nil }
+                }
+            } catch {
+                // If the cause also affects the download from an edge, that reports it.
+                cache.avoid()
+            }
+        }
+        return versions.map { _ in nil }
+    }
+}
+
+/// Keeps a version's URL for the cache node valid during a long download.
+final class RenewedURL: Sendable {
+    /// How long a URL is used. Edges sign them for at least an hour.
+    private static let renewalInterval: Duration = .seconds(1_800)
+
+    private let version: DriveVersion
+    private let last = Mutex<(url: DownloadURL?, renewal: Instant)?>(nil)
+
+    init(_ version: DriveVersion) { self.version = version }
+
+    /// Returns the URL, or `nil` if the version should come from an edge.
+    func current() async -> DownloadURL? {
+        let edges = self.version.client.edges
+        guard edges.cache.isUsable else { return nil }
+        let now = edges.loop.now
+        if let last = self.last.withLock({ $0 }), now < last.renewal { return last.url }
+        let url = await DownloadURL.forCacheNode([self.version])[0]
+        self.last.withLock { $0 = (url, now + Self.renewalInterval) }
+        return url
+    }
+
+    /// Stops using the URL until it is renewed.
+    func failed() { self.last.withLock { $0?.url = nil } }
+}
