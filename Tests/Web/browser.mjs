@@ -52,7 +52,7 @@ export function serve(respond) {
     globalThis.fetch = async address => {
         const url = new URL(address);
         paths.push(url.pathname);
-        return {ok: true, status: 200, json: async () => respond(url)};
+        return {ok: true, status: 200, headers: new Map(), json: async () => respond(url)};
     };
     return paths;
 }

@@ -1,5 +1,6 @@
 // The HTTP client of the files API.
 
+import {noteCacheNode} from "./cache-node.js";
 import {withFailover, checkEdge} from "./edges.js";
 import {takePrefetched} from "./prefetch.js";
 import {queryString} from "./queries.js";
@@ -104,6 +105,7 @@ async function sendOnce(url, options, prefetched) {
         if (!response || response.ok) throw new Problem(0, {detail: networkErrorMessage, type});
     }
     if (!response.ok) throw problem(response.status, json, response.headers.get("Retry-After"));
+    noteCacheNode(response);
     return json;
 }
 
@@ -131,9 +133,10 @@ export function contentURL(path) {
     return "/v1/content/" + path.split("/").map(encodeURIComponent).join("/");
 }
 
-/** The URL that downloads a file, or a folder as a zip archive. */
+/** The URL that downloads a file, or a folder as a zip archive. `isOlder` selects the file's `version_id`. */
 export function downloadURL(file) {
-    return file.kind === "folder" ? `/v1/archive/${file.id}?format=zip` : `${contentURL(file.path)}?download=true`;
+    if (file.kind === "folder") return `/v1/archive/${file.id}?format=zip`;
+    return contentURL(file.path) + queryString({download: true, version_id: file.isOlder ? file.version_id : null});
 }
 
 export function sleep(milliseconds) {

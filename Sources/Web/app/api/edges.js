@@ -154,7 +154,7 @@ export function save(path, name) {
 /** After a failover, sends clicks on download links to the current edge. */
 addEventListener("click", event => {
     const link = event.target.closest?.("a[download]");
-    if (!link?.href || current.origin === location.origin) return;
+    if (!link?.href || event.defaultPrevented || current.origin === location.origin) return;
     const {pathname, search} = new URL(link.href);
     if (!pathname.startsWith("/v1/")) return;
     event.preventDefault();

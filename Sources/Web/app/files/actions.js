@@ -1,14 +1,14 @@
 // File operations with their dialogs, progress, confirmations and undo.
 
 import {maxPendingChanges} from "../api/batch.js";
-import {downloadURL, sleep} from "../api/client.js";
+import {sleep} from "../api/client.js";
 import * as drive from "../api/drive.js";
-import {save} from "../api/edges.js";
 import {showConfirmDialog, promptForName} from "../components/dialog.js";
 import {toast, showError} from "../components/toasts.js";
 import {element} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {folderName, locationOf} from "../core/locations.js";
+import {download} from "./downloads.js";
 import {pickFolder} from "./folder-picker.js";
 import {waitForJob} from "./jobs.js";
 import {foldName, uniqueName} from "./names.js";
@@ -204,7 +204,7 @@ export class FileActions {
     download(files) {
         // Browsers drop downloads that start at the same time.
         files.forEach((file, index) => setTimeout(() => {
-            save(downloadURL(file), file.kind === "folder" ? `${folderName(file)}.zip` : file.name);
+            download(file, file.kind === "folder" ? `${folderName(file)}.zip` : file.name);
         }, index * 300));
     }
 

@@ -1,11 +1,11 @@
 // The sortable, filterable list of a folder's content.
 
-import {downloadURL} from "../api/client.js";
 import {Grid} from "../components/grid.js";
 import {openMenu} from "../components/menu.js";
 import {element} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {linkToPath} from "../core/route.js";
+import {downloadAttributes} from "./downloads.js";
 import {viewerOf} from "./file-types.js";
 import {changedAt, matching, orders, sorted} from "./sorting.js";
 import {thumbnailOf} from "./thumbnails.js";
@@ -87,8 +87,8 @@ const columns = [
 function nameCell(file) {
     const opensInApp = file.kind === "folder" || viewerOf(file) !== null;
     const link = element("a", {
-        href: opensInApp ? linkToPath(file.path) : downloadURL(file),
-        download: opensInApp ? null : file.name, tabindex: -1, draggable: "false", title: file.name,
+        ...(opensInApp ? {href: linkToPath(file.path)} : downloadAttributes(file)),
+        tabindex: -1, draggable: "false", title: file.name,
     }, file.name);
     return element("div", {class: "names"}, link,
         file.locked_by

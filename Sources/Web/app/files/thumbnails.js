@@ -1,63 +1,102 @@
 // Thumbnails in lists. They load after the list, and only for rows that stay visible.
 
-import {currentEdge} from "../api/edges.js";
+import {avoidCacheNode, hasCacheNode, stallMilliseconds} from "../api/cache-node.js";
+import {signForCacheNode} from "../api/cached-content.js";
+import {driveOf} from "../api/drive.js";
+import {currentEdge, edgeURL} from "../api/edges.js";
 import {queryString} from "../api/queries.js";
 import {element, icon} from "../core/dom.js";
 import {hasThumbnail, iconOf} from "./file-types.js";
 
-/** Browsers open six connections per host, and other requests need most of them. */
-const maxConcurrentLoads = 2;
+/** With HTTP/1.1, browsers open six connections per host, and other requests to an edge need most of them. */
+const maxLoadsFromEdge = performance.getEntriesByType("navigation")[0]?.nextHopProtocol === "h2" ? 8 : 2;
+const maxLoadsFromCacheNode = 8;
 /** Skips rows that the user scrolls past. */
 const debounceMilliseconds = 120;
 
-/** Queued placeholders with the paths of their thumbnails. */
+/** Queued thumbnails: `{placeholder, file, path, signed}`, the last a promise of the URL at the cache node. */
 let waiting = [];
 let running = 0;
 let timer = null;
-/** Whether each URL has loaded or failed before. */
+/** For each URL at an edge that was tried: the URL from which the image loaded, or null if it failed. */
 const known = new Map();
 
 /** Returns a file's icon, which its thumbnail replaces once loaded. */
 export function thumbnailOf(file) {
     if (!hasThumbnail(file)) return icon(iconOf(file));
     const path = `/v1/files/${file.id}/thumbnail${queryString({version_id: file.version_id})}`;
-    const url = currentEdge().origin + path;
-    if (known.get(url) === true) return createImage(url);
-    const placeholder = element("span", {class: "thumbnail"}, icon(iconOf(file)));
-    if (!known.has(url)) wait(placeholder, path);
-    return placeholder;
+    const url = edgeURL(path);
+    const placeholder = () => element("span", {class: "thumbnail"}, icon(iconOf(file)));
+    if (!known.has(url)) return wait({placeholder: placeholder(), file, path});
+    if (!known.get(url)) return placeholder();
+    const image = createImage(known.get(url), url);
+    // The signed URL has expired, or the cache node has failed.
+    image.onerror = () => {
+        known.delete(url);
+        image.replaceWith(thumbnailOf(file));
+    };
+    return image;
 }
 
-function createImage(url) {
-    return element("img", {src: url, alt: "", class: "thumbnail", draggable: "false", decoding: "async"});
+/** The cache node gets no cookie, even if it has the edge's host name. */
+function createImage(src, urlAtEdge) {
+    const crossorigin = src === urlAtEdge ? null : "anonymous";
+    return element("img", {crossorigin, src, alt: "", class: "thumbnail", draggable: "false", decoding: "async"});
 }
 
-function wait(placeholder, path) {
-    waiting.push({placeholder, path});
-    timer ??= setTimeout(start, debounceMilliseconds);
+function wait(entry) {
+    waiting.push(entry);
+    timer ??= setTimeout(() => {
+        timer = null;
+        sign();
+        start();
+    }, debounceMilliseconds);
+    return entry.placeholder;
+}
+
+/** Requests the signed URLs of the visible rows, with one request per drive. */
+function sign() {
+    if (!hasCacheNode()) return;
+    const unsigned = waiting.filter(({placeholder, signed}) => placeholder.isConnected && !signed);
+    for (const drive of new Set(unsigned.map(({file}) => driveOf(file)))) {
+        const entries = unsigned.filter(({file}) => driveOf(file) === drive);
+        const batch = signForCacheNode(entries.map(({file: {id, version_id}}) => ({id, version_id, thumbnail: true})));
+        entries.forEach((entry, index) => { entry.signed = batch.then(urls => urls[index]?.url); });
+    }
 }
 
 function start() {
-    timer = null;
     waiting = waiting.filter(({placeholder}) => placeholder.isConnected);
-    while (running < maxConcurrentLoads && waiting.length > 0) load(waiting.shift());
+    const limit = hasCacheNode() ? maxLoadsFromCacheNode : maxLoadsFromEdge;
+    // With a cache node, rows that were added since the last batch wait for the next one.
+    while (running < limit && waiting.length > 0 && (waiting[0].signed || !hasCacheNode() || timer === null)) {
+        load(waiting.shift());
+    }
 }
 
-async function load({placeholder, path}) {
+async function load(entry) {
     running += 1;
     const {origin, abandoned} = currentEdge();
-    const url = origin + path;
-    const image = createImage(url);
-    try {
-        await image.decode();
-        known.set(url, true);
-        placeholder.replaceWith(image);
-    } catch {
-        known.set(url, false);
-        // The edge may be down. Retry after a failover.
-        if (abandoned.aborted) wait(placeholder, path);
-        else abandoned.addEventListener("abort", () => wait(placeholder, path));
+    const url = origin + entry.path;
+    const signed = await entry.signed;
+    const isCached = Boolean(signed) && hasCacheNode();
+    let image = isCached ? await decode(createImage(signed, url), stallMilliseconds) : null;
+    if (!image) {
+        image = await decode(createImage(url, url));
+        // Otherwise the file may just have no thumbnail.
+        if (image && isCached) avoidCacheNode();
     }
+    known.set(url, image?.getAttribute("src") ?? null);
+    if (image) entry.placeholder.replaceWith(image);
+    // The edge may be down. Retry after a failover.
+    else if (abandoned.aborted) wait(entry);
+    else abandoned.addEventListener("abort", () => wait(entry));
     running -= 1;
     start();
+}
+
+/** Returns the image once it has loaded, or null if it fails or times out. */
+async function decode(image, timeoutMilliseconds = null) {
+    const timeout = timeoutMilliseconds && setTimeout(() => image.removeAttribute("src"), timeoutMilliseconds);
+    return image.decode().then(() => image, () => null).finally(() => clearTimeout(timeout));
 }

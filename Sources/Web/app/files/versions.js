@@ -1,12 +1,12 @@
 // The version history dialog.
 
-import {downloadURL} from "../api/client.js";
 import * as drive from "../api/drive.js";
 import {showConfirmDialog, openDialog} from "../components/dialog.js";
 import {toast, showError} from "../components/toasts.js";
 import {button, element, iconButton} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {canEdit, canShare} from "../core/roles.js";
+import {downloadAttributes} from "./downloads.js";
 import {viewerOf} from "./file-types.js";
 import {Viewer} from "./viewer.js";
 
@@ -70,8 +70,8 @@ function openButton(file, version, viewer) {
     const older = {...file, size: version.size, version_id: version.version_id, isOlder: true};
     const label = `the version from ${format.exactDate(version.uploaded_at)}`;
     if (viewerOf(file) === null) {
-        return element("a", {class: "button plain", "aria-label": `Download ${label}`, download: file.name,
-            href: `${downloadURL(file)}&version_id=${version.version_id}`}, "Download");
+        return element("a", {class: "button plain", "aria-label": `Download ${label}`, ...downloadAttributes(older)},
+            "Download");
     }
     return button("Open", () => viewer.show(older, [older]), {"aria-label": `Open ${label}`});
 }

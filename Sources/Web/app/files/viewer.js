@@ -1,11 +1,13 @@
 // The full-screen viewer for images, video, audio, PDF, Markdown and text.
 
-import {contentURL, downloadURL, readContent} from "../api/client.js";
+import {readCached, suitsCacheNode} from "../api/cached-content.js";
+import {contentURL, readContent} from "../api/client.js";
 import {checkEdge, currentEdge, edgeURL} from "../api/edges.js";
 import {queryString} from "../api/queries.js";
 import {element, icon, iconButton, visible} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {linkToPath} from "../core/route.js";
+import {downloadAttributes} from "./downloads.js";
 import {viewerOf} from "./file-types.js";
 import {renderMarkdown} from "./markdown.js";
 import {decodeText} from "./text-encoding.js";
@@ -28,8 +30,10 @@ export class Viewer {
     #next;
     #file = null;
     #files = [];
-    /** The object URL of the current PDF. */
+    /** The object URL of the current PDF or image. */
     #blobURL = null;
+    /** Cancels the current file's download from the cache node. */
+    #loading = new AbortController();
 
     constructor(options) {
         this.#options = options;
@@ -63,12 +67,11 @@ export class Viewer {
         this.#files = files;
         this.#title.textContent = visible(file.name);
         this.#detail.textContent = format.size(file.size);
-        this.#download.href = downloadURL(file) + (file.isOlder ? `&version_id=${file.version_id}` : "");
-        this.#download.download = file.name;
+        Object.assign(this.#download, downloadAttributes(file));
         const at = this.#index;
         this.#previous.hidden = at <= 0;
         this.#next.hidden = at >= files.length - 1;
-        this.#revokeBlob();
+        this.#releaseContent();
         this.#stage.replaceChildren(this.#createContent(file));
         if (this.isOpen) return;
         document.body.append(this.#dialog);
@@ -77,13 +80,15 @@ export class Viewer {
 
     hide() {
         if (!this.isOpen) return;
-        this.#revokeBlob();
+        this.#releaseContent();
         this.#stage.replaceChildren();
         this.#dialog.close();
         this.#dialog.remove();
     }
 
-    #revokeBlob() {
+    #releaseContent() {
+        this.#loading.abort();
+        this.#loading = new AbortController();
         if (this.#blobURL) URL.revokeObjectURL(this.#blobURL);
         this.#blobURL = null;
     }
@@ -121,7 +126,7 @@ export class Viewer {
         };
         switch (viewerOf(file)) {
         case "image":
-            return element("img", {src: url, alt: file.name, onerror});
+            return this.#createImage(url, file, onerror);
         case "video":
             return element("video", {src: url, controls: true, autoplay: true, playsinline: true, onerror});
         case "audio":
@@ -136,15 +141,30 @@ export class Viewer {
         }
     }
 
+    #createImage(url, file, onerror) {
+        const image = element("img", {alt: file.name, onerror});
+        // Browsers recognize all other image formats without a media type.
+        if (!suitsCacheNode(file) || file.mime_type.startsWith("image/svg")) return Object.assign(image, {src: url});
+        const placeholder = element("div", {class: "message", role: "status"}, "Loading…");
+        readCached(file, {signal: this.#loading.signal}).then(blob => {
+            if (!placeholder.isConnected) return;
+            this.#blobURL = blob && URL.createObjectURL(blob);
+            placeholder.replaceWith(Object.assign(image, {src: this.#blobURL ?? url}));
+        });
+        return placeholder;
+    }
+
     /** Embeds the browser's PDF viewer. The blob's type is fixed, so the content can't be treated as HTML. */
     #createPDF(path, file) {
         if (!navigator.pdfViewerEnabled || Number(file.size) > maxPDFBytes) return noPreview();
         const placeholder = element("div", {class: "message", role: "status"}, "Loading…");
-        readContent(path, response => response.blob()).then(content => {
-            const blobURL = URL.createObjectURL(new Blob([content], {type: "application/pdf"}));
-            if (!placeholder.isConnected) return URL.revokeObjectURL(blobURL);
-            placeholder.replaceWith(element("iframe", {src: blobURL, title: file.name}));
-            this.#blobURL = blobURL;
+        const {signal} = this.#loading;
+        readCached(file, {signal}).then(async cached => {
+            if (signal.aborted) return;
+            const content = cached ?? await readContent(path, response => response.blob());
+            if (!placeholder.isConnected) return;
+            this.#blobURL = URL.createObjectURL(new Blob([content], {type: "application/pdf"}));
+            placeholder.replaceWith(element("iframe", {src: this.#blobURL, title: file.name}));
         }).catch(() => placeholder.replaceWith(noPreview()));
         return placeholder;
     }

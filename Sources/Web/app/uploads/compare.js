@@ -1,11 +1,9 @@
 // Compares a local file with stored content.
 
 import {send} from "../api/client.js";
+import {blockBytes, contentHash, hexadecimal, sha256} from "../core/content-hash.js";
 import {modifiedAt} from "./transfer.js";
 
-/** A file's `content_hash` is the hash of the hashes of its blocks of this size. */
-const blockBytes = 4 << 20;
-const hashBytes = 32;
 const readAheadBlocks = 4;
 
 /**
@@ -21,9 +19,9 @@ export async function isSame(file, stored, {name = file.name, ...options} = {}) 
     if (!stored.content_hash) return Date.parse(stored.modified_at) === Date.parse(modifiedAt(file));
     const length = Math.ceil(file.size / blockBytes);
     const blocks = Array.from({length}, (_, index) => pieceOf(file, index, blockBytes));
-    const hashes = new Uint8Array(length * hashBytes);
-    for await (const [index, hash] of hashesOf(blocks, options)) hashes.set(hash, index * hashBytes);
-    return hexadecimal(await sha256(hashes)) === stored.content_hash;
+    const hashes = [];
+    for await (const [index, hash] of hashesOf(blocks, options)) hashes[index] = hash;
+    return await contentHash(hashes) === stored.content_hash;
 }
 
 /**
@@ -66,12 +64,4 @@ async function* hashesOf(pieces, {signal, onProgress}) {
         onProgress?.((index + 1) / pieces.length);
         yield [index, hash];
     }
-}
-
-function hexadecimal(bytes) {
-    return Array.from(bytes, byte => byte.toString(16).padStart(2, "0")).join("");
-}
-
-async function sha256(bytes) {
-    return new Uint8Array(await crypto.subtle.digest("SHA-256", bytes));
 }

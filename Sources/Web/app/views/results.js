@@ -1,6 +1,6 @@
 // Views that list files from many folders: recent files and search results.
 
-import {downloadURL, send} from "../api/client.js";
+import {send} from "../api/client.js";
 import {Grid} from "../components/grid.js";
 import {openMenu} from "../components/menu.js";
 import {selectionBar} from "../components/selection-bar.js";
@@ -10,6 +10,7 @@ import * as format from "../core/format.js";
 import {locationOf} from "../core/locations.js";
 import {canEdit} from "../core/roles.js";
 import {navigate, linkTo, linkToPath} from "../core/route.js";
+import {downloadAttributes} from "../files/downloads.js";
 import {FileActions} from "../files/actions.js";
 import {viewerOf} from "../files/file-types.js";
 import {menuItems} from "../files/menu-items.js";
@@ -207,7 +208,7 @@ export class SearchView extends ResultsView {
 function nameCell(file) {
     const opensInApp = file.kind === "folder" || viewerOf(file) !== null;
     return element("div", {class: "names"}, element("a", {
-        href: opensInApp ? linkToPath(file.path) : downloadURL(file), download: opensInApp ? null : file.name,
+        ...(opensInApp ? {href: linkToPath(file.path)} : downloadAttributes(file)),
         tabindex: -1, draggable: "false", title: file.path,
     }, file.name), element("small", {}, `${locationOf(file)} · ${format.date(changedAt(file))}`));
 }

@@ -1,6 +1,5 @@
 // The items that others have shared with the user.
 
-import {downloadURL} from "../api/client.js";
 import {drives} from "../api/drive.js";
 import {hideShare, sharedWithMe} from "../api/sharing.js";
 import {Grid} from "../components/grid.js";
@@ -13,6 +12,7 @@ import * as format from "../core/format.js";
 import {isOwn, cacheSharedName} from "../core/locations.js";
 import {canRead, canShare, titleOfRole} from "../core/roles.js";
 import {navigate, linkTo, linkToPath} from "../core/route.js";
+import {downloadAttributes} from "../files/downloads.js";
 import {FileActions} from "../files/actions.js";
 import {iconOf, viewerOf} from "../files/file-types.js";
 import {Viewer} from "../files/viewer.js";
@@ -165,6 +165,6 @@ function createLink(file) {
     const attributes = {tabindex: -1, draggable: "false", title: file.name};
     if (file.kind === "folder") attributes.href = linkToPath(file.path);
     else if (viewerOf(file) !== null) attributes.href = linkTo("shared", file.path);
-    else Object.assign(attributes, {href: downloadURL(file), download: file.name});
+    else Object.assign(attributes, downloadAttributes(file));
     return element("a", attributes, file.name);
 }

@@ -1,0 +1,39 @@
+// Downloads: through the cache node if there is one, and otherwise by the browser itself from an edge.
+
+import {readCached, suitsCacheNode} from "../api/cached-content.js";
+import {downloadURL} from "../api/client.js";
+import {save} from "../api/edges.js";
+import {toast} from "../components/toasts.js";
+import {Semaphore} from "../uploads/semaphore.js";
+
+/** Limits the memory that unverified files take. */
+const slots = new Semaphore(2);
+/** How long the browser has to start saving a blob. */
+const blobLifetimeMilliseconds = 10_000;
+
+/** Returns the attributes of a link that downloads a file. */
+export function downloadAttributes(file) {
+    const onclick = event => {
+        if (!suitsCacheNode(file)) return;
+        event.preventDefault();
+        download(file);
+    };
+    return {href: downloadURL(file), download: file.name, onclick};
+}
+
+/** Downloads a file, or a folder as a zip archive. */
+export async function download(file, name = file.name) {
+    const cancellation = new AbortController();
+    const {signal} = cancellation;
+    const blob = suitsCacheNode(file) && await slots.run(async () => {
+        const text = `Downloading “${name}”…`;
+        const close = toast(text, {kind: "busy", action: {text: "Cancel", run: () => cancellation.abort()}});
+        const onProgress = fraction => close.setText(`${text} ${Math.floor(fraction * 10) * 10}%`);
+        return readCached(file, {signal, onProgress}).finally(close);
+    }, signal);
+    if (signal.aborted) return;
+    if (!blob) return save(downloadURL(file), name);
+    const href = URL.createObjectURL(blob);
+    Object.assign(document.createElement("a"), {href, download: name}).click();
+    setTimeout(() => URL.revokeObjectURL(href), blobLifetimeMilliseconds);
+}
