@@ -147,13 +147,13 @@ let all: [Target] = [
         "Sources/Edge/FilesAPI",
         """
         Catalog ChunkProtocol ClusterClient Compression Cryptography Delta DriveAccess Formats
-        Gateway HTTPSyntax HTTPTransport IORuntime ObjectAccess Primitives Wire
+        Gateway HTTPSyntax HTTPTransport IORuntime ObjectAccess Primitives Signing Wire
         """),
     module(
         "Sources/Edge/Gateway",
         """
         Catalog ClusterClient Compression Cryptography DriveAccess Formats HTTPSyntax HTTPTransport
-        IORuntime ObjectAccess Primitives Signing
+        IORuntime ObjectAccess Primitives Signing Telemetry
         """),
     module(
         "Sources/Edge/NextcloudAPI",
@@ -176,8 +176,8 @@ let all: [Target] = [
     module(
         "Sources/Edge/SignedURLs",
         """
-        CachePolicy Catalog ClusterClient Cryptography Formats Gateway HTTPSyntax HTTPTransport
-        IORuntime ObjectAccess Primitives Signing Telemetry
+        Catalog ClusterClient Cryptography Formats Gateway HTTPSyntax HTTPTransport IORuntime
+        ObjectAccess Primitives Signing
         """),
     module(
         "Sources/Edge/WebDAV",

@@ -43,10 +43,7 @@ let bans: [Ban] = [
         reason: "a type is named after what it is"),
     Ban(pattern: #"\bprint\("#, reason: "output goes through IORuntime or the log"),
     Ban(pattern: #"CheckedContinuation"#, reason: "it traps when a simulated crash drops its task"),
-    Ban(
-        pattern: #"\bHasher\b|\.hashValue\b"#, reason: "hashes differ between processes",
-        // The order of its entries has no effect.
-        allowedIn: ["Sources/Edge/SignedURLs/LinkCache.swift"]),
+    Ban(pattern: #"\bHasher\b|\.hashValue\b"#, reason: "hashes differ between processes"),
 ]
 
 struct StyleTests {

@@ -696,6 +696,75 @@ paths:
           content:
             application/octet-stream: {schema: {type: string, format: binary}}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/download-urls:
+    post:
+      summary: Get signed download URLs for files of one drive, or for their thumbnails
+      description: >
+        A URL serves one version to whoever has it, with GET and HEAD and from any web origin, for as long as you may
+        read the file. Append `&download=true` to get an attachment. `url` names the cache node of your network, if
+        it has one. Cache nodes aren't trusted: check what you get against `content_hash` or `sha256`, and use
+        `origin_url` if that fails. An invalid, expired or revoked URL gets 403.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [files]
+              additionalProperties: false
+              properties:
+                life: {type: string, nullable: true, description: "The drive's `life`. If it has changed, the request is rejected with 409 `drive-restored`"}
+                expires_in:
+                  type: integer
+                  nullable: true
+                  minimum: 1
+                  maximum: 604800
+                  description: Seconds. The default is between one and two hours, so that URLs stay the same for an hour
+                network: {type: string, nullable: true, example: 192.0.2.0/24, description: Only clients in this network can use the URLs}
+                bind_session:
+                  type: boolean
+                  nullable: true
+                  default: true
+                  description: >
+                    Whether the URLs end with this session. Otherwise they last until they expire or your password
+                    changes, which app passwords and scoped sessions can't request
+                files:
+                  type: array
+                  minItems: 1
+                  maxItems: 1000
+                  items:
+                    type: object
+                    description: Needs `id` or `path`
+                    properties:
+                      id: {type: string, nullable: true}
+                      path: {type: string, nullable: true}
+                      version_id: {type: string, nullable: true, description: The default is the current version}
+                      thumbnail: {type: boolean, nullable: true}
+      responses:
+        "200":
+          description: An entry for each file, in order. If a file can't be read, its entry has only a `problem`
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [files]
+                properties:
+                  files:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        url: {type: string}
+                        origin_url: {type: string, description: The same URL at this edge}
+                        expires_at: {type: string, format: date-time}
+                        id: {type: string}
+                        version_id: {type: string}
+                        size: {$ref: "#/components/schemas/Size"}
+                        executable: {type: boolean}
+                        content_hash: {type: string, nullable: true, description: Null for old versions and thumbnails}
+                        sha256: {type: string, nullable: true, description: "The SHA-256 of the whole file, if it is known"}
+                        problem: {$ref: "#/components/schemas/Problem"}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/children:
     get:
       summary: List a folder's children, sorted by name

@@ -84,11 +84,11 @@ extension ClusterClient {
         return keys
     }
 
-    /// Signs a link policy. The answer contains the URL's query string.
-    package func signLink(
-        _ policy: LinkPolicy, deadline: Instant
+    /// Signs up to `SignLinkRequest.maxPolicies` links.
+    package func signLinks(
+        _ policies: [LinkPolicy], deadline: Instant
     ) async throws(ClusterError) -> SignLinkResponse {
-        let head = SignLinkRequest(policy: policy).encoded
+        let head = SignLinkRequest(policies: policies).encoded
         return try await self.callLeader(
             of: .system, PeerRequest(kind: MetaCallKind.signLink, head: head), deadline: deadline
         ) { (answer: SignLinkResponse) in .answer(answer) }

@@ -212,39 +212,45 @@ package struct HeldMasterKeys: WireMessage, Equatable {
     }
 }
 
-/// Asks a meta node to sign a link with the current link key. The caller must have checked that the
-/// requester may do everything that the link allows.
+/// Asks a meta node to sign links with the current link key. The caller must have checked that the
+/// requester may do everything that they allow.
 package struct SignLinkRequest: WireMessage, Equatable {
-    /// The policy to sign. Its key ID is ignored.
-    package let policy: LinkPolicy
-    package init(policy: LinkPolicy) { self.policy = policy }
+    /// The maximum number of links in a request. Signing them takes about 15 ms.
+    package static let maxPolicies = 256
+
+    /// The policies to sign. Their key IDs are ignored.
+    package let policies: [LinkPolicy]
+    package init(policies: [LinkPolicy]) { self.policies = policies }
 
     package func encode(into writer: inout ByteWriter) {
         writer.write(UInt8(1))
-        writer.writeBytes(self.policy.encoded())
+        writer.writeArray(self.policies) { $0.writeBytes($1.encoded()) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(1)
-        let bytes = try reader.readBytes(field: "policy", limit: LinkPolicy.sizeLimitBytes)
-        self.policy = try LinkPolicy(decoding: Array(bytes))
+        self.policies = try reader.readArray(field: "policies", limit: Self.maxPolicies) {
+            reader throws(FormatError) in
+            let bytes = try reader.readBytes(field: "policy", limit: LinkPolicy.sizeLimitBytes)
+            return try LinkPolicy(decoding: Array(bytes))
+        }
     }
 }
 
-/// The response to a request to sign a link.
+/// The response to a request to sign links.
 package enum SignLinkResponse: WireMessage, Equatable {
-    /// The link's query string.
-    case signed(query: String)
+    /// The links' query strings, in the order of the policies.
+    case signed(queries: [String])
     /// The node has no link key yet.
     case noKey
-    /// Edges would reject a link with this policy.
+    /// Edges would reject a link with one of the policies.
     case invalidPolicy
 
     package func encode(into writer: inout ByteWriter) {
         switch self {
-        case .signed(let query):
+        case .signed(let queries):
             writer.write(UInt8(1))
-            writer.writeString(query)
+            writer.writeArray(queries) { $0.writeString($1) }
         case .noKey: writer.write(UInt8(2))
         case .invalidPolicy: writer.write(UInt8(3))
         }
@@ -252,7 +258,11 @@ package enum SignLinkResponse: WireMessage, Equatable {
 
     package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
-        case 1: self = .signed(query: try reader.readString(field: "link", limit: 8192))
+        case 1:
+            let queries = try reader.readArray(field: "links", limit: SignLinkRequest.maxPolicies) {
+                reader throws(FormatError) in try reader.readString(field: "link", limit: 8192)
+            }
+            self = .signed(queries: queries)
         case 2: self = .noKey
         case 3: self = .invalidPolicy
         default: throw .invalid(field: "answer", offset: reader.offset - 1)

@@ -43,6 +43,20 @@ package struct Link: Equatable, Sendable {
         self.signature = signature
     }
 
+    /// Returns whether a raw query has a signature parameter, valid or not.
+    package static func isPresent(in rawQuery: ArraySlice<UInt8>?) -> Bool {
+        rawQuery?.split(separator: UInt8(ascii: "&")).contains {
+            $0.starts(with: "\(Self.signatureParameter)=".utf8)
+        } ?? false
+    }
+
+    /// Returns whether a URL's path is `/f/DRIVE:ID/…`, a file in a drive. No bucket's name has a
+    /// colon.
+    package static func isDriveFile(_ rawPath: ArraySlice<UInt8>) -> Bool {
+        rawPath.starts(with: "/f/".utf8)
+            && rawPath.dropFirst(3).prefix { $0 != UInt8(ascii: "/") }.contains(UInt8(ascii: ":"))
+    }
+
     /// Parses the link in a raw query, which may contain other parameters too.
     ///
     /// - Returns: The link, or `nil` if the query has neither of its parameters.
@@ -92,35 +106,20 @@ package struct Link: Equatable, Sendable {
     /// Returns why the policy does not allow a request, or `nil` if it does. Authenticity and
     /// revocation are checked separately.
     package func refusal(of request: LinkRequest) -> LinkRefusal? {
-        guard self.covers(rawPath: request.rawPath) else { return .wrongPath }
-        return self.refusal(of: request.method, from: request.client, at: request.now)
-    }
-
-    /// Returns whether the link covers a raw path, given without the leading `/f/`. This result can
-    /// be cached.
-    package func covers(rawPath: ArraySlice<UInt8>) -> Bool {
-        LinkTarget(rawPath: rawPath)?.matches(self.policy.path) ?? false
-    }
-
-    /// Returns why the policy does not allow a request for a path that it covers, or `nil` if it
-    /// does.
-    ///
-    /// - Parameter client: The client's address, evaluated only if the link is restricted to a
-    ///   network.
-    package func refusal(
-        of method: String, from client: @autoclosure () -> IPAddress?, at time: Timestamp
-    ) -> LinkRefusal? {
-        let policy = self.policy
-        let now = time.seconds
+        let (policy, now) = (self.policy, request.now.seconds)
+        guard LinkTarget(rawPath: request.rawPath)?.matches(policy.path) == true else {
+            return .wrongPath
+        }
         if now + Self.allowedSkewSeconds < policy.notBeforeSeconds {
             return .notYetValid(fromSeconds: policy.notBeforeSeconds)
         }
         if now >= policy.expirySeconds { return .expired(atSeconds: policy.expirySeconds) }
-        guard let needed = LinkMethods(method: method), policy.methods.contains(needed) else {
+        guard let needed = LinkMethods(method: request.method), policy.methods.contains(needed)
+        else {
             return .wrongMethod
         }
         if let network = policy.network {
-            guard let client = client(), network.contains(client) else {
+            guard let client = request.client, network.contains(client) else {
                 return .wrongNetwork
             }
         }
@@ -154,7 +153,7 @@ package struct Link: Equatable, Sendable {
 /// The parts of a request that a link is checked against.
 package struct LinkRequest: Sendable {
     package var method: String
-    /// The path after `/f/`, not decoded: `bucket/key`.
+    /// The path in the form of `LinkPath`, not decoded.
     package var rawPath: ArraySlice<UInt8>
     /// The client's address as seen by the edge.
     package var client: IPAddress?

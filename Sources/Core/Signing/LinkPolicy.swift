@@ -43,7 +43,8 @@ package struct LinkMethods: OptionSet, Hashable, Sendable {
     }
 }
 
-/// The objects that a link covers, as the decoded bytes of `bucket/key`.
+/// What a link covers, as decoded bytes: `bucket/key`, or for a link with a user, the URL's whole
+/// path without its first slash.
 package enum LinkPath: Hashable, Sendable {
     case exact([UInt8])
     /// All objects under a prefix. It ends with a slash, so `photos/a/` never covers `photos/ab`.
@@ -65,6 +66,20 @@ package struct LinkEpochs: Hashable, Sendable {
     package init(bucket: Epoch, creator: Epoch) {
         self.bucket = bucket
         self.creator = creator
+    }
+}
+
+/// The user as whom a link into a drive acts. It allows only what that user may do at the time.
+package struct LinkUser: Hashable, Sendable {
+    package static let nameLimitBytes = 64
+
+    package var name: String
+    /// The SHA-256 of a session's token, if the link has that session's scope and ends with it.
+    package var session: [UInt8]?
+
+    package init(name: String, session: [UInt8]?) {
+        self.name = name
+        self.session = session
     }
 }
 
@@ -90,6 +105,10 @@ package struct LinkPolicy: Hashable, Sendable {
     package var bodyLimitBytes: UInt64?
     /// The only object version that may be read, if restricted.
     package var version: [UInt8]?
+    /// The user of a link into a drive, or `nil` for a link into a bucket.
+    package var user: LinkUser?
+    /// The SHA-256 of the only body that may be uploaded, if restricted. It requires `user`.
+    package var bodySHA256: [UInt8]?
 
     package init(
         id: LinkID, keyID: LinkKeyID, methods: LinkMethods, path: LinkPath,

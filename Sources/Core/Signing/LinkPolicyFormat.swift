@@ -1,18 +1,20 @@
 package import Primitives
 
-/// The encoding of a policy, little-endian: version u8 (1), ID u64, key ID u32, methods u8, path
+/// The encoding of a policy, little-endian: version u8, ID u64, key ID u32, methods u8, path
 /// kind u8 (0 exact, 1 prefix), path, not-before i64, expiry i64, bucket epoch u64, creator epoch
 /// u64, then the optional network (4 or 6, prefix bits, address), body limit u64 and object
-/// version.
+/// version. That is all of version 1. A policy with a user has version 2, which appends the user's
+/// name, and the optional session and body hash of 32 bytes each.
 ///
 /// The encoding is canonical: decoding and re-encoding yields the same bytes. There is no checksum,
 /// because the signature covers every byte.
 extension LinkPolicy {
-    private static let formatVersion: UInt8 = 1
+    private static let formatVersion: UInt8 = 2
+    private static let hashBytes = 32
 
     package func encoded() -> [UInt8] {
         var writer = ByteWriter(capacity: 96 + self.path.bytes.count)
-        writer.write(Self.formatVersion)
+        writer.write(self.user == nil ? 1 : Self.formatVersion)
         writer.write(self.id.rawValue)
         writer.write(self.keyID.rawValue)
         writer.write(self.methods.rawValue)
@@ -28,6 +30,11 @@ extension LinkPolicy {
         writer.writeOptional(self.network) { $1.write(to: &$0) }
         writer.writeOptional(self.bodyLimitBytes) { $0.write($1) }
         writer.writeOptional(self.version) { $0.writeBytes($1) }
+        if let user {
+            writer.writeString(user.name)
+            writer.writeOptional(user.session) { $0.writeRaw($1) }
+            writer.writeOptional(self.bodySHA256) { $0.writeRaw($1) }
+        }
         return writer.bytes
     }
 
@@ -36,7 +43,8 @@ extension LinkPolicy {
     /// - Throws: `FormatError` if it is malformed, allows no method or has an invalid path.
     package init(decoding bytes: [UInt8]) throws(FormatError) {
         var reader = ByteReader(bytes)
-        try reader.readVersion(Self.formatVersion)
+        let hasUser = bytes.first == Self.formatVersion
+        try reader.readVersion(hasUser ? Self.formatVersion : 1)
         let id = LinkID(try reader.read(UInt64.self))
         let keyID = LinkKeyID(try reader.read(UInt32.self))
         let methodsAt = reader.offset
@@ -58,7 +66,17 @@ extension LinkPolicy {
             version: try reader.readOptional { reader throws(FormatError) in
                 Array(try reader.readBytes(field: "version", limit: Self.versionLimitBytes))
             })
+        if hasUser {
+            self.user = LinkUser(
+                name: try reader.readString(field: "user", limit: LinkUser.nameLimitBytes),
+                session: try reader.readOptional(Self.readHash))
+            self.bodySHA256 = try reader.readOptional(Self.readHash)
+        }
         try reader.finish()
+    }
+
+    private static func readHash(_ reader: inout ByteReader) throws(FormatError) -> [UInt8] {
+        Array(try reader.readRaw(Self.hashBytes))
     }
 
     private static func readPath(_ reader: inout ByteReader) throws(FormatError) -> LinkPath {

@@ -77,14 +77,14 @@ package final class EdgeNode: Sendable {
             environment: environment, cluster: cluster)
         let accounts = Accounts(
             environment: environment, cluster: cluster, passwords: drives.passwords)
-        let signedURLs = SignedURLAPI(
-            environment: environment, access: access, cluster: cluster,
-            authenticator: authenticator, registry: registry)
+        let links = LinkAuthenticator(
+            environment: environment, cluster: cluster, registry: registry)
+        let signedURLs = SignedURLAPI(access: access, authenticator: authenticator, links: links)
         let dav = WebDAVAPI(drives: drives, users: users)
         // A request goes to the first API that handles it, and otherwise to S3.
         let apis: [any EdgeAPI] = [
             signedURLs,
-            FilesAPI(drives: drives, accounts: accounts, users: users) {
+            FilesAPI(drives: drives, accounts: accounts, users: users, links: links) {
                 EdgeOrigins(cluster, settings).mayUseSession(pageOf: $0, isSecure: $1, host: $2)
             },
             NextcloudAPI(dav, logger: logger),

@@ -13,13 +13,15 @@ import HTTPSyntax
 import HTTPTransport
 import IORuntime
 import Primitives
+import Signing
 
-/// Serves the files API (`/v1`) and the textbook API.
+/// Serves the files API (`/v1`), the textbook API, and the download URLs of both (`/f/DRIVE:ID`).
 package struct FilesAPI: EdgeAPI {
     package static let pathPrefix = Array("/v1/".utf8)
 
     package static func handles(_ head: RequestHead) -> Bool {
-        head.path.starts(with: Self.pathPrefix) || FilesRoute.isTextbook(head)
+        head.path.starts(with: Self.pathPrefix) || Link.isDriveFile(head.path)
+            || FilesRoute.isTextbook(head)
     }
 
     package static func acceptsCompressedBody(_ head: RequestHead) -> Bool {
@@ -31,6 +33,7 @@ package struct FilesAPI: EdgeAPI {
     private let drives: DriveAccess
     private let accounts: Accounts
     private let users: UserAuthenticator
+    private let urls: DriveURLs
     private let budgets = RequestMemory.Budgets()
 
     /// Returns whether a web page from another origin may use the session cookie of a request to
@@ -42,16 +45,21 @@ package struct FilesAPI: EdgeAPI {
 
     package init(
         drives: DriveAccess, accounts: Accounts, users: UserAuthenticator,
+        links: LinkAuthenticator,
         mayUseSession: @escaping SessionSharing
     ) {
         self.drives = drives
         self.accounts = accounts
         self.users = users
+        self.urls = DriveURLs(links: links, users: users)
         self.mayUseSession = mayUseSession
     }
 
     package func respond(to exchange: APIExchange) async {
-        if let request = CrossOriginRequest(exchange.head),
+        let isDownloadURL = Link.isDriveFile(exchange.head.path)
+        if isDownloadURL {
+            if await DownloadURLOperations.allowAnyOrigin(exchange) { return }
+        } else if let request = CrossOriginRequest(exchange.head),
             let rule = self.rule(for: request, exchange), rule.allows(request),
             await rule.apply(to: exchange, for: request)
         {
@@ -59,20 +67,22 @@ package struct FilesAPI: EdgeAPI {
         }
         do throws(Refusal) {
             let document = try await Self.takeTokenFromBody(of: exchange)
-            let signedIn = try await self.users.user(asking: exchange, deadline: exchange.deadline)
+            // A signed URL is the only credential of its request, so all its restrictions apply.
+            let isSigned = isDownloadURL || Link.isPresent(in: exchange.head.query)
+            let signedURL = isSigned ? try await self.urls.authenticate(exchange) : nil
+            let signedIn =
+                isSigned
+                ? nil : try await self.users.user(asking: exchange, deadline: exchange.deadline)
             let (route, captures) = try Self.route(exchange.head, isSignedIn: signedIn != nil)
-            var signer: Subject?
-            if signedIn == nil, route.audience != .anyone {
-                signer = try await self.signer(of: exchange, route, captures)
-            }
-            if signer == nil, UserAuthenticator.isFromCookie(exchange.head),
-                route.audience != .anyone
-            {
-                try self.checkCookieRequest(exchange)
+            if !isSigned, route.audience != .anyone {
+                guard signedIn != nil else { throw .notSignedIn }
+                if UserAuthenticator.isFromCookie(exchange.head) {
+                    try self.checkCookieRequest(exchange)
+                }
             }
             var request = try FilesRequest(
-                exchange, self.drives, self.accounts, self.users, signedIn, signer, captures,
-                self.budgets)
+                exchange, self.drives, self.accounts, self.users, self.urls, signedIn, signedURL,
+                captures, self.budgets)
             defer { request.memory.release() }
             request.receivedDocument = document
             if route.acceptsCompressedBody { request.timedSince = exchange.loop.now }
@@ -143,34 +153,17 @@ package struct FilesAPI: EdgeAPI {
             maxAgeSeconds: 3_600)
     }
 
-    /// Authenticates a request by its signed URL, and throws 401 if it has no valid one.
-    private func signer(
-        of exchange: APIExchange, _ route: FilesRoute, _ captures: [String]
-    ) async throws(Refusal) -> Subject {
-        let method = exchange.head.method == .head ? Method.get : exchange.head.method
-        let session = try await mappingErrors { () throws(DriveError) in
-            try await SignedRequests(self.drives).session(
-                signing: method.description, String(decoding: exchange.head.target, as: UTF8.self),
-                deadline: exchange.deadline
-            ) { route.signingDrive(for: captures, user: $0) }
-        }
-        guard let session else { throw .notSignedIn }
-        let signedIn = try await self.users.user(
-            withSession: session.token, in: session.user.slot, for: exchange,
-            deadline: exchange.deadline)
-        guard let signedIn, signedIn.user.name == session.user else { throw .notSignedIn }
-        let address = exchange.clientAddress
-        var subject = signedIn.subject(at: address)
-        subject.origin = RequestOrigin(address: address, label: "signed URL")
-        return subject
-    }
-
     private static func route(
         _ head: RequestHead, isSignedIn: Bool
     ) throws(Refusal) -> (FilesRoute, [String]) {
-        let isTextbook = !head.path.starts(with: Self.pathPrefix)
-        let prefix =
-            isTextbook ? FilesRoute.textbookPrefixBytes(of: head.path) : Self.pathPrefix.count
+        let (routes, prefix) =
+            if head.path.starts(with: Self.pathPrefix) {
+                (FilesRoute.all, Self.pathPrefix.count)
+            } else if Link.isDriveFile(head.path) {
+                (FilesRoute.downloadURLs, "/f/".utf8.count)
+            } else {
+                (FilesRoute.textbook, FilesRoute.textbookPrefixBytes(of: head.path))
+            }
         var path: [String] = []
         for segment in head.path.dropFirst(prefix)
             .split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: true)
@@ -180,7 +173,7 @@ package struct FilesAPI: EdgeAPI {
             }
             path.append(text)
         }
-        var known = (isTextbook ? FilesRoute.textbook : FilesRoute.all).compactMap { route in
+        var known = routes.compactMap { route in
             route.captures(of: path).map { (route, $0) }
         }
         // Literal segments win over captures: `trash/restore` isn't an item in the trash.

@@ -17,10 +17,11 @@ struct FilesRequest {
     let drives: DriveAccess
     let accounts: Accounts
     let users: UserAuthenticator
+    private let urls: DriveURLs
     /// The user and session, or `nil` for anonymous requests and signed URLs.
     private(set) var signedIn: SignedInUser?
-    /// The subject of the session that signed the URL, if it is signed.
-    let signer: Subject?
+    /// The request's credential, if it is a signed URL.
+    let signedURL: DriveURLs.Verified?
     /// The decoded path segments that matched each `{}` of the route.
     let captures: [String]
     let memory: RequestMemory
@@ -34,8 +35,8 @@ struct FilesRequest {
 
     init(
         _ exchange: APIExchange, _ drives: DriveAccess, _ accounts: Accounts,
-        _ users: UserAuthenticator, _ signedIn: SignedInUser?, _ signer: Subject?,
-        _ captures: [String], _ budgets: RequestMemory.Budgets
+        _ users: UserAuthenticator, _ urls: DriveURLs, _ signedIn: SignedInUser?,
+        _ signedURL: DriveURLs.Verified?, _ captures: [String], _ budgets: RequestMemory.Budgets
     ) throws(Refusal) {
         self.exchange = exchange
         self.drives = DriveAccess(drives, lease: exchange.lease)
@@ -47,7 +48,8 @@ struct FilesRequest {
         self.accounts = accounts
         self.users = users
         self.signedIn = signedIn
-        self.signer = signer
+        self.urls = urls
+        self.signedURL = signedURL
         self.captures = captures
         self.deadline = exchange.deadline
         self.memory = RequestMemory(budgets, for: exchange)
@@ -144,10 +146,18 @@ struct FilesRequest {
     /// The subject for permission checks in drives.
     var subject: Subject {
         get throws(Refusal) {
-            if let signer { return signer }
+            if let signedURL { return signedURL.subject }
             guard let signedIn else { throw .notSignedIn }
             return signedIn.subject(at: self.address)
         }
+    }
+
+    /// Returns the path and query of a signed URL for each target, which acts as the caller.
+    func sign(
+        _ targets: [DriveURLs.Target], _ terms: DriveURLs.Terms
+    ) async throws(Refusal) -> [String] {
+        guard let signedIn else { throw .notSignedIn }
+        return try await self.urls.sign(targets, terms, for: signedIn, deadline: self.deadline)
     }
 
     /// The credential that authorizes changes to accounts.

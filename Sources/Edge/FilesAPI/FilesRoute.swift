@@ -1,4 +1,3 @@
-import Catalog
 import Gateway
 import HTTPSyntax
 import Primitives
@@ -11,18 +10,9 @@ package struct FilesRoute: Sendable {
     /// The path after `/v1/`. `{}` matches one segment, and `{*}` all remaining ones.
     package let pattern: [Substring]
     let audience: Audience
-    /// Which drive signs the route's URLs, or `nil` if it doesn't accept signed URLs.
-    private let signingDrive: SigningDrive?
     /// Whether the body may have `Content-Encoding: zstd`.
     let acceptsCompressedBody: Bool
     let operation: Operation
-
-    /// Which drive an operation addresses, and so whose key must have signed its URL.
-    enum SigningDrive {
-        /// The drive in the first capture, `DRIVE:ID`.
-        case driveInPath
-        case ownDrive
-    }
 
     /// Who may call a route. `FilesAPI` checks it before the operation runs.
     enum Audience {
@@ -39,25 +29,14 @@ package struct FilesRoute: Sendable {
 
     init(
         _ method: Method, _ pattern: String, for audience: Audience = .sessions,
-        signedBy signingDrive: SigningDrive? = nil, compressed acceptsCompressedBody: Bool = false,
+        compressed acceptsCompressedBody: Bool = false,
         _ operation: @escaping Operation
     ) {
         self.method = method
         self.pattern = pattern.splitBytes(separator: "/")
         self.audience = audience
-        self.signingDrive = signingDrive
         self.acceptsCompressedBody = acceptsCompressedBody
         self.operation = operation
-    }
-
-    /// Returns the only drive whose key may sign a URL with these captures, or `nil` if none may.
-    func signingDrive(for captures: [String], user: UserName) -> BucketName? {
-        switch self.signingDrive {
-        case .driveInPath:
-            captures.first.flatMap { BucketName(String($0.prefix { $0 != ":" })) }
-        case .ownDrive: user.drive
-        case nil: nil
-        }
     }
 
     /// Returns the segments that match `{}` and `{*}`, or `nil` if the path doesn't match.

@@ -53,19 +53,18 @@ extension FilesRoute {
         .init(.post, "folders", FileOperations.createFolder),
         .init(.post, "batch", compressed: true, BatchOperations.run),
         .init(.post, "fetch", FetchOperations.run),
+        .init(.post, "download-urls", DownloadURLOperations.create),
         .init(.get, "archive/{*}", ArchiveOperations.get),
         .init(.head, "archive/{*}", ArchiveOperations.get),
         .init(.put, "archive/{*}", ArchiveOperations.put),
-        .init(.get, "content/{*}", signedBy: .driveInPath, ContentOperations.get),
-        .init(.head, "content/{*}", signedBy: .driveInPath, ContentOperations.get),
+        .init(.get, "content/{*}", ContentOperations.get),
+        .init(.head, "content/{*}", ContentOperations.get),
         .init(.put, "content/{*}", compressed: true, ContentOperations.put),
         .init(.get, "uploads", UploadOperations.list),
         .init(.post, "uploads", UploadOperations.create),
         .init(.get, "uploads/{}", UploadOperations.get),
         .init(.delete, "uploads/{}", UploadOperations.cancel),
-        .init(
-            .put, "uploads/{}/chunks/{}", signedBy: .driveInPath, compressed: true,
-            UploadOperations.putChunk),
+        .init(.put, "uploads/{}/chunks/{}", compressed: true, UploadOperations.putChunk),
         .init(.post, "uploads/{}/complete", UploadOperations.complete),
         .init(.get, "jobs", for: .allFiles, JobOperations.list),
         .init(.get, "jobs/{}", for: .allFiles, JobOperations.get),
@@ -95,5 +94,13 @@ extension FilesRoute {
         .init(.get, "shares/with-me", ShareOperations.withMe),
         .init(.patch, "shares/with-me/{}", for: .allFiles, ShareOperations.hide),
         .init(.get, "shares/by-me", for: .allFiles, ShareOperations.byMe),
+    ]
+
+    /// The paths below `/f/` that `POST /v1/download-urls` signs: a file's ID, and its version.
+    static let downloadURLs: [FilesRoute] = [
+        .init(.get, "{}/{}", DownloadURLOperations.get),
+        .init(.head, "{}/{}", DownloadURLOperations.get),
+        .init(.get, "{}/{}/thumbnail", DownloadURLOperations.getThumbnail),
+        .init(.head, "{}/{}/thumbnail", DownloadURLOperations.getThumbnail),
     ]
 }

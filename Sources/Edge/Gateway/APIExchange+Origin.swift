@@ -1,6 +1,9 @@
+import Catalog
+import ClusterClient
 import HTTPSyntax
 import HTTPTransport
 import Primitives
+import Signing
 
 /// Who sent a request, and where to. The transport has already looked behind trusted proxies
 /// (`TrustedProxies`), so `head.host` is what the client sent and signed. The public URL takes
@@ -21,6 +24,13 @@ extension APIExchange {
     /// The scheme and `host`, such as `https://files.example.com`.
     package var origin: String {
         (self.isSecure ? "https://" : "http://") + String(decoding: self.host ?? [], as: UTF8.self)
+    }
+
+    /// Returns the origin of the cache node that the client's network is assigned to, or `nil` if
+    /// none is up or the request came through one.
+    package func nearestCache(in cluster: ClusterClient) -> String? {
+        guard self.cacheNode == nil else { return nil }
+        return IPAddress(self.clientAddress).flatMap { cluster.cacheSite(for: $0) }?.url
     }
 
     /// Returns the absolute URL for a path, in the addressing style of this request.

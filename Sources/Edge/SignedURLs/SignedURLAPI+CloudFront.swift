@@ -63,13 +63,17 @@ extension SignedURLAPI {
         let (claim, signer) = try await self.authenticClaim(request, exchange)
         try self.cluster.clock.requireSynchronized()
         let policy: CloudFrontPolicy
-        do throws(LinkRefusal) { policy = try claim.policy() } catch { throw self.refused(error) }
-        if let refusal = claim.refusal(of: request, by: policy) { throw self.refused(refusal) }
+        do throws(LinkRefusal) { policy = try claim.policy() } catch {
+            throw self.links.refused(error)
+        }
+        if let refusal = claim.refusal(of: request, by: policy) {
+            throw self.links.refused(refusal)
+        }
 
         let rawName = exchange.path.dropFirst()
         let (bucket, key) = try Self.target(rawName)
         guard signer.grant.covers(PercentCoding.decode(rawName) ?? []) else {
-            throw self.refused(.outsideGrant)
+            throw self.links.refused(.outsideGrant)
         }
         let object = ObjectName(bucket: bucket, key: key)
         try await self.checkAccess(of: claim, signer, to: object, request, exchange.deadline)
@@ -84,7 +88,7 @@ extension SignedURLAPI {
             try await self.scopes.revalidate(bucket, deadline: deadline)
             return true
         }
-        self.metrics.allowed()
+        self.links.allowed()
         var response = ObjectResponse()
         response.overrides =
             try Self.overrides(head.query, claim.coverage(of: request, by: policy)) + [
@@ -108,11 +112,11 @@ extension SignedURLAPI {
         let mayRead = Authority.allows(
             Principal(signer.grant.owner), to: "GetObject", .object(object),
             ownedBy: scope.bucket.owner)
-        guard mayRead else { throw self.refused(.outsideGrant) }
+        guard mayRead else { throw self.links.refused(.outsideGrant) }
         let isRevoked =
             !scope.revoked.isEmpty
             && scope.revoked.contains(claim.revocationID(for: request, sha256: SHA256.hash))
-        if isRevoked || scope.isSuspended { throw self.refused(.revoked) }
+        if isRevoked || scope.isSuspended { throw self.links.refused(.revoked) }
     }
 
     /// Returns the response header overrides that the signature permits. If a wildcard matched the
@@ -137,17 +141,17 @@ extension SignedURLAPI {
             read = try CloudFrontClaim.read(
                 rawQuery: exchange.head.query.map { Array($0) },
                 cookies: exchange.head.headers.all("cookie"))
-        } catch { throw self.refused(error) }
+        } catch { throw self.links.refused(error) }
         guard let claim = read else { throw Refusal(.forbidden) }
         let signers: SignerKeys.Signers
         do throws(ClusterError) {
             signers = try await self.signers.signers(deadline: exchange.deadline)
         } catch { throw Refusal(of: error) }
         guard let signer = signers[claim.keyID] else {
-            throw self.refused(.unknownSigner(claim.keyID))
+            throw self.links.refused(.unknownSigner(claim.keyID))
         }
         guard self.verifiedClaims.isValid(claim, signer, for: request) else {
-            throw self.refused(.badSignature)
+            throw self.links.refused(.badSignature)
         }
         return (claim, signer)
     }

@@ -1,5 +1,4 @@
 import Catalog
-import ClusterClient
 import Formats
 import Gateway
 import HTTPSyntax
@@ -154,7 +153,7 @@ extension SignedURLAPI {
                 of: bucket.links, keyEpoch: requester.principal.accessKey?.epoch ?? 0),
             network: wanted.network,
             bodyLimitBytes: wanted.bodyLimitBytes, version: version)
-        let query = try await self.sign(policy, deadline: exchange.deadline)
+        let query = try await self.links.sign([policy], deadline: exchange.deadline)[0]
         await Self.respond(
             Self.document(of: wanted.path, query: query, expirySeconds: policy.expirySeconds),
             to: exchange)
@@ -169,21 +168,6 @@ extension SignedURLAPI {
                 key, in: bucket, age: .current, deadline: exchange.deadline)
             return Array(head.version.description.utf8)
         } catch { throw Refusal(of: error) }
-    }
-
-    private func sign(
-        _ policy: LinkPolicy, deadline: Instant
-    ) async throws(Refusal) -> String {
-        let answer: SignLinkResponse
-        do throws(ClusterError) {
-            answer = try await self.cluster.signLink(policy, deadline: deadline)
-        } catch { throw Refusal(of: error) }
-        switch answer {
-        case .signed(let query): return query
-        case .noKey: throw Refusal(.unavailable, cause: "no link signing key exists yet")
-        case .invalidPolicy:
-            throw Refusal(.invalidArgument, "Cannot create a link with these parameters")
-        }
     }
 
     /// Returns the response for a new link: its request target and expiry time.

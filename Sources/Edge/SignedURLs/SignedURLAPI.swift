@@ -1,13 +1,12 @@
 // SignedURLs gives clients without an account access to objects in buckets: through Holdfast's own
 // Ed25519 signed URLs (links) at `/f/`, and through CloudFront signed URLs and cookies.
 //
-// Start with `SignedURLAPI` and `CloudFrontAPI`. `LinkCache` avoids verifying a signature twice,
-// and `LinkScopes` supplies the revocation state. Share links for drives are served by `WebUI`.
+// Start with `SignedURLAPI` and `CloudFrontAPI`. `LinkScopes` supplies the revocation state. Links
+// into drives have the same format, and are served by `FilesAPI`; share links are served by
+// `WebUI`.
 
 import Catalog
 import ClusterClient
-import Cryptography
-import Formats
 import Gateway
 import HTTPSyntax
 import HTTPTransport
@@ -15,7 +14,6 @@ import IORuntime
 import ObjectAccess
 import Primitives
 import Signing
-import Telemetry
 
 /// Serves, creates and revokes signed URLs below `/f/`.
 ///
@@ -26,7 +24,7 @@ package final class SignedURLAPI: EdgeAPI {
     package static var bucketNameOffset: Int? { Self.pathPrefix.count }
 
     package static func handles(_ head: RequestHead) -> Bool {
-        head.path.starts(with: Self.pathPrefix)
+        head.path.starts(with: Self.pathPrefix) && !Link.isDriveFile(head.path)
     }
 
     let environment: any Environment
@@ -34,29 +32,23 @@ package final class SignedURLAPI: EdgeAPI {
     let authority: Authority
     let cluster: ClusterClient
     let authenticator: RequestAuthenticator
-    let keys: LinkKeyRing
-    let known = LinkCache()
-    let verified = VerifiedLinks()
+    let links: LinkAuthenticator
     let scopes: LinkScopes
-    let recentKeys: RecentLinkKeys
     let signers: SignerKeys
     let verifiedClaims = VerifiedClaims()
-    let metrics: LinkMetrics
 
     package init(
-        environment: any Environment, access: ObjectAccess, cluster: ClusterClient,
-        authenticator: RequestAuthenticator, registry: MetricsRegistry
+        access: ObjectAccess, authenticator: RequestAuthenticator, links: LinkAuthenticator
     ) {
+        let (environment, cluster) = (access.environment, access.metadata.cluster)
         self.environment = environment
         self.access = access
         self.authority = Authority(access)
         self.cluster = cluster
         self.authenticator = authenticator
-        self.keys = LinkKeyRing(environment: environment, source: cluster)
+        self.links = links
         self.scopes = LinkScopes(environment: environment, source: access.buckets)
-        self.recentKeys = RecentLinkKeys(environment: environment, source: cluster)
         self.signers = SignerKeys(environment: environment, source: cluster)
-        self.metrics = LinkMetrics(registry)
     }
 
     package func respond(to exchange: APIExchange) async {
@@ -90,14 +82,9 @@ package final class SignedURLAPI: EdgeAPI {
     private func follow(
         _ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange
     ) async throws(Refusal) {
-        let known = try await self.cachedLink(rawPath, exchange)
-        let (link, bucket, key) = (known.link, known.object.name.bucket, known.object.name.key)
-        try self.cluster.clock.requireSynchronized()
-        let now = self.environment.wallClock
-        let refusal = link.refusal(
-            of: exchange.head.method.description,
-            from: IPAddress(exchange.clientAddress), at: now)
-        if let refusal { throw self.refused(refusal) }
+        let link = try await self.authenticLink(exchange)
+        try self.links.check(link, allows: rawPath, exchange)
+        let (bucket, key) = try Self.target(rawPath)
         // Check revocation last, because it may need a metadata query. Only reads may be stale.
         if exchange.head.method == .put || exchange.head.method == .delete {
             do throws(AccessError) {
@@ -107,30 +94,27 @@ package final class SignedURLAPI: EdgeAPI {
         if let refusal = try await self.revocation(
             of: link, into: bucket, deadline: exchange.deadline)
         {
-            throw self.refused(refusal)
+            throw self.links.refused(refusal)
         }
         exchange.requireCredential(hasGracePeriod: true) { deadline in
-            guard try await self.key(known.link.policy.keyID, deadline: deadline) != nil else {
-                return false
-            }
-            let bucket = known.object.name.bucket
-            return try await self.revocation(of: known.link, into: bucket, deadline: deadline)
-                == nil
+            guard try await self.links.hasKey(of: link, deadline: deadline) else { return false }
+            return try await self.revocation(of: link, into: bucket, deadline: deadline) == nil
         }
         exchange.lease.require(.afterWait) { deadline in
-            try await self.keys.revalidate(deadline: deadline)
+            try await self.links.revalidateKeys(deadline: deadline)
             try await self.scopes.revalidate(bucket, deadline: deadline)
             return true
         }
-        self.metrics.allowed()
+        self.links.allowed()
         switch exchange.head.method {
         case .get, .head:
+            let now = self.environment.wallClock
             var response = ObjectResponse()
             response.overrides = [("cache-control", Self.cacheControl(of: link.policy, now))]
             response.onlyVersion = link.policy.version
             response.age = .bounded
             response.ranges = .several
-            try await response.serve(known.object, of: self.access, to: exchange)
+            try await response.serve(HashedObject(key, in: bucket), of: self.access, to: exchange)
         case .put: try await self.put(key, in: bucket, link.policy, exchange)
         case .delete: try await self.delete(key, in: bucket, exchange)
         case .post, .options, .patch, .other:
@@ -162,52 +146,12 @@ package final class SignedURLAPI: EdgeAPI {
         LinkEpochs(bucket: Epoch(links.epoch.rawValue), creator: Epoch(UInt64(keyEpoch)))
     }
 
-    func refused(_ refusal: LinkRefusal) -> Refusal {
-        self.metrics.refused(refusal)
-        return Refusal(of: refusal)
-    }
-
-    /// Returns the request's link, from the cache if possible. Throws unless it is authentic and
-    /// covers this path.
-    private func cachedLink(
-        _ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange
-    ) async throws(Refusal) -> CachedLink {
-        let keys = try await self.keys.keys(deadline: exchange.deadline)
-        if let known = self.known.find(exchange.head.target, in: keys) { return known }
-        let link = try await self.authenticLink(exchange)
-        guard link.covers(rawPath: rawPath) else { throw self.refused(.wrongPath) }
-        let (bucket, key) = try Self.target(rawPath)
-        let known = CachedLink(link: link, object: HashedObject(key, in: bucket))
-        // The cache needs the key to be in the ring, to confirm the entry on the next request.
-        if let key = keys[link.policy.keyID] {
-            self.known.insert(known, verifiedBy: key, for: exchange.head.target)
-        }
-        return known
-    }
-
-    /// Returns the link in the query. Throws 403 unless one of the cluster's keys signed it.
+    /// Returns the link in the query. Throws 403 unless it is an authentic link into a bucket.
     func authenticLink(_ exchange: APIExchange) async throws(Refusal) -> Link {
-        let read: Link?
-        do throws(LinkRefusal) {
-            read = try Link.read(rawQuery: Array(exchange.head.query ?? []))
-        } catch { throw self.refused(error) }
-        guard let link = read else { throw Refusal(.forbidden) }
-        guard let key = try await self.key(link.policy.keyID, deadline: exchange.deadline) else {
-            throw self.refused(.unknownKey(link.policy.keyID))
-        }
-        if self.verified.contains(link, by: key) { return link }
-        guard link.isAuthentic({ key.isValid(signature: $0, of: $1) }) else {
-            throw self.refused(.badSignature)
-        }
-        self.verified.insert(link, by: key)
+        let link = try await self.links.authenticLink(exchange)
+        // The path of a link into a drive may begin with what is also a bucket's name.
+        guard link.policy.user == nil else { throw self.links.refused(.wrongPath) }
         return link
-    }
-
-    /// Returns the public key with this ID, or `nil` if there is none.
-    private func key(_ id: LinkKeyID, deadline: Instant) async throws(Refusal) -> Ed25519PublicKey?
-    {
-        if let key = try await self.keys.keys(deadline: deadline)[id] { return key }
-        return await self.recentKeys.key(id, deadline: deadline)
     }
 
     /// The maximum time for which a client may cache a response, and so outlast a revocation.
@@ -276,45 +220,5 @@ package final class SignedURLAPI: EdgeAPI {
                 key, in: bucket, precondition: precondition, deadline: exchange.deadline)
         } catch { throw Refusal(of: error) }
         await exchange.respond(.noContent, exchange.makeHeaders())
-    }
-}
-
-extension Refusal {
-    /// Creates the 403 error for a refused link, with the reason as its message.
-    package init(of refusal: LinkRefusal) {
-        let reason =
-            switch refusal {
-            case .malformed: "The link is malformed"
-            case .unknownKey(let id): "The link's signing key \(id) is unknown"
-            case .badSignature: "The link's signature is invalid"
-            case .notYetValid: "The link is not valid yet"
-            case .expired: "The link has expired"
-            case .wrongMethod: "The link does not allow this method"
-            case .wrongPath: "The link is for a different object"
-            case .wrongNetwork: "The link is not valid from this IP address"
-            case .staleEpoch, .revoked: "The link was revoked"
-            case .unknownSigner(let id): "The key pair \(id) is unknown"
-            case .invalidPolicy(let flaw): flaw.reason
-            case .outsideGrant: "The link's signing key has no access to this object"
-            }
-        self.init(.forbidden, reason)
-        if case .expired(let seconds) = refusal {
-            self.details = [
-                Detail(
-                    "Expires", ISOTime.textInSeconds(Timestamp(milliseconds: seconds * 1_000)))
-            ]
-        }
-    }
-}
-
-extension CloudFrontPolicyError {
-    fileprivate var reason: String {
-        switch self {
-        case .notAPolicy: "The policy is not a valid CloudFront policy"
-        case .wrongStatementCount: "The policy must have exactly one Statement"
-        case .noResource: "The policy must name its Resource"
-        case .unknownCondition(let name): "The policy's \(name) is not supported"
-        case .invalidCondition(let name): "The policy's \(name) is missing or invalid"
-        }
     }
 }

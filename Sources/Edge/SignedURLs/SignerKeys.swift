@@ -1,6 +1,7 @@
 import Catalog
 import ClusterClient
 import Cryptography
+import Gateway
 import IORuntime
 import ObjectAccess
 import Primitives

@@ -51,8 +51,9 @@ extension LinkPage {
         let lines = children.map { child in
             let name = String(decoding: PercentCoding.encode(child.name.utf8), as: UTF8.self)
             let childURL = "\(url)/\(name)"
+            let source = hasThumbnails ? self.cached(childURL) : nil
             return """
-                <li>\(Self.thumbnail(of: child, at: hasThumbnails ? childURL : nil))\
+                <li>\(Self.thumbnail(of: child, at: source))\
                 <a href="\(childURL)">\(Self.visible(child.name.description))</a>\
                 \(Self.date(child.modified))<span>\(Self.size(child.bytes))</span></li>
                 """
@@ -76,7 +77,7 @@ extension LinkPage {
     ///   - view: The kind of preview, or `nil` if there is none or the link has a download limit.
     ///   - text: The content for a text or Markdown preview.
     func file(_ item: Item, at url: String, view: FileType.Preview?, text: Text?) -> [UInt8] {
-        let source = "\(url)?show"
+        let source = self.cached("\(url)?show")
         let name = Self.visible(item.name.description)
         let preview: String
         switch view {
@@ -84,7 +85,8 @@ extension LinkPage {
         case .video: preview = "<video src=\"\(source)\" controls playsinline></video>"
         case .audio: preview = "<audio src=\"\(source)\" controls></audio>"
         case .pdf where item.bytes <= Self.maxPDFBytes:
-            preview = Self.noPreview(of: item, attributes: " data-pdf=\"\(source)\"")
+            // A script fetches it, which can't read another origin's response.
+            preview = Self.noPreview(of: item, attributes: " data-pdf=\"\(url)?show\"")
         case .markdown, .text:
             preview =
                 text.map { Self.show($0, isMarkdown: view == .markdown) }
@@ -94,8 +96,10 @@ extension LinkPage {
         return self.page(
             "<div class=\"preview\">\(preview)</div>",
             details: [Self.size(item.bytes), Self.date(item.modified)],
-            action: Self.button("Download", "\(url)?download"))
+            action: Self.button("Download", self.cached("\(url)?download")))
     }
+
+    private func cached(_ url: String) -> String { Self.escape(self.cacheOrigin ?? "") + url }
 
     private static func noPreview(of item: Item, attributes: String = "") -> String {
         """

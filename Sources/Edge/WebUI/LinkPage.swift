@@ -15,6 +15,8 @@ struct LinkPage {
     var origin: String?
     /// The breadcrumbs, starting at the shared item.
     var folders: [Folder] = []
+    /// The origin of the cache node that serves the visitor's downloads, previews and thumbnails.
+    var cacheOrigin: String?
 
     /// Escapes text for HTML, and replaces bidirectional control characters, which could disguise
     /// an executable as an image.

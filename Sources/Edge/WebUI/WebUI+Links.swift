@@ -111,7 +111,8 @@ extension WebUI {
         let urls = Self.urls(along: path, at: root)
         let page = LinkPage(
             title: Self.name(of: found.item, in: drive), origin: "Shared by \(link.creator.text)",
-            folders: try await self.folders(above: path, urls, opened, exchange))
+            folders: try await self.folders(above: path, urls, opened, exchange),
+            cacheOrigin: self.cacheOrigin(for: link, exchange))
         let url = urls.last ?? root
         guard found.item.isFolder else {
             let view = hasPreview ? FileType(of: found.item).preview : nil
@@ -119,7 +120,8 @@ extension WebUI {
                 view == .text || view == .markdown
                 ? try await self.readText(found, opened, exchange) : nil
             return await Self.respond(
-                page.file(found.item, at: url, view: view, text: text), exchange)
+                page.file(found.item, at: url, view: view, text: text), exchange,
+                embedding: page.cacheOrigin)
         }
         let children = try await self.hidingRefusals { () async throws(DriveError) in
             try await self.drives.drive(drive, for: subject, deadline: exchange.deadline)
@@ -128,7 +130,18 @@ extension WebUI {
         let body = page.folder(
             children, at: url, hasThumbnails: hasPreview,
             acceptsUploads: link.terms.role == .editor && path.names.isEmpty)
-        await Self.respond(body, exchange)
+        await Self.respond(body, exchange, embedding: page.cacheOrigin)
+    }
+
+    /// Returns the visitor's cache node, if the link's page should name it. The node learns the
+    /// link, so that must allow no uploads. It couldn't cache a link with a download limit, and
+    /// wouldn't get the cookie for a password.
+    private func cacheOrigin(for link: DriveLink, _ exchange: APIExchange) -> String? {
+        guard link.terms.role == .viewer, link.password == nil, link.terms.maxDownloads == nil,
+            let origin = exchange.nearestCache(in: self.drives.objects.metadata.cluster)
+        else { return nil }
+        // Browsers block mixed content.
+        return exchange.isSecure && !origin.hasPrefix("https:") ? nil : origin
     }
 
     private static func name(of item: Item, in drive: BucketName) -> String {
@@ -190,8 +203,10 @@ extension WebUI {
         try await response.serve(thumbnail, in: drive, of: self.drives.objects, to: exchange)
     }
 
-    private static func respond(_ page: [UInt8], _ exchange: APIExchange) async {
-        var headers = Self.headers(exchange)
+    private static func respond(
+        _ page: [UInt8], _ exchange: APIExchange, embedding origin: String? = nil
+    ) async {
+        var headers = Self.headers(exchange, origin.map { Self.policy(connectingTo: [$0]) })
         headers.addChecked("Cache-Control", "private, no-cache")
         headers.addChecked("Content-Type", "text/html; charset=utf-8")
         await exchange.respond(.ok, headers, body: page)

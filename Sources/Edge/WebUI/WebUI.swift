@@ -41,7 +41,7 @@ package struct WebUI: EdgeAPI {
     /// The default Content Security Policy: same-origin scripts and styles only, and no framing.
     private static let policy = Self.policy(connectingTo: [])
 
-    private static func policy(connectingTo others: [String]) -> String {
+    static func policy(connectingTo others: [String]) -> String {
         let edges = (["'self'"] + others).joined(separator: " ")
         // An `http:` or `https:` source doesn't match WebSocket URLs.
         let sockets = others.map { " ws" + $0.dropFirst("http".count) }.joined()

@@ -128,7 +128,7 @@ extension SimulatedCluster {
     }
 
     /// Runs an operator's command on the client machine.
-    private func operate<Value: Sendable>(
+    package func operate<Value: Sendable>(
         _ work: @escaping @Sendable () async throws(OperatorError) -> Value
     ) async throws(OperatorError) -> Value {
         let result = await self.run(on: self.clientMachine, timeout: Self.timeout) {

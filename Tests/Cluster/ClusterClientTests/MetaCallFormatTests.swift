@@ -133,9 +133,11 @@ import Wire
             "held master keys", HeldMasterKeys(ids: Self.masterKeys),
             "01" + "01000000" + String(repeating: "05", count: 16)),
         Sample(
-            "sign link", SignLinkRequest(policy: Self.policy),
-            "01" + Self.counted(Self.policy.encoded())),
-        Sample("signed", SignLinkResponse.signed(query: "a=b"), "01" + "03000000613d62"),
+            "sign link", SignLinkRequest(policies: [Self.policy]),
+            "01" + "01000000" + Self.counted(Self.policy.encoded())),
+        Sample(
+            "signed", SignLinkResponse.signed(queries: ["a=b"]),
+            "01" + "01000000" + "03000000613d62"),
         Sample("no link key", SignLinkResponse.noKey, "02"),
         Sample("unsound", SignLinkResponse.invalidPolicy, "03"),
     ]

@@ -61,6 +61,19 @@ struct LinkCreator {
         #expect(try LinkPolicy(decoding: policy.encoded()) == policy)
     }
 
+    @Test func `a policy with a user appends it in version 2`() throws {
+        var policy = LinkCreator.policy()
+        let start = Hex.encode(policy.encoded().dropFirst())
+        policy.bodySHA256 = [UInt8](repeating: 6, count: 32)
+        #expect(try LinkCreator().signer.link(for: policy) == nil)
+        policy.user = LinkUser(name: "ada", session: [UInt8](repeating: 5, count: 32))
+        let (session, body) = (
+            String(repeating: "05", count: 32), String(repeating: "06", count: 32)
+        )
+        #expect(Hex.encode(policy.encoded()) == "02\(start)0300000061646101\(session)01\(body)")
+        #expect(try LinkPolicy(decoding: policy.encoded()) == policy)
+    }
+
     @Test func `the query of a link is stable`() throws {
         let creator = try LinkCreator()
         let link = try #require(creator.signer.link(for: LinkCreator.policy()))

@@ -183,35 +183,6 @@ import Testing
         }
     }
 
-    @Test func `a URL signed with one drive's key is invalid for another drive`() throws {
-        try APIClient.run { ada, ben in
-            let id = try #require(try await ben.put("ben/notes.txt", "hello")["id"]?.text)
-            let session = UserSession(
-                token: TokenHash(of: ben.token), user: try #require(UserName("ben")),
-                epoch: 0,
-                label: "", created: Timestamp(milliseconds: 0), expires: Timestamp(milliseconds: 0))
-            let cases: [(path: String, key: String, status: Status)] = [
-                ("/v1/content/\(id)", "ben", .ok), ("/v1/content/\(id)", "ada", .unauthorized),
-                ("/v1/files/\(id)", "ben", .unauthorized), ("/v1/drives", "ben", .unauthorized),
-            ]
-            for (path, key, status) in cases {
-                let drive = try #require(BucketName(key))
-                let target = try await ada.testbed.retry {
-                    await $0.withAccess(on: ada.testbed[0]) {
-                        access, _, deadline throws(AccessError) in
-                        do throws(DriveError) {
-                            return try await SignedRequests(DriveAccess(access)).sign(
-                                "GET", path, in: drive, for: session, lifetime: .seconds(60),
-                                deadline: deadline)
-                        } catch { throw .unavailable("\(error)") }
-                    }
-                }
-                let response = try await ada.send("GET", target, [("Authorization", "")])
-                #expect(response.status == status, "\(path) signed by \(key)")
-            }
-        }
-    }
-
     @Test func `no log line contains a secret from a URL`() throws {
         var settings = SimulatedClusterSettings()
         settings.nodeCount = 3

@@ -112,6 +112,7 @@ enum RoleTable {
         Row("POST batch", #"{"changes": []}"#, signedIn),
         // Each file has its own status.
         Row("POST fetch", #"{"files": [{"id": "<file>"}]}"#, signedIn),
+        Row("POST download-urls", #"{"files": [{"id": "<file>"}]}"#, signedIn),
         // Strangers find nothing in the trash, and nothing to restore.
         Row("GET trash?drive=<drive>", signedIn),
         Row(

@@ -76,6 +76,9 @@ struct Upload: Sendable {
             let upload = try await Upload(ben, Self.small, ["path": "ben/a"])
             let line = "PUT \(upload.url(0))"
             try await ben.anonymous.expect(400, line, text: "other").hasCode("wrong-digest")
+            // Neither a session nor a parameter lifts the URL's restriction.
+            let other = Array("other".utf8)
+            try await ben.expect(400, "\(line)&sha256=\(other.sha256)", body: other)
             try await ben.get("uploads/\(upload.id)").has(["received": 0])
             for edge in [1, 2] {
                 try await upload.put(0, edge: edge).has([
@@ -94,10 +97,21 @@ struct Upload: Sendable {
             let url = upload.url(0)
             for forged in [url.replacing("/chunks/1", with: "/chunks/2"), "\(url.dropLast(4))AAAA"]
             {
-                try await ben.anonymous.expect(401, "PUT \(forged)", body: upload.chunks[1])
+                try await ben.anonymous.expect(403, "PUT \(forged)", body: upload.chunks[1])
             }
             try await ben.anonymous.expect(401, "GET uploads/\(upload.id)")
             try await ada.expect(404, "GET uploads/\(upload.id)")
+        }
+    }
+
+    @Test func `an upload with more chunks than one signing call gets a URL for each`() throws {
+        try APIClient.run { _, ben in
+            let plan: JSONValue = ["path": "ben/a", "size": .integer(600 * [UInt8].blockBytes)]
+            let upload = try await ben.expect(
+                201, "POST uploads", plan.with(["chunk_size": 4_194_304]))
+            expectEqual(Set(upload.rows("chunks", "url")).count, 600)
+            try await ben.anonymous.expect(
+                200, "PUT \(upload.string("chunks.599.url"))", body: .large([UInt8].blockBytes))
         }
     }
 

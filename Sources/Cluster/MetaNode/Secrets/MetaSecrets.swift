@@ -142,16 +142,22 @@ package final class MetaSecrets: Sendable {
             secret, context: context, nonce: randomness(MasterKey.nonceSizeBytes))
     }
 
-    func sign(_ policy: LinkPolicy, with key: LinkKey) throws(UnwrapError) -> SignLinkResponse {
+    func sign(
+        _ policies: [LinkPolicy], with key: LinkKey
+    ) throws(UnwrapError) -> SignLinkResponse {
         let seed = try self.masterKeys.unwrap(
             key.wrappedPrivateKey, context: Context.linkKey(key.id))
         guard let number = UInt32(key.id), let privateKey = Ed25519PrivateKey(seed: seed) else {
             return .noKey
         }
-        var policy = policy
-        policy.keyID = LinkKeyID(number)
         let signer = LinkSigner { privateKey.sign($0) }
-        return signer.link(for: policy).map { .signed(query: $0.query) } ?? .invalidPolicy
+        var queries: [String] = []
+        for var policy in policies {
+            policy.keyID = LinkKeyID(number)
+            guard let link = signer.link(for: policy) else { return .invalidPolicy }
+            queries.append(link.query)
+        }
+        return .signed(queries: queries)
     }
 
     /// Rewraps a secret with another master key.

@@ -158,13 +158,20 @@ struct SecretCalls: Sendable {
     ) async -> Result<any WireMessage, SecretError> {
         let query = QueryRequest(
             group: .system, freshness: .local, query: AnyQuery(LinkKeysQuery()))
-        return await self.read(query) { outcome throws(UnwrapError) in
-            guard case .answer(let answer, _) = outcome,
-                let keys = answer.found(by: LinkKeysQuery.self),
-                let newest = keys.filter({ $0.algorithm == .ed25519 })
-                    .max(by: { (UInt32($0.id) ?? 0) < (UInt32($1.id) ?? 0) })
-            else { return SignLinkResponse.noKey }
-            return try self.secrets.sign(request.policy, with: newest)
+        let keys: [LinkKey]
+        switch await self.meta.query(query) {
+        case .success(.answer(let answer, _)): keys = answer.found(by: LinkKeysQuery.self) ?? []
+        case .success(.refused): keys = []
+        case .failure(let failure): return .failure(.state(failure))
+        }
+        let newest = keys.filter { $0.algorithm == .ed25519 }
+            .max { (UInt32($0.id) ?? 0) < (UInt32($1.id) ?? 0) }
+        guard let newest else { return .success(SignLinkResponse.noKey) }
+        // A batch would stall the Raft groups on this loop.
+        return await self.environment.blocking(.compute) {
+            do throws(UnwrapError) {
+                return .success(try self.secrets.sign(request.policies, with: newest))
+            } catch { return .failure(.unwrap(error)) }
         }
     }
 
@@ -172,14 +179,7 @@ struct SecretCalls: Sendable {
         _ group: GroupID, _ query: some Query,
         _ answer: (QueryResponse) throws(UnwrapError) -> any WireMessage
     ) async -> Result<any WireMessage, SecretError> {
-        await self.read(
-            QueryRequest(group: group, freshness: .linearizable, query: AnyQuery(query)), answer)
-    }
-
-    private func read(
-        _ request: QueryRequest,
-        _ answer: (QueryResponse) throws(UnwrapError) -> any WireMessage
-    ) async -> Result<any WireMessage, SecretError> {
+        let request = QueryRequest(group: group, freshness: .linearizable, query: AnyQuery(query))
         switch await self.meta.query(request) {
         case .success(let outcome):
             do throws(UnwrapError) { return .success(try answer(outcome)) } catch {

@@ -10,8 +10,14 @@ import Primitives
 enum ContentOperations {
     static func get(_ request: FilesRequest) async throws(Refusal) {
         let file = try FileReference(path: request.captures, field: "path")
-        let subject = try request.subject
         let version = try request.parameter("version_id").map(VersionOperations.id)
+        try await self.send(file, version: version, request)
+    }
+
+    static func send(
+        _ file: FileReference, version: VersionID?, _ request: FilesRequest
+    ) async throws(Refusal) {
+        let subject = try request.subject
         let found = try await request.find(file, version: version, withBytes: true)
         guard found.place.isPresent else { throw Refusal(of: DriveRefusal.noSuchItem) }
         guard !found.item.isFolder else {

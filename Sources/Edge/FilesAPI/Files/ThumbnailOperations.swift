@@ -2,12 +2,18 @@ import Catalog
 import DriveAccess
 import Gateway
 import HTTPSyntax
+import Primitives
 
 /// Serves thumbnails of image files.
 enum ThumbnailOperations {
     static func get(_ request: FilesRequest) async throws(Refusal) {
-        let file = try request.file
         let version = try request.parameter("version_id").map(VersionOperations.id)
+        try await self.send(try request.file, version: version, request)
+    }
+
+    static func send(
+        _ file: FileReference, version: VersionID?, _ request: FilesRequest
+    ) async throws(Refusal) {
         let subject = try request.subject
         let exchange = request.exchange
         let thumbnail = try await mappingErrors { () throws(DriveError) in

@@ -7,6 +7,7 @@ import HTTPSyntax
 import IORuntime
 import ObjectAccess
 import Primitives
+import Signing
 
 /// Resumable uploads, whose chunks a client may send to any edge, in parallel and in any order.
 enum UploadOperations {
@@ -180,6 +181,7 @@ enum UploadOperations {
             }
             stated.sha256 = bytes
         }
+        if let signed = request.signedURL?.policy.bodySHA256 { stated.sha256 = signed }
         if let sent = stated.sizeBytes, sent != size {
             throw .invalid("chunk", "Chunk \(number) must be \(size) bytes long, but is \(sent)")
         }
@@ -216,7 +218,7 @@ enum UploadOperations {
         of upload: FileUpload, _ name: UploadName, _ request: FilesRequest
     ) async throws(Refusal) -> ObjectReader {
         // With patches and `sha256`, whoever has the URL could guess the base byte by byte.
-        guard request.signer == nil else { throw .notSignedIn }
+        guard request.signedURL == nil else { throw .notSignedIn }
         let subject = try request.subject
         let base = try await mappingErrors { () throws(DriveError) in
             try await UploadBase(
@@ -364,25 +366,28 @@ enum UploadOperations {
     static func chunks(
         of upload: FileUpload, _ name: UploadName, hashes: [[UInt8]]?, _ request: FilesRequest
     ) async throws(Refusal) -> [Chunk] {
-        guard let session = request.signedIn?.session else { throw .notSignedIn }
-        var chunks: [Chunk] = []
-        for place in 1...upload.plan.chunkCount {
-            guard let number = PartNumber(place), let size = upload.plan.size(of: number) else {
-                continue
-            }
-            guard upload.finished == nil, !upload.received.contains(number) else {
-                chunks.append(Chunk(number: place, size: size, url: nil))
-                continue
-            }
-            let query = hashes.map { "sha256=\(Hex.encode($0[place - 1]))" } ?? ""
-            let target = try await mappingErrors { () throws(DriveError) in
-                try await SignedRequests(request.drives).sign(
-                    "PUT", "/v1/uploads/\(self.id(name))/chunks/\(place)", query: query,
-                    in: name.bucket, for: session, lifetime: SignedRequests.uploadLifetime,
-                    deadline: request.deadline)
-            }
-            chunks.append(Chunk(number: place, size: size, url: request.exchange.url(of: target)))
+        let numbers = (1...upload.plan.chunkCount).compactMap { PartNumber($0) }
+        let missing = numbers.filter { upload.finished == nil && !upload.received.contains($0) }
+        let targets = missing.map { number in
+            DriveURLs.Target(
+                "/v1/uploads/\(self.id(name))/chunks/\(number)",
+                bodySHA256: hashes?[Int(number.rawValue) - 1])
         }
-        return chunks
+        let signed = try await request.sign(targets, self.urlTerms(request))
+        let urls = Dictionary(uniqueKeysWithValues: zip(missing, signed))
+        return numbers.compactMap { number in
+            guard let size = upload.plan.size(of: number) else { return nil }
+            return Chunk(
+                number: Int(number.rawValue), size: size,
+                url: urls[number].map(request.exchange.url))
+        }
+    }
+
+    /// The lifetime of a chunk's URL, which equals an upload's idle timeout.
+    private static let urlSeconds: Int64 = 7 * 86_400
+
+    static func urlTerms(_ request: FilesRequest) -> DriveURLs.Terms {
+        let now = request.drives.environment.wallClock
+        return DriveURLs.Terms(.write, expirySeconds: now.seconds + self.urlSeconds)
     }
 }

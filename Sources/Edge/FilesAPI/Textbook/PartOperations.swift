@@ -38,21 +38,17 @@ enum PartOperations {
 
     /// `POST /api/get-presigned-url {fileName, uploadId, partNumber}`.
     static func sign(_ request: FilesRequest) async throws(Refusal) {
-        guard let session = request.signedIn?.session else { throw .notSignedIn }
         let document = try await request.document()
         let (key, id) = (try self.key(document), try self.id(document))
         guard let number = try document.number("partNumber"),
             let part = PartNumber(Int(clamping: number))
         else { throw .invalid("partNumber", "partNumber must be from 1 to 10,000") }
         let name = String(decoding: PercentCoding.encode(key.utf8), as: UTF8.self)
-        let target = try await mappingErrors { () throws(DriveError) in
-            try await SignedRequests(request.drives).sign(
-                "PUT", "/api/parts/\(id)/\(part)", query: "fileName=\(name)",
-                in: session.user.drive, for: session, lifetime: SignedRequests.uploadLifetime,
-                deadline: request.deadline)
-        }
-        await request.respond(
-            .ok, .object([Member("presignedUrl", .text(request.exchange.url(of: target)))]))
+        // The name needn't be signed, since the upload accepts only its own.
+        let target = try await request.sign(
+            [DriveURLs.Target("/api/parts/\(id)/\(part)")], UploadOperations.urlTerms(request))[0]
+        let url = request.exchange.url(of: "\(target)&fileName=\(name)")
+        await request.respond(.ok, .object([Member("presignedUrl", .text(url))]))
     }
 
     static func put(_ request: FilesRequest) async throws(Refusal) {

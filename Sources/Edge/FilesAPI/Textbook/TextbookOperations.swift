@@ -7,6 +7,7 @@ import HTTPSyntax
 import IORuntime
 import ObjectAccess
 import Primitives
+import Signing
 
 /// The textbook API's calls below `/files`.
 enum TextbookOperations {
@@ -251,22 +252,22 @@ enum TextbookOperations {
         await request.respond(.ok, .object([Member("metadata", self.describe(place.item))]))
     }
 
-    /// Returns a signed download URL that is valid for five minutes.
+    private static let downloadSeconds: Int64 = 300
+
+    /// Returns a signed URL for the current version that is valid for five minutes.
     static func download(_ request: FilesRequest) async throws(Refusal) {
         let file = try request.file
         let place = try await request.findPresent(file)
-        guard let session = request.signedIn?.session else { throw .notSignedIn }
-        guard !place.item.isFolder else { throw Refusal(of: DriveRefusal.wrongKind) }
-        let id = FileDocument.id(place.item.number, in: file.drive)
-        let target = try await mappingErrors { () throws(DriveError) in
-            try await SignedRequests(request.drives).sign(
-                "GET", "/v1/content/\(id)", in: file.drive, for: session,
-                lifetime: SignedRequests.readLifetime, deadline: request.deadline)
-        }
+        guard let head = place.item.file?.head else { throw Refusal(of: DriveRefusal.wrongKind) }
+        let path = DownloadURLOperations.path(of: place.item.number, head.version, in: file.drive)
+        let expiry = request.drives.environment.wallClock.seconds + self.downloadSeconds
+        let target = try await request.sign(
+            [DriveURLs.Target(path)], DriveURLs.Terms(.read, expirySeconds: expiry))[0]
         await request.respond(
             .ok,
             .object([
-                Member("download_url", .text(request.exchange.url(of: target))),
+                Member(
+                    "download_url", .text(DownloadURLOperations.nearestOrigin(request) + target)),
                 Member("metadata", self.describe(place.item)),
             ]))
     }

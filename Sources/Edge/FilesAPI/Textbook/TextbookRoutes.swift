@@ -1,4 +1,5 @@
 import HTTPSyntax
+import Signing
 
 /// The textbook API: the file service that system design textbooks use as their example. Programs
 /// written for it work unchanged. Each call is a thin adapter over `/v1`, on the user's own drive.
@@ -18,7 +19,7 @@ extension FilesRoute {
         // it.
         .init(.post, "api/initiate-upload", for: .allFiles, PartOperations.begin),
         .init(.post, "api/get-presigned-url", for: .allFiles, PartOperations.sign),
-        .init(.put, "api/parts/{}/{}", for: .allFiles, signedBy: .ownDrive, PartOperations.put),
+        .init(.put, "api/parts/{}/{}", for: .allFiles, PartOperations.put),
         .init(.post, "api/complete-upload", for: .allFiles, PartOperations.complete),
     ]
 
@@ -30,9 +31,7 @@ extension FilesRoute {
     static func isTextbook(_ head: RequestHead) -> Bool {
         let hasBearerToken =
             head.headers.text("authorization")?.lowercased().hasPrefix("bearer ") == true
-        let isSigned =
-            head.query.map { String(decoding: $0, as: UTF8.self) }?
-            .contains("&signature=") == true
+        let isSigned = Link.isPresent(in: head.query)
         guard hasBearerToken || isSigned else { return self.mayHaveTokenInBody(head) }
         return self.textbookPaths.contains { head.path.elementsEqual($0.utf8) }
             || self.textbookPrefixes.contains { head.path.starts(with: $0.utf8) }

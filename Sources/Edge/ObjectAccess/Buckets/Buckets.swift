@@ -14,13 +14,6 @@ package final class OpenBucket: Sendable {
         self.key = key
     }
 
-    /// Returns an HMAC of `text` under a key derived from the bucket's key.
-    ///
-    /// - Parameter purpose: The key derivation label. A MAC is valid only for its own purpose.
-    package func proof(of text: [UInt8], for purpose: String) -> [UInt8] {
-        HMACSHA256.authenticate(text, key: self.key.derived(for: Array(purpose.utf8)).bytes)
-    }
-
     /// Derives a key from the bucket's key, which stays the same when the master key is rotated.
     package func key(for purpose: [UInt8]) -> SymmetricKey { self.key.derived(for: purpose) }
 }

@@ -1,7 +1,6 @@
 import Catalog
 import ClusterClient
 import Cryptography
-import Gateway
 import IORuntime
 import ObjectAccess
 import Primitives

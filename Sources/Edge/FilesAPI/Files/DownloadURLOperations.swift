@@ -1,0 +1,175 @@
+import Catalog
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import HTTPTransport
+import IORuntime
+import ObjectAccess
+import Primitives
+import Signing
+
+/// Creates and serves download URLs: `/f/DRIVE:ID/VERSION`, signed for one user.
+///
+/// They are all that a client sends to a cache node. The path is the same for every user, so a
+/// cache node that has a small file can say so before it knows whether the URL is valid.
+enum DownloadURLOperations {
+    private static let maxFiles = 1_000
+    private static let documentLimitBytes = 1 << 20
+    private static let maxConcurrentLookups = 16
+    private static let lifetimeSeconds: ClosedRange<UInt64> = 1...604_800
+    /// By default, a URL expires with the window after the current one. Asking again within a
+    /// window returns the same URL, which caches and browsers still know.
+    private static let windowSeconds: Int64 = 3_600
+
+    private struct Wanted: Sendable {
+        let file: FileReference
+        let version: VersionID?
+        let isThumbnail: Bool
+    }
+
+    private struct Found: Sendable {
+        let path: String
+        /// What a client needs to verify the download.
+        let members: [Member]
+    }
+
+    // MARK: Creating
+
+    /// `POST /v1/download-urls`.
+    static func create(_ request: FilesRequest) async throws(Refusal) {
+        let document = try await request.document(limitBytes: Self.documentLimitBytes)
+        try document.allow(only: ["files", "life", "expires_in", "network", "bind_session"])
+        let terms = try self.terms(in: document, at: request.drives.environment.wallClock)
+        let (wanted, drive) = try self.files(in: document)
+        try await request.checkLife(try document.text("life"), of: drive)
+        let (drives, subject, deadline) = (request.drives, try request.subject, request.deadline)
+        let results = await DriveAccess.concurrently(wanted, limit: Self.maxConcurrentLookups) {
+            (wanted) async throws(DriveError) in
+            try await Self.find(wanted, for: subject, drives, deadline)
+        }
+        var targets: [DriveURLs.Target] = []
+        for case .success(let found) in results { targets.append(DriveURLs.Target(found.path)) }
+        var signed = try await request.sign(targets, terms)[...]
+        let (nearest, origin) = (self.nearestOrigin(request), request.exchange.origin)
+        let expiry = ISOTime.textInSeconds(Timestamp(milliseconds: terms.expirySeconds * 1_000))
+        let files = results.map { result -> JSONValue in
+            switch result {
+            case .success(let found):
+                let target = signed.removeFirst()
+                let urls = [
+                    Member("url", .text(nearest + target)),
+                    Member("origin_url", .text(origin + target)),
+                    Member("expires_at", .text(expiry)),
+                ]
+                return .object(urls + found.members)
+            case .failure(let error): return ["problem": error.refusal.problem(request.exchange.id)]
+            }
+        }
+        await request.respond(.ok, ["files": .array(files)])
+    }
+
+    static func path(of item: ItemNumber, _ version: VersionID, in drive: BucketName) -> String {
+        "/f/\(FileDocument.id(item, in: drive))/\(version)"
+    }
+
+    /// Returns the origin of the client's cache node, or else that of this edge.
+    static func nearestOrigin(_ request: FilesRequest) -> String {
+        request.exchange.nearestCache(in: request.drives.objects.metadata.cluster)
+            ?? request.exchange.origin
+    }
+
+    private static func terms(
+        in document: JSONBody, at now: Timestamp
+    ) throws(Refusal) -> DriveURLs.Terms {
+        var expiry = (now.seconds / Self.windowSeconds + 2) * Self.windowSeconds
+        if let seconds = try document.number("expires_in") {
+            guard Self.lifetimeSeconds.contains(seconds) else {
+                throw .invalid("expires_in", "expires_in must be from 1 to 604800 seconds")
+            }
+            expiry = now.seconds + Int64(seconds)
+        }
+        var terms = DriveURLs.Terms(.read, expirySeconds: expiry)
+        if let text = try document.text("network") {
+            guard let network = IPNetwork(text) else {
+                throw .invalid("network", "network must be an IP address or a CIDR range")
+            }
+            terms.network = network
+        }
+        terms.isBoundToSession = try document.choice("bind_session") ?? true
+        return terms
+    }
+
+    private static func files(in document: JSONBody) throws(Refusal) -> ([Wanted], BucketName) {
+        var files: [Wanted] = []
+        for value in try document.list("files", limit: Self.maxFiles) ?? [] {
+            let member = JSONBody(value)
+            let file =
+                if let path = try member.text("path", limitBytes: 1 << 14) {
+                    try FileReference(path: path, field: "path")
+                } else {
+                    try FileReference(id: try member.requiredText("id"), field: "id")
+                }
+            files.append(
+                Wanted(
+                    file: file, version: try member.text("version_id").map(VersionOperations.id),
+                    isThumbnail: try member.flag("thumbnail")))
+        }
+        guard let drive = files.first?.file.drive, files.allSatisfy({ $0.file.drive == drive })
+        else { throw .invalid("files", "files must have at least one entry, all in one drive") }
+        return (files, drive)
+    }
+
+    private static func find(
+        _ wanted: Wanted, for subject: Subject, _ drives: DriveAccess, _ deadline: Instant
+    ) async throws(DriveError) -> Found {
+        let drive = wanted.file.drive
+        // Only the head of an old version isn't part of its item.
+        let found = try await drives.find(
+            wanted.file.path, version: wanted.version, in: drive, for: subject,
+            withBytes: wanted.version != nil, deadline: deadline)
+        guard found.place.isPresent else { throw .refused(.noSuchItem) }
+        guard let latest = found.item.file else { throw .refused(.wrongKind) }
+        let head = found.object?.head ?? latest.head
+        let details = head.version == latest.head.version ? latest.details : FileDetails()
+        func hash(_ bytes: [UInt8]?) -> JSONValue {
+            wanted.isThumbnail ? .null : bytes.map { .text(Hex.encode($0)) } ?? .null
+        }
+        let path = self.path(of: found.item.number, head.version, in: drive)
+        return Found(
+            path: wanted.isThumbnail ? "\(path)/thumbnail" : path,
+            members: [
+                Member("id", .text(FileDocument.id(found.item.number, in: drive))),
+                Member("version_id", .text(head.version.description)),
+                Member("size", .size(head.size)), Member("executable", .bool(details.isExecutable)),
+                Member("content_hash", hash(details.contentHash)),
+                Member("sha256", hash(head.sha256)),
+            ])
+    }
+
+    // MARK: Serving
+
+    static func get(_ request: FilesRequest) async throws(Refusal) {
+        let version = try VersionOperations.id(request.captures[1])
+        try await ContentOperations.send(try request.file, version: version, request)
+    }
+
+    static func getThumbnail(_ request: FilesRequest) async throws(Refusal) {
+        let version = try VersionOperations.id(request.captures[1])
+        try await ThumbnailOperations.send(try request.file, version: version, request)
+    }
+
+    private static let anyOrigin = CrossOriginRule(
+        origins: ["*"], methods: ["GET", "HEAD"], requestHeaders: ["*"], exposedHeaders: ["*"],
+        maxAgeSeconds: 3_600)
+
+    /// Lets any web page read the response, since the URL is its only credential. The headers are
+    /// sent even without `Origin`, because the response may be reused.
+    ///
+    /// - Returns: Whether the request was a preflight, and has been answered.
+    static func allowAnyOrigin(_ exchange: APIExchange) async -> Bool {
+        let request = CrossOriginRequest(exchange.head)
+        return await self.anyOrigin.apply(
+            to: exchange, for: request ?? CrossOriginRequest(origin: "*", method: "GET"))
+    }
+}

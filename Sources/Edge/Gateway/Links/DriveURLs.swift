@@ -1,0 +1,137 @@
+import Catalog
+import ClusterClient
+import HTTPSyntax
+import IORuntime
+import Primitives
+import Signing
+
+/// Signed URLs into drives, by which a user delegates one download or upload without sharing their
+/// session token.
+///
+/// Such a URL acts as its user, whose permissions are checked when it is used. It is suspended and
+/// revoked with its session, or without one, like the user's access keys.
+package struct DriveURLs: Sendable {
+    /// What the URLs of one batch have in common.
+    package struct Terms: Sendable {
+        package let methods: LinkMethods
+        package let expirySeconds: Int64
+        /// The network that the client must be in, if any.
+        package var network: IPNetwork?
+        /// Only sessions without a scope may set this to `false`, since the URL then has none.
+        package var isBoundToSession = true
+
+        package init(_ methods: LinkMethods, expirySeconds: Int64) {
+            self.methods = methods
+            self.expirySeconds = expirySeconds
+        }
+    }
+
+    /// What one URL allows.
+    package struct Target: Sendable {
+        /// The absolute path. It must need no percent-encoding.
+        package let path: String
+        /// The SHA-256 of the only body that may be uploaded, if restricted.
+        package let bodySHA256: [UInt8]?
+
+        package init(_ path: String, bodySHA256: [UInt8]? = nil) {
+            self.path = path
+            self.bodySHA256 = bodySHA256
+        }
+    }
+
+    /// A valid URL, and the subject that its holder acts as.
+    package struct Verified: Sendable {
+        package let policy: LinkPolicy
+        package let subject: Subject
+    }
+
+    private let links: LinkAuthenticator
+    private let users: UserAuthenticator
+
+    package init(links: LinkAuthenticator, users: UserAuthenticator) {
+        self.links = links
+        self.users = users
+    }
+
+    /// Returns the path and query of a URL for each target.
+    ///
+    /// The same arguments yield the same URLs until the key is rotated, so caches recognize them.
+    package func sign(
+        _ targets: [Target], _ terms: Terms, for signedIn: SignedInUser, deadline: Instant
+    ) async throws(Refusal) -> [String] {
+        guard terms.isBoundToSession || signedIn.session.mayManageAccount else {
+            throw Refusal(
+                .forbidden, "An app password or scoped session can't create URLs that outlive it")
+        }
+        let user = LinkUser(
+            name: signedIn.user.name.text,
+            session: terms.isBoundToSession ? signedIn.session.token.sha256 : nil)
+        let policies = targets.map { target in
+            var policy = LinkPolicy(
+                id: LinkID(0), keyID: LinkKeyID(0), methods: terms.methods,
+                path: .exact(Array(target.path.utf8.dropFirst())), notBeforeSeconds: 0,
+                expirySeconds: terms.expirySeconds, epochs: Self.epochs(of: signedIn.user),
+                network: terms.network)
+            policy.user = user
+            policy.bodySHA256 = target.bodySHA256
+            return policy
+        }
+        let queries = try await self.links.sign(policies, deadline: deadline)
+        return zip(targets, queries).map { "\($0.path)?\($1)" }
+    }
+
+    /// Authenticates a request by its URL. The request is stopped if the URL is revoked later.
+    ///
+    /// - Throws: 403 unless the URL is a valid link into a drive that allows this request.
+    package func authenticate(_ exchange: APIExchange) async throws(Refusal) -> Verified {
+        let link = try await self.links.authenticLink(exchange)
+        // The owner of a bucket named `api` can get links with the paths of the textbook API.
+        guard let holder = link.policy.user, let name = UserName(holder.name) else {
+            throw self.links.refused(.wrongPath)
+        }
+        try self.links.check(link, allows: exchange.head.path.dropFirst(), exchange)
+        let token = holder.session.flatMap { TokenHash(sha256: $0) }
+        guard let current = try await self.current(link, name, token, exchange.deadline) else {
+            throw self.links.refused(.revoked)
+        }
+        exchange.requireCredential { try await self.current(link, name, token, $0) != nil }
+        var subject = Subject(name)
+        subject.teams = current.user.teams
+        subject.origin = RequestOrigin(address: exchange.clientAddress, label: "signed URL")
+        if let signedIn = current.signedIn {
+            subject.scope = signedIn.session.fileScope
+            self.users.requireTeams(of: signedIn, for: exchange)
+        }
+        self.links.allowed()
+        return Verified(policy: link.policy, subject: subject)
+    }
+
+    private struct Current {
+        let user: User
+        let signedIn: SignedInUser?
+    }
+
+    /// Returns the link's user and session, or `nil` if the link is suspended or revoked.
+    private func current(
+        _ link: Link, _ name: UserName, _ token: TokenHash?, _ deadline: Instant
+    ) async throws(Refusal) -> Current? {
+        guard try await self.links.hasKey(of: link, deadline: deadline) else { return nil }
+        if let token {
+            let signedIn = try await self.users.session(token, in: name.slot, deadline: deadline)
+            guard let signedIn, signedIn.user.name == name else { return nil }
+            return Current(user: signedIn.user, signedIn: signedIn)
+        }
+        let user: User?
+        do throws(ClusterError) {
+            user = try await self.links.cluster.query(UserQuery(name), deadline: deadline).found
+        } catch { throw Refusal(of: error) }
+        guard let user, !user.isDisabled, link.policy.epochs == Self.epochs(of: user) else {
+            return nil
+        }
+        return Current(user: user, signedIn: nil)
+    }
+
+    private static func epochs(of user: User) -> LinkEpochs {
+        LinkEpochs(bucket: Epoch(0), creator: Epoch(UInt64(user.keyEpoch)))
+    }
+}
