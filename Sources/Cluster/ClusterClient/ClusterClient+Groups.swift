@@ -45,7 +45,7 @@ extension ClusterClient {
         }
     }
 
-    /// Submits an idempotent command from a process that has no role and thus no session.
+    /// Submits an idempotent command without a session, which stores and operators lack.
     ///
     /// - Throws: As `propose` does, and `ClusterError.malformed` if the result is a refusal.
     package func submitWithoutSession<C: Command>(

@@ -3,12 +3,17 @@ import PeerTransport
 import Primitives
 import Wire
 
-/// The call kinds that a meta node serves. The values are part of the wire protocol.
+/// The call kinds that a meta node serves. The values are part of the wire protocol, and each needs
+/// an entry in `CallTable`.
 package enum MetaCallKind {
+    /// One-way messages, each a `RaftEnvelope`.
+    package static let raftMessages: UInt16 = 0x0101
+    package static let raftHeartbeats: UInt16 = 0x0102
     package static let propose: UInt16 = 0x0110
     package static let query: UInt16 = 0x0111
     /// An empty request, answered with `ClockResponse`.
     package static let clock: UInt16 = 0x0112
+    package static let mayLeave: UInt16 = 0x0113
     package static let signingKey: UInt16 = 0x0120
     package static let bucketKey: UInt16 = 0x0121
     package static let signLink: UInt16 = 0x0122
@@ -19,6 +24,11 @@ package enum MetaCallKind {
     package static let generateCredential: UInt16 = 0x0128
     package static let signIn: UInt16 = 0x0129
     package static let userCommand: UInt16 = 0x012a
+    package static let snapshotManifest: UInt16 = 0x0130
+    /// A `SnapshotPieceRequest`, answered with the piece's CRC-32C and its bytes.
+    package static let snapshotPiece: UInt16 = 0x0131
+    /// A `SnapshotWantedRequest` from a replica that has lost its state but not its log.
+    package static let snapshotWanted: UInt16 = 0x0132
     package static let follow: UInt16 = 0x0140
     package static let readIndex: UInt16 = 0x0141
     package static let syncNotes: UInt16 = 0x0150
@@ -35,7 +45,7 @@ package enum MetaCallRefusal {
     package static let state: UInt16 = 0x0103
     /// The caller gave up or the node stopped, and the command may still be applied.
     package static let outcomeUnknown: UInt16 = 0x0104
-    /// The caller may not propose the command. Nothing was applied.
+    /// `CallTable` doesn't allow the call, which has not run. Nodes of any role send this code.
     package static let forbidden: UInt16 = 0x0105
     /// The node lacks the master key that wraps a secret.
     package static let masterKeyMissing: UInt16 = 0x0106

@@ -81,7 +81,7 @@ extension Janitor {
     /// Reports that this store's copy of a chunk is corrupt or missing.
     func reportBadCopy(_ chunk: ChunkKey) async throws(JanitorError) {
         do throws(ClusterError) {
-            _ = try await self.cluster.submit(
+            _ = try await self.cluster.submitWithoutSession(
                 ReportBadCopy(chunk: chunk, node: self.node), deadline: self.deadline)
         } catch { throw .cluster(error) }
     }

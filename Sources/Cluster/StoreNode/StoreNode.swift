@@ -10,8 +10,8 @@ import Wire
 
 /// Serves a chunk store over the peer protocol.
 ///
-/// The transport has authenticated the caller as a node of this cluster. The store cannot decrypt
-/// the chunks that it holds.
+/// The node has already checked that the caller may make the call. The store cannot decrypt the
+/// chunks that it holds.
 package struct StoreNode: Sendable {
     private let store: ChunkStore
 

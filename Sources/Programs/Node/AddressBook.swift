@@ -4,7 +4,7 @@ import PeerTransport
 import Primitives
 import Telemetry
 
-/// Keeps the peer addresses and the revoked certificates in sync with the node records in group 0.
+/// Keeps the peers' addresses, roles and revocations in sync with the node records in group 0.
 struct AddressBook: Sendable {
     let node: NodeID
     /// The addresses in `node.conf`. They take precedence over the records, which never change, so
@@ -22,6 +22,7 @@ struct AddressBook: Sendable {
 
     func update(by records: [NodeRecord]) {
         var addresses: [NodeID: SocketAddress] = [:]
+        var roles: [NodeID: NodeRoles] = [:]
         for record in records where record.isPeer && record.id != self.node {
             guard let address = self.configured[record.id] ?? SocketAddress(record.address) else {
                 self.logger.error(
@@ -30,9 +31,10 @@ struct AddressBook: Sendable {
                 continue
             }
             addresses[record.id] = address
+            if !record.roles.isEmpty { roles[record.id] = record.roles }
         }
         let removed = records.filter(\.isRemoved).map(\.id)
-        let isChanged = self.known.update(addresses: addresses, removed: removed)
+        let isChanged = self.known.update(addresses: addresses, roles: roles, removed: removed)
         if isChanged { self.loop.spawn { await self.persist() } }
         self.peers.revoke(removed)
         self.peers.setAddresses(addresses)

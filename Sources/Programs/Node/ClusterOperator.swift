@@ -84,6 +84,7 @@ package struct ClusterOperator: Sendable {
             let node = self.record.descriptor
             var words = [
                 "node \(node.id): \(node.state)", "zone \(node.zone)", self.record.address,
+                "roles \(self.record.roles.names.joined(separator: ","))",
             ]
             if !self.record.isRemoved { words.append("votes in \(list(self.votesIn))") }
             if !self.learnsIn.isEmpty { words.append("learner in \(list(self.learnsIn))") }
@@ -294,9 +295,9 @@ private struct NoRoleResponder: PeerResponder {
     /// This code is part of the wire protocol and must not change.
     private static let noRole: UInt16 = 0x0001
 
-    func respond(to request: PeerRequest, from peer: NodeID) async -> PeerReply {
+    func respond(to request: PeerRequest, from caller: Caller) async -> PeerReply {
         .refused(code: Self.noRole, message: "this process has no role")
     }
 
-    func receive(_ message: [UInt8], kind: UInt16, from peer: NodeID) {}
+    func receive(_ message: [UInt8], kind: UInt16, from caller: Caller) {}
 }

@@ -4,17 +4,18 @@ import Primitives
 import Synchronization
 import Telemetry
 
-/// The last known addresses of the other nodes, and the removed nodes, whose certificates are
-/// rejected in the TLS handshake.
+/// The last known addresses and roles of the other nodes, and the removed nodes, whose certificates
+/// are rejected in the TLS handshake.
 ///
-/// They are stored in the identity directory, one per line (`6 10.0.0.6:9206`, `5 removed`), and
-/// loaded before the node opens any connection. `node.conf` isn't enough, because it only lists the
-/// nodes that existed when it was written. After a cluster-wide power failure, nodes added later
-/// couldn't find each other to form a quorum, and a removed node could connect until group 0
+/// They are stored in the identity directory, one per line (`6 10.0.0.6:9206 meta`, `5 removed`),
+/// and loaded before the node opens any connection. `node.conf` isn't enough, because it only lists
+/// the nodes that existed when it was written. After a cluster-wide power failure, nodes added
+/// later couldn't find each other to form a quorum, and a removed node could connect until group 0
 /// responds.
 package final class KnownNodes: Sendable {
     private struct State {
         var addresses: [NodeID: SocketAddress] = [:]
+        var roles: [NodeID: NodeRoles] = [:]
         var removed: Set<NodeID> = []
         var refusals: Counter?
     }
@@ -34,17 +35,22 @@ package final class KnownNodes: Sendable {
     /// The addresses of the other nodes, except removed ones.
     package var addresses: [NodeID: SocketAddress] { self.state.withLock { $0.addresses } }
 
-    /// Replaces the addresses and adds removed nodes. A removal is never undone.
+    /// Replaces the addresses and roles, and adds removed nodes. A removal is never undone.
     ///
     /// - Returns: Whether anything changed.
     @discardableResult
-    package func update(addresses: [NodeID: SocketAddress], removed: [NodeID]) -> Bool {
+    package func update(
+        addresses: [NodeID: SocketAddress], roles: [NodeID: NodeRoles] = [:], removed: [NodeID]
+    ) -> Bool {
         self.state.withLock { state in
             let all = state.removed.union(removed)
             let called = addresses.filter { !all.contains($0.key) }
-            guard all != state.removed || called != state.addresses else { return false }
+            guard all != state.removed || called != state.addresses || roles != state.roles else {
+                return false
+            }
             state.removed = all
             state.addresses = called
+            state.roles = roles
             return true
         }
     }
@@ -65,6 +71,14 @@ package final class KnownNodes: Sendable {
         var contacts = heard.union(configuration.voters).subtracting(removed)
         if configuration.roles.contains(.meta) { contacts.insert(configuration.node) }
         return contacts.isEmpty ? configuration.voters : contacts.sorted()
+    }
+
+    /// Returns a node's recorded roles. Until those are known, the voters in `node.conf` count as
+    /// meta nodes, so that they can elect a leader, and any other node has no role.
+    package func roles(of node: NodeID, besides configuration: NodeConfiguration) -> NodeRoles {
+        guard node != configuration.node else { return configuration.roles }
+        return self.state.withLock { $0.roles[node] }
+            ?? (configuration.voters.contains(node) ? .meta : [])
     }
 
     /// Sets the counter for rejected certificates.
@@ -98,15 +112,20 @@ package final class KnownNodes: Sendable {
             bytes = try files.contents(of: path)
         } catch { throw .file("\(error)") }
         var addresses: [NodeID: SocketAddress] = [:]
+        var roles: [NodeID: NodeRoles] = [:]
         var removed: [NodeID] = []
         for line in String(decoding: bytes, as: UTF8.self).split(separator: "\n") {
             let words = line.split(separator: " ", omittingEmptySubsequences: false)
-            if words.count == 2, let node = UInt32(words[0]) {
+            // Earlier releases saved no roles.
+            let listed =
+                words.count == 3 ? NodeRoles(names: words[2].splitBytes(separator: ",")) : nil
+            if words.count == 2 || listed != nil, let node = UInt32(words[0]) {
                 if words[1] == Self.removedWord {
                     removed.append(NodeID(node))
                     continue
                 } else if let address = SocketAddress(String(words[1])) {
                     addresses[NodeID(node)] = address
+                    roles[NodeID(node)] = listed
                     continue
                 }
             }
@@ -115,7 +134,7 @@ package final class KnownNodes: Sendable {
                     + "\"\(Self.removedWord)\". Delete the file to fall back on the peers in "
                     + "node.conf")
         }
-        self.update(addresses: addresses, removed: removed)
+        self.update(addresses: addresses, roles: roles, removed: removed)
     }
 
     /// Saves the current state durably. Blocks.
@@ -125,11 +144,13 @@ package final class KnownNodes: Sendable {
         into identityDirectory: String, _ files: any FileSystem
     ) throws(FileError) {
         try self.writing.withLock { _ throws(FileError) in
-            let (addresses, removed) = self.state.withLock { ($0.addresses, $0.removed) }
+            let state = self.state.withLock { $0 }
             let text =
-                addresses.sorted { $0.key < $1.key }.map { "\($0.key.rawValue) \($0.value)\n" }
-                .joined()
-                + removed.sorted().map { "\($0.rawValue) \(Self.removedWord)\n" }.joined()
+                state.addresses.sorted { $0.key < $1.key }.map { node, address in
+                    let roles = state.roles[node].map { " " + $0.names.joined(separator: ",") }
+                    return "\(node.rawValue) \(address)\(roles ?? "")\n"
+                }.joined()
+                + state.removed.sorted().map { "\($0.rawValue) \(Self.removedWord)\n" }.joined()
             try files.replace(Self.path(identityDirectory), with: Array(text.utf8))
         }
     }

@@ -60,7 +60,8 @@ package final class Node: Sendable {
             help: "Automatic recoveries from a disk failure at startup.")
         let failure = try await startup.openDataDirectory()
 
-        let router = PeerRouter()
+        let router = PeerRouter(
+            startup.configuration, known: startup.security.known, registry: startup.registry)
         let peers = startup.makePeerConnections(router)
         let cluster = startup.makeClusterClient(peers)
         let access = ObjectAccess(

@@ -7,8 +7,10 @@ import PeerTransport
 import Primitives
 import StoreNode
 import Synchronization
+import Telemetry
 
-/// Routes peer requests and messages to this node's roles, by the high byte of their kind.
+/// Checks peer requests and messages against `CallTable`, and routes them to this node's roles by
+/// the high byte of their kind.
 final class PeerRouter: PeerResponder {
     private struct Roles: Sendable {
         var meta: MetaNode?
@@ -21,6 +23,17 @@ final class PeerRouter: PeerResponder {
     private static let noSuchRole: UInt16 = 0x0001
 
     private let roles = Mutex(Roles())
+    private let configuration: NodeConfiguration
+    private let known: KnownNodes
+    private let forbiddenCalls: Counter
+
+    init(_ configuration: NodeConfiguration, known: KnownNodes, registry: MetricsRegistry) {
+        self.configuration = configuration
+        self.known = known
+        self.forbiddenCalls = registry.counter(
+            "holdfast_peer_calls_forbidden_total",
+            help: "Calls and messages refused because the caller's roles don't allow them.")
+    }
 
     /// Starts routing. Until then, every request is refused as if the node had no roles.
     func serve(meta: MetaNode?, store: StoreNode?, cluster: ClusterClient) {
@@ -30,13 +43,22 @@ final class PeerRouter: PeerResponder {
     /// Adds the edge, which starts after the other roles.
     func serve(edge: EdgeNode) { self.roles.withLock { $0.edge = edge } }
 
-    func respond(to request: PeerRequest, from peer: NodeID) async -> PeerReply {
+    func respond(to request: PeerRequest, from peer: Caller) async -> PeerReply {
+        let reply = await self.route(request, from: self.withRoles(peer))
+        if case .refused(MetaCallRefusal.forbidden, _) = reply { self.forbiddenCalls.add() }
+        return reply
+    }
+
+    private func route(_ request: PeerRequest, from caller: Caller) async -> PeerReply {
+        guard CallTable.allows(kind: request.kind, from: caller) else {
+            return .forbidden(to: caller)
+        }
         let roles = self.roles.withLock { $0 }
         switch request.kind >> 8 {
         case 1:
-            if let meta = roles.meta { return await meta.answer(request, from: peer) }
+            if let meta = roles.meta { return await meta.answer(request, from: caller) }
         case 2:
-            if let store = roles.store { return await store.answer(request, from: peer) }
+            if let store = roles.store { return await store.answer(request, from: caller.node) }
         default: break
         }
         return .refused(
@@ -44,18 +66,28 @@ final class PeerRouter: PeerResponder {
             message: "no role on this node handles requests of kind \(request.kind)")
     }
 
-    func receive(_ message: [UInt8], kind: UInt16, from peer: NodeID) {
+    func receive(_ message: [UInt8], kind: UInt16, from peer: Caller) {
+        guard CallTable.allows(kind: kind, from: self.withRoles(peer)) else {
+            return self.forbiddenCalls.add()
+        }
         let roles = self.roles.withLock { $0 }
         if kind >> 8 == 3 {
             roles.edge?.receive(message, kind: kind)
         } else {
-            roles.meta?.receive(message, kind: kind, from: peer)
+            roles.meta?.receive(message, kind: kind, from: peer.node)
         }
     }
 
     func adopt(_ channel: any SecureChannel, of node: NodeID) async {
         guard let edge = self.roles.withLock({ $0.edge }) else { return channel.close() }
         await edge.adopt(channel, of: node)
+    }
+
+    /// Fills in the recorded roles if the caller's certificate states none.
+    private func withRoles(_ caller: Caller) -> Caller {
+        guard caller.roles.isEmpty else { return caller }
+        return Caller(
+            caller.node, roles: self.known.roles(of: caller.node, besides: self.configuration))
     }
 
     func peerChanged(_ event: PeerEvent) {

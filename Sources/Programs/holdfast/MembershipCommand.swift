@@ -13,7 +13,7 @@ struct MembershipCommand {
 
         Manage the nodes of the running cluster in DIR, and update DIR/env.
 
-          list     list the nodes, their states, and the groups in which they vote
+          list     list the nodes, their states and roles, and where they vote
           add      create an identity with a new ID, to be copied to the new machine.
                    The node becomes a voter if a group needs one
           drain    move the node's votes and chunks to other nodes, and wait until that

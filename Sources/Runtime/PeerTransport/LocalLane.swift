@@ -33,6 +33,8 @@ final class LocalLane: Sendable {
         self.timer = DeadlineTimer(loop: context.loop)
     }
 
+    private var caller: Caller { Caller(self.context.node, roles: []) }
+
     var callsInFlight: Int { self.state.withLock { $0.calls.count } }
 
     func call(_ request: PeerRequest, deadline: Instant) async -> CallResult {
@@ -65,7 +67,7 @@ final class LocalLane: Sendable {
         if let refusal { return caller.resume(returning: .failure(refusal)) }
         self.arm(deadline)
         let task = self.context.loop.spawn {
-            switch await self.responder.respond(to: request, from: self.context.node) {
+            switch await self.responder.respond(to: request, from: self.caller) {
             case .response(let response): self.finish(id, .success(response))
             case .refused(let code, let message):
                 self.finish(id, .failure(.refused(code: code, message: message)))
@@ -125,7 +127,7 @@ final class LocalLane: Sendable {
 
     private func deliver() {
         while let message = self.nextMessage() {
-            self.responder.receive(message.bytes, kind: message.kind, from: self.context.node)
+            self.responder.receive(message.bytes, kind: message.kind, from: self.caller)
         }
     }
 

@@ -161,7 +161,7 @@ package final class PeerConnections: Peers {
             let new = nodes.filter { state.revoked.insert($0).inserted }
             let peers = new.compactMap { state.peers.removeValue(forKey: $0) }
             let sessions = state.sessions.sorted { $0.key < $1.key }.map(\.value)
-            return (peers, sessions.filter { new.contains($0.peer) })
+            return (peers, sessions.filter { new.contains($0.caller.node) })
         }
         for peer in peers {
             for lane in Lane.allCases { peer.lane(lane).close() }

@@ -8,7 +8,7 @@ import Wire
 /// The server side of an incoming connection. It performs the effects of its `CallServer`, and runs
 /// the responder.
 final class PeerSession: Sendable {
-    let peer: NodeID
+    let caller: Caller
     private let context: PeerContext
     private let budget: ByteBudget
     private let responder: any PeerResponder
@@ -19,7 +19,7 @@ final class PeerSession: Sendable {
         peer: NodeID, channel: any SecureChannel, context: PeerContext, budget: ByteBudget,
         responder: any PeerResponder
     ) {
-        self.peer = peer
+        self.caller = Caller(peer, roles: channel.peer.roles)
         self.channel = channel
         self.context = context
         self.budget = budget
@@ -63,14 +63,14 @@ final class PeerSession: Sendable {
         for ticket in effects.releases { self.budget.release(ticket) }
         for task in effects.cancels { task.cancel() }
         for message in effects.messages {
-            self.responder.receive(message.bytes, kind: message.kind, from: self.peer)
+            self.responder.receive(message.bytes, kind: message.kind, from: self.caller)
         }
         for (call, request) in effects.starts { self.start(call, request) }
     }
 
     private func start(_ call: UInt64, _ request: PeerRequest) {
         let task = self.channel.loop.spawn {
-            let reply = await self.responder.respond(to: request, from: self.peer)
+            let reply = await self.responder.respond(to: request, from: self.caller)
             self.context.metrics.servedCalls.add()
             self.change { $0.responded(call, reply, into: &$1) }
         }

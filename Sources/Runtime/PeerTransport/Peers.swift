@@ -48,15 +48,28 @@ package enum PeerReply: Sendable, Equatable {
     case refused(code: UInt16, message: String)
 }
 
+/// The authenticated sender of a call or message.
+package struct Caller: Sendable, Equatable {
+    package let node: NodeID
+    /// The roles in the node's certificate. They are empty if it states none, and for a node's
+    /// calls to itself.
+    package let roles: NodeRoles
+
+    package init(_ node: NodeID, roles: NodeRoles) {
+        self.node = node
+        self.roles = roles
+    }
+}
+
 /// Serves a node's incoming calls and messages, including those from itself.
 package protocol PeerResponder: Sendable {
     /// Serves a call. It runs in its own task on the connection's loop, and is cancelled when the
     /// caller cancels or times out.
-    func respond(to request: PeerRequest, from peer: NodeID) async -> PeerReply
+    func respond(to request: PeerRequest, from caller: Caller) async -> PeerReply
 
     /// Receives a one-way message, in order per connection. It must return quickly, because it
     /// blocks reading from that connection.
-    func receive(_ message: [UInt8], kind: UInt16, from peer: NodeID)
+    func receive(_ message: [UInt8], kind: UInt16, from caller: Caller)
 
     /// Takes over the connection of a cache node, which speaks HTTP and can't make calls.
     func adopt(_ channel: any SecureChannel, of node: NodeID) async

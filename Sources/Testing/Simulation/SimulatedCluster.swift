@@ -136,7 +136,7 @@ package final class SimulatedCluster: Sendable {
         options.janitor = self.settings.janitor
         let peerIdentity = PeerIdentity.node(
             identity.configuration.node, cluster: identity.configuration.cluster,
-            roles: identity.configuration.roles)
+            roles: self.settings.certifiesRoles ? identity.configuration.roles : [])
         let security = NodeSecurity(
             peers: PlaintextChannelSecurity(identity: peerIdentity, requiresNode: true), https: nil)
         let started: Result<Node, NodeError>
@@ -266,6 +266,8 @@ package struct SimulatedClusterSettings: Sendable {
     package var nodeCount = 5
     /// Whether nodes beyond the initial voters also have the meta role, and so can become voters.
     package var hasSpareVoters = false
+    /// Whether certificates state roles. Those of earlier releases don't.
+    package var certifiesRoles = true
     package var zones = ["a", "a", "b", "b", "c"]
     /// The buckets that clients will create. Only their slots are assigned to groups, because
     /// 65,536 rows on every replica would dominate a short run.

@@ -66,7 +66,7 @@ struct FencingScenarioTests {
         let claim = StateClaim(group: Self.group, applied: index, digest: digest)
         let envelope = RaftEnvelope(items: [], claims: [claim]).encoded
         for other in others {
-            process.meta.receive(envelope, kind: RaftEnvelope.heartbeatsKind, from: other)
+            process.meta.receive(envelope, kind: MetaCallKind.raftHeartbeats, from: other)
         }
     }
 

@@ -1,3 +1,4 @@
+import ClusterClient
 import Consensus
 import MetaNode
 import PeerTransport
@@ -60,8 +61,8 @@ import Wire
                 == "01" + "01" + "01" + "0300000000000000" + "0400000000000000" + "01"
                 + "0500000000000000" + "0600000000000000" + "010300" + "01000000" + "07000000"
                 + "0800000000000000" + "0900000000000000" + "0a00000000000000" + "00000000")
-        #expect(RaftEnvelope.messagesKind == 0x0101)
-        #expect(RaftEnvelope.heartbeatsKind == 0x0102)
+        #expect(MetaCallKind.raftMessages == 0x0101)
+        #expect(MetaCallKind.raftHeartbeats == 0x0102)
     }
 
     @Test func `an envelope round-trips`() throws {

@@ -323,15 +323,15 @@ private final class MetaCalls: PeerResponder {
         self.roles.withLock { $0 = (meta, client) }
     }
 
-    func respond(to request: PeerRequest, from peer: NodeID) async -> PeerReply {
+    func respond(to request: PeerRequest, from caller: Caller) async -> PeerReply {
         guard let meta = self.roles.withLock({ $0?.meta }) else {
             return .refused(code: 1, message: "not open")
         }
-        return await meta.answer(request, from: peer)
+        return await meta.answer(request, from: Caller(caller.node, roles: .meta))
     }
 
-    func receive(_ message: [UInt8], kind: UInt16, from peer: NodeID) {
-        self.roles.withLock { $0?.meta }?.receive(message, kind: kind, from: peer)
+    func receive(_ message: [UInt8], kind: UInt16, from caller: Caller) {
+        self.roles.withLock { $0?.meta }?.receive(message, kind: kind, from: caller.node)
     }
 
     func peerChanged(_ event: PeerEvent) {

@@ -1,3 +1,4 @@
+import ClusterClient
 import Consensus
 import MetaNode
 import Primitives
@@ -16,9 +17,9 @@ import Wire
         group: GroupID(3), snapshot: SnapshotID(7), file: 1, offset: 1 << 20, count: 4096)
 
     @Test func `the encoding of the snapshot calls is stable`() {
-        #expect(SnapshotFormat.manifestKind == 0x0130)
-        #expect(SnapshotFormat.pieceKind == 0x0131)
-        #expect(SnapshotFormat.wantedKind == 0x0132)
+        #expect(MetaCallKind.snapshotManifest == 0x0130)
+        #expect(MetaCallKind.snapshotPiece == 0x0131)
+        #expect(MetaCallKind.snapshotWanted == 0x0132)
         let wanted = SnapshotWantedRequest(group: GroupID(3), notBefore: LogIndex(9))
         #expect(Hex.encode(wanted.encoded) == "01" + "03000000" + "0900000000000000")
         let offer = SnapshotOffer(snapshot: SnapshotID(7), anchor: Self.manifest.anchor)

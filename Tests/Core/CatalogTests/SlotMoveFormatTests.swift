@@ -51,19 +51,10 @@ import Wire
     }
 
     @Test func `each slot move command is restricted to its proper proposer`() {
-        let voters = [NodeID(1), NodeID(2)]
-        let allowed = Self.operations.map { operation in
-            [NodeID(1), NodeID(9), CommandProposer.operatorNode].map {
-                operation.proposer.allows($0, metaNodes: voters)
-            }
-        }
-        let (metaNodes, leader, operatorAlone) = (
-            [true, false, false], [false, false, false], [false, false, true]
-        )
         #expect(
-            allowed == [
-                metaNodes, leader, leader, metaNodes, metaNodes, leader, operatorAlone, metaNodes,
-                metaNodes, metaNodes,
+            Self.operations.map(\.proposer) == [
+                .metaNode, .leader, .leader, .metaNode, .metaNode, .leader, .operator, .metaNode,
+                .metaNode, .metaNode,
             ])
     }
 

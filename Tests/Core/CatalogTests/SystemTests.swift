@@ -209,7 +209,7 @@ import Wire
             .addLinkKey(bootstrap.linkKey), .removeLinkKey(id: "1"),
         ]
         let proposers: [CommandProposer] =
-            [.operator, .leader, .operator, .anyNode] + Array(repeating: .operator, count: 5)
+            [.operator, .leader, .operator, .edge] + Array(repeating: .operator, count: 5)
         // A meta node reads the proposer from the encoded command, with or without a session
         // identity.
         for identity in [

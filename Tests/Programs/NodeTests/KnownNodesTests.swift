@@ -51,6 +51,22 @@ import Testing
                 == Array("6 10.0.0.6:9206\n5 removed\n".utf8))
     }
 
+    @Test func `recorded roles survive a restart, and until then only voters have one`() throws {
+        let disk = try self.disk()
+        let own = try newCluster(["a", "b", "c"]).identities[0].configuration
+        func roles(_ known: KnownNodes) -> [NodeRoles] {
+            [1, 2, 6].map { known.roles(of: NodeID($0), besides: own) }
+        }
+        let known = KnownNodes()
+        #expect(roles(known) == [.all, .meta, []])
+        known.update(
+            addresses: [NodeID(2): Self.fifth, NodeID(6): Self.sixth],
+            roles: [NodeID(2): .all, NodeID(6): .store], removed: [])
+        try known.write(into: "/identity", disk.files)
+        disk.powerCut()
+        #expect(roles(try self.read(disk)) == [.all, .all, .store])
+    }
+
     @Test func `an update reports only changes, and never restores a removed node`() {
         let known = KnownNodes()
         #expect(known.update(addresses: [NodeID(4): Self.fifth], removed: []))
@@ -62,7 +78,7 @@ import Testing
 
     @Test(arguments: [
         "seven removed", "7 removed\n-1 removed", "4294967296 removed", "7", "7 10.0.0.7",
-        "7 removed twice",
+        "7 removed twice", "7 10.0.0.7:9207 cook",
     ])
     func `a malformed list of nodes is an error`(text: String) throws {
         let disk = try self.disk()

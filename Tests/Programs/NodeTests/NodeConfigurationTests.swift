@@ -65,7 +65,8 @@ import Testing
 
     @Test(arguments: [
         ("cluster", "00"), ("cluster", String(repeating: "z", count: 32)), ("node", "0"),
-        ("node", "-1"), ("node", "4294967296"), ("roles", "meta,cook"), ("roles", "meta,,edge"),
+        ("node", "-1"), ("node", "4294967296"), ("roles", "meta,cook"), ("roles", "cache,edge"),
+        ("roles", "meta,,edge"),
         ("peer", "127.0.0.1"), ("edge", ":1"), ("https", "a:65536"), ("admin", "a:b"),
         ("peers", "1@a:1,1@a:2"), ("peers", "1"), ("peers", "x@a:1"), ("voters", "1,x"),
         ("voters", "1,2,3,"), ("groups", "0,-1"),

@@ -19,6 +19,22 @@ import Testing
         #expect(try handshake.server.get().peer == .node(NodeID(1), cluster: self.ours.cluster))
     }
 
+    @Test(arguments: [NodeRoles.all, .store, [.meta, .edge], .cache, []])
+    func `a peer learns the roles in a certificate`(roles: NodeRoles) throws {
+        let handshake = Handshake(
+            try self.ours.peers(identity: self.ours.node(1, roles: roles)),
+            as: .client(of: NodeID(2)), with: try self.ours.peers(2))
+        #expect(try handshake.server.get().peer.roles == roles)
+    }
+
+    @Test func `a certificate that combines the cache role with another is rejected`() throws {
+        let handshake = Handshake(
+            try self.ours.peers(identity: self.ours.node(1, roles: [.cache, .edge])),
+            as: .client(of: NodeID(2)), with: try self.ours.peers(2))
+        #expect(
+            handshake.serverError == .insecure("peer certificate rejected: not a node certificate"))
+    }
+
     @Test func `an unexpected node is rejected, and both sides learn why`()
         throws
     {

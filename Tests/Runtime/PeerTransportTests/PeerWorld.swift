@@ -110,12 +110,12 @@ struct ClosureResponder: PeerResponder {
     var onMessage: @Sendable ([UInt8], UInt16, NodeID) -> Void = { _, _, _ in }
     var onRequest: @Sendable (PeerRequest, NodeID) async -> PeerReply
 
-    func respond(to request: PeerRequest, from peer: NodeID) async -> PeerReply {
-        await self.onRequest(request, peer)
+    func respond(to request: PeerRequest, from caller: Caller) async -> PeerReply {
+        await self.onRequest(request, caller.node)
     }
 
-    func receive(_ message: [UInt8], kind: UInt16, from peer: NodeID) {
-        self.onMessage(message, kind, peer)
+    func receive(_ message: [UInt8], kind: UInt16, from caller: Caller) {
+        self.onMessage(message, kind, caller.node)
     }
 
     /// Echoes the request.

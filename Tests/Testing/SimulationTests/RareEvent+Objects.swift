@@ -2,6 +2,7 @@ import Catalog
 import CatalogNames
 import ChunkProtocol
 import ChunkStore
+import ClusterClient
 import Cryptography
 import IORuntime
 import MetaNode
@@ -185,11 +186,20 @@ extension RareEvent {
         }
         #expect(wasAnswered == false)
     }
+
+    static let forbiddenCall = RareEvent(
+        "a store asks for a key", "holdfast_peer_calls_forbidden_total",
+        on: { try Testbed(seed: 14) }
+    ) { testbed in
+        let thief = try Thief(testbed, as: NodeID(9), roles: .store)
+        let request = PeerRequest(kind: MetaCallKind.bucketKey, head: [])
+        #expect(await thief.send(request, to: NodeID(1)) == .forbidden)
+    }
 }
 
-private struct RefusingResponder: PeerResponder {
-    func respond(to request: PeerRequest, from peer: NodeID) async -> PeerReply {
+struct RefusingResponder: PeerResponder {
+    func respond(to request: PeerRequest, from caller: Caller) async -> PeerReply {
         .refused(code: 1, message: "refused")
     }
-    func receive(_ message: [UInt8], kind: UInt16, from peer: NodeID) {}
+    func receive(_ message: [UInt8], kind: UInt16, from caller: Caller) {}
 }

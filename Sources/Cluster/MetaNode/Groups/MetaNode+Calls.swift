@@ -12,29 +12,33 @@ import Wire
 
 /// The calls that a meta node serves, for other nodes and for its own process.
 extension MetaNode {
-    /// Handles a call from `peer`. A malformed or unknown call is refused.
+    /// Handles a call whose kind `caller` may send. A malformed or unknown call is refused.
     ///
     /// - Parameter forwarder: The voter that forwarded the call, if any.
     package nonisolated func answer(
-        _ request: PeerRequest, from peer: NodeID, via forwarder: NodeID? = nil
+        _ request: PeerRequest, from caller: Caller, via forwarder: Caller? = nil
     ) async -> PeerReply {
+        let peer = caller.node
         do throws(FormatError) {
             switch request.kind {
             case MetaCallKind.propose:
                 return try await self.answer(
-                    ProposeRequest(decoding: request.head), from: peer, via: forwarder)
+                    ProposeRequest(decoding: request.head), from: caller, via: forwarder)
             case MetaCallKind.probe, MetaCallKind.forward, MetaCallKind.forwarded:
-                return try await RoutingCalls(self).answer(request, from: peer)
+                return try await RoutingCalls(self).answer(request, from: caller)
             case MetaCallKind.clock:
                 self.activity.heard(peer, at: self.environment.now)
                 let answer = ClockResponse(wall: self.environment.wallClock)
                 return .response(PeerResponse(head: answer.encoded))
-            case MayLeaveRequest.kind:
+            case MetaCallKind.mayLeave:
                 let answer = try await MayLeaveRequest(decoding: request.head).answer(
                     to: peer, on: self)
                 return .response(PeerResponse(head: answer.encoded))
             case MetaCallKind.query:
                 let query = try QueryRequest(decoding: request.head)
+                guard CallTable.allows(query: query.query.rules, from: caller) else {
+                    return .forbidden(to: caller)
+                }
                 if let list = (query.query.query as? DeletionsQuery)?.list, list.node == peer {
                     self.activity.storeAsked(
                         peer, isDiskFull: list.isDiskFull, at: self.environment.now)
@@ -55,13 +59,13 @@ extension MetaNode {
             case MetaCallKind.syncNotes:
                 return await SyncNoteCalls.answer(
                     try SyncNotesCall(decoding: request.head), on: self)
-            case SnapshotFormat.manifestKind:
+            case MetaCallKind.snapshotManifest:
                 return self.snapshotSender.registry.answer(
                     try SnapshotManifestRequest(decoding: request.head), from: peer)
-            case SnapshotFormat.pieceKind:
+            case MetaCallKind.snapshotPiece:
                 return await self.snapshotSender.registry.answer(
                     try SnapshotPieceRequest(decoding: request.head), from: peer)
-            case SnapshotFormat.wantedKind:
+            case MetaCallKind.snapshotWanted:
                 return await self.snapshotSender.answer(
                     try SnapshotWantedRequest(decoding: request.head), from: peer, on: self)
             default:
@@ -76,7 +80,7 @@ extension MetaNode {
 
     /// Receives a one-way envelope of Raft messages.
     package nonisolated func receive(_ message: [UInt8], kind: UInt16, from peer: NodeID) {
-        guard kind == RaftEnvelope.messagesKind || kind == RaftEnvelope.heartbeatsKind else {
+        guard kind == MetaCallKind.raftMessages || kind == MetaCallKind.raftHeartbeats else {
             return
         }
         do throws(FormatError) {
@@ -102,17 +106,15 @@ extension MetaNode {
     // MARK: Commands
 
     private nonisolated func answer(
-        _ proposal: ProposeRequest, from peer: NodeID, via forwarder: NodeID?
+        _ proposal: ProposeRequest, from caller: Caller, via forwarder: Caller?
     ) async throws(FormatError) -> PeerReply {
         for command in proposal.commands {
-            let proposer = try CatalogCommand.proposer(ofEncoded: command)
+            guard try CallTable.allows(command: command, from: caller) else {
+                return .forbidden(to: caller)
+            }
             // A forwarder could name any caller, so it needs the permission too.
-            guard proposer.allows(peer, metaNodes: self.metaNodes),
-                proposer.allows(forwarder ?? peer, metaNodes: self.metaNodes)
-            else {
-                return .refused(
-                    code: MetaCallRefusal.forbidden,
-                    message: "node \(peer) is not allowed to propose this command")
+            if let forwarder, try !CallTable.allows(command: command, from: forwarder) {
+                return .forbidden(to: forwarder)
             }
         }
         guard let answer = await self.propose(proposal) else {

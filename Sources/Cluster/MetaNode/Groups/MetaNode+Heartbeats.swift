@@ -120,7 +120,7 @@ extension MetaNode {
             for run in RaftEnvelope.runs(of: self.outbox.messages[node] ?? []) {
                 let envelope = RaftEnvelope(items: run, space: self.disk.space)
                 self.peers.send(
-                    node, kind: RaftEnvelope.messagesKind, envelope.encoded, lane: .control)
+                    node, kind: MetaCallKind.raftMessages, envelope.encoded, lane: .control)
             }
         }
         self.outbox.messages.removeAll(keepingCapacity: true)
@@ -143,7 +143,7 @@ extension MetaNode {
                     claims: self.outbox.isHeartbeat && place == 0 ? claims : [])
                 self.counters.heartbeatEnvelopes.add()
                 self.peers.sendUrgent(
-                    node, kind: RaftEnvelope.heartbeatsKind, envelope.encoded)
+                    node, kind: MetaCallKind.raftHeartbeats, envelope.encoded)
             }
         }
         self.outbox.heartbeats.removeAll(keepingCapacity: true)

@@ -6,10 +6,6 @@ import Wire
 
 /// A batch of Raft messages from any number of groups to one node.
 package struct RaftEnvelope: WireMessage {
-    /// The kinds of the one-way messages. The values are part of the wire protocol.
-    package static let messagesKind: UInt16 = 0x0101
-    package static let heartbeatsKind: UInt16 = 0x0102
-
     /// The maximum number of messages per envelope.
     package static let maxMessages = 4096
 

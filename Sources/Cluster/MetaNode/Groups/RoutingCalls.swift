@@ -1,3 +1,4 @@
+import Catalog
 import ClusterClient
 import Consensus
 import IORuntime
@@ -11,8 +12,8 @@ struct RoutingCalls {
     private static let responsiveRounds = 3
     /// The calls that concern the connected node itself, and those that would add another hop.
     private static let directKinds: Set<UInt16> = [
-        MetaCallKind.forward, MetaCallKind.forwarded, MetaCallKind.clock, MayLeaveRequest.kind,
-        SnapshotFormat.manifestKind, SnapshotFormat.pieceKind, SnapshotFormat.wantedKind,
+        MetaCallKind.forward, MetaCallKind.forwarded, MetaCallKind.clock, MetaCallKind.mayLeave,
+        MetaCallKind.snapshotManifest, MetaCallKind.snapshotPiece, MetaCallKind.snapshotWanted,
     ]
 
     private let meta: MetaNode
@@ -22,14 +23,17 @@ struct RoutingCalls {
     /// Handles a probe or either hop of a forwarded call.
     ///
     /// - Throws: `FormatError` if the request is malformed.
-    func answer(_ request: PeerRequest, from peer: NodeID) async throws(FormatError) -> PeerReply {
+    func answer(_ request: PeerRequest, from caller: Caller) async throws(FormatError) -> PeerReply
+    {
         if request.kind == MetaCallKind.probe {
             let answer = await self.answer(try ProbeRequest(decoding: request.head), on: self.meta)
             return .response(PeerResponse(head: answer.encoded))
         }
         let call = try ForwardedCall(unwrapping: request)
-        if request.kind == MetaCallKind.forward { return await self.forward(call, from: peer) }
-        return await self.answer(call, via: peer)
+        if request.kind == MetaCallKind.forward {
+            return await self.forward(call, from: caller.node)
+        }
+        return await self.answer(call, via: caller)
     }
 
     // MARK: Forwarding
@@ -55,16 +59,14 @@ struct RoutingCalls {
         }
     }
 
-    /// Answers a call that a voter has forwarded, on behalf of its original caller.
-    private func answer(_ call: ForwardedCall, via forwarder: NodeID) async -> PeerReply {
-        guard self.meta.metaNodes.contains(forwarder), !self.meta.cluster.isRemoved(call.node),
+    /// Answers a forwarded call on behalf of its original caller, which has its recorded roles.
+    private func answer(_ call: ForwardedCall, via forwarder: Caller) async -> PeerReply {
+        let record = self.meta.cluster.nodes.first { $0.id == call.node }
+        let caller = Caller(call.node, roles: record?.roles ?? [])
+        guard record?.isRemoved != true, CallTable.allows(kind: call.request.kind, from: caller),
             !Self.directKinds.contains(call.request.kind)
-        else {
-            return .refused(
-                code: MetaCallRefusal.forbidden,
-                message: "node \(forwarder) is not allowed to forward this call")
-        }
-        return await self.meta.answer(call.request, from: call.node, via: forwarder)
+        else { return .forbidden(to: caller) }
+        return await self.meta.answer(call.request, from: caller, via: forwarder)
     }
 
     // MARK: Contact with leaders

@@ -55,7 +55,7 @@ struct SnapshotFetch: Sendable {
         let request = SnapshotManifestRequest(
             group: self.group, snapshot: self.offered.offer.snapshot)
         let response = try await self.call(
-            PeerRequest(kind: SnapshotFormat.manifestKind, head: request.encoded))
+            PeerRequest(kind: MetaCallKind.snapshotManifest, head: request.encoded))
         let manifest: SnapshotManifest
         do throws(FormatError) {
             manifest = try SnapshotManifest(decoding: response.fittedMessage)
@@ -128,7 +128,7 @@ struct SnapshotFetch: Sendable {
             group: self.group, snapshot: self.offered.offer.snapshot, file: UInt32(position),
             offset: offset, count: UInt32(count))
         let response = try await self.call(
-            PeerRequest(kind: SnapshotFormat.pieceKind, head: request.encoded))
+            PeerRequest(kind: MetaCallKind.snapshotPiece, head: request.encoded))
         let bytes = response.body.count == 1 ? response.body[0] : Array(response.body.joined())
         do throws(FormatError) {
             var head = ByteReader(response.head)

@@ -3,16 +3,8 @@ import Consensus
 import Primitives
 import Wire
 
-/// The calls that transfer a snapshot. The values are part of the wire protocol.
+/// The limits and refusal codes of the calls that transfer a snapshot.
 package enum SnapshotFormat {
-    /// A `SnapshotManifestRequest`, answered with a `SnapshotManifest`.
-    package static let manifestKind: UInt16 = 0x0130
-    /// A `SnapshotPieceRequest`, answered with the piece's CRC-32C and its bytes.
-    package static let pieceKind: UInt16 = 0x0131
-
-    /// A `SnapshotWantedRequest` from a replica that has lost its state but not its log.
-    package static let wantedKind: UInt16 = 0x0132
-
     package static let maxPieceBytes = 1 << 20
     package static let maxFiles = 65_536
     package static let maxNameBytes = 255

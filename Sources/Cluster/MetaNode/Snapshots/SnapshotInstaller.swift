@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import Consensus
 import IORuntime
 import OrderedStorage
@@ -236,7 +237,7 @@ final class SnapshotInstaller {
             group: group, notBefore: driver.metadata.truncated.index)
         do throws(CallError) {
             let response = try await self.services.peers.call(
-                leader, PeerRequest(kind: SnapshotFormat.wantedKind, head: request.encoded),
+                leader, PeerRequest(kind: MetaCallKind.snapshotWanted, head: request.encoded),
                 lane: .bulk, deadline: self.environment.now + SnapshotLimits.callTimeout)
             do throws(FormatError) {
                 let answer = try SnapshotWantedResponse(decoding: response.head)

@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import Consensus
 import IORuntime
 import OrderedStorage
@@ -64,7 +65,7 @@ struct FormerReplica: Sendable {
     /// Asks a voter for the group's members. Returns `nil` if it is unsure or lists this node.
     private func members(by voter: NodeID, _ services: MetaServices) async -> Configuration? {
         let request = PeerRequest(
-            kind: MayLeaveRequest.kind, head: MayLeaveRequest(group: self.group).encoded)
+            kind: MetaCallKind.mayLeave, head: MayLeaveRequest(group: self.group).encoded)
         let response: PeerResponse
         do throws(CallError) {
             response = try await services.peers.call(
@@ -110,9 +111,6 @@ extension GroupDriver {
 
 /// Asks a voter whether the caller may remove its replica of the group.
 package struct MayLeaveRequest: WireMessage, Equatable {
-    /// The call kind, which is part of the wire protocol.
-    static let kind: UInt16 = 0x0113
-
     package let group: GroupID
 
     package init(group: GroupID) { self.group = group }

@@ -6,7 +6,7 @@ internal import Wire
 /// edges aggregate, copied links, and account changes.
 package struct RecordAudit: Command {
     package static let rules = CommandRules(
-        tag: 83, scope: .dataGroups, proposer: .anyNode)
+        tag: 83, scope: .dataGroups, proposer: .edge)
 
     package let drive: BucketName
     /// At most `CatalogLimits.auditEntriesPerCommand`.

@@ -5,7 +5,7 @@ internal import Wire
 /// Creates a bucket if its name is available.
 package struct CreateBucket: Command {
     package static let rules = CommandRules(
-        tag: 4, scope: .dataGroups, proposer: .anyNode, grows: true)
+        tag: 4, scope: .dataGroups, proposer: .edge, grows: true)
 
     package let name: BucketName
     package let owner: OwnerID

@@ -5,7 +5,7 @@ internal import Wire
 /// Deletes an empty bucket. It also aborts open uploads, whose parts can't be decrypted without the
 /// bucket's key.
 package struct DeleteBucket: Command {
-    package static let rules = CommandRules(tag: 5, scope: .dataGroups, proposer: .anyNode)
+    package static let rules = CommandRules(tag: 5, scope: .dataGroups, proposer: .edge)
 
     package let name: BucketName
     package init(_ name: BucketName) { self.name = name }

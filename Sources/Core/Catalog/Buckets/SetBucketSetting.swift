@@ -4,7 +4,7 @@ internal import Wire
 
 /// Sets or removes a bucket setting.
 package struct SetBucketSetting: Command {
-    package static let rules = CommandRules(tag: 116, scope: .dataGroups, proposer: .anyNode)
+    package static let rules = CommandRules(tag: 116, scope: .dataGroups, proposer: .edge)
 
     package let bucket: BucketName
     package let setting: BucketSetting

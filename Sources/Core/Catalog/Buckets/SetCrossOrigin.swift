@@ -4,7 +4,7 @@ internal import Wire
 
 /// Replaces the CORS rules of a bucket. The first rule that matches a request applies.
 package struct SetCrossOrigin: Command {
-    package static let rules = CommandRules(tag: 112, scope: .dataGroups, proposer: .anyNode)
+    package static let rules = CommandRules(tag: 112, scope: .dataGroups, proposer: .edge)
 
     package let bucket: BucketName
     /// The new rules. An empty list denies all cross-origin access.

@@ -6,7 +6,7 @@ internal import Wire
 /// scan. It supersedes `SetVersionLifetime`.
 package struct SetVersionExpiry: Command {
     package static let rules = CommandRules(
-        tag: 117, scope: .dataGroups, proposer: .anyNode, isIdempotent: true)
+        tag: 117, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
     package let bucket: BucketName
     /// The log time for which a noncurrent version is kept, or `nil` to keep it indefinitely.

@@ -5,7 +5,7 @@ internal import Wire
 /// The form of `SetVersionExpiry` from release 0.1, which doesn't queue the bucket. Old logs may
 /// contain it.
 package struct SetVersionLifetime: Command {
-    package static let rules = CommandRules(tag: 115, scope: .dataGroups, proposer: .anyNode)
+    package static let rules = CommandRules(tag: 115, scope: .dataGroups, proposer: .edge)
 
     package let bucket: BucketName
     /// The log time for which a noncurrent version is kept, or `nil` to keep it indefinitely.

@@ -4,7 +4,7 @@ internal import Wire
 
 /// Enables or suspends versioning for a bucket.
 package struct SetVersioning: Command {
-    package static let rules = CommandRules(tag: 113, scope: .dataGroups, proposer: .anyNode)
+    package static let rules = CommandRules(tag: 113, scope: .dataGroups, proposer: .edge)
 
     package let bucket: BucketName
     package let versioning: Versioning

@@ -6,7 +6,7 @@ internal import Wire
 /// replace it if necessary.
 package struct ReportBadCopy: Command {
     package static let rules = CommandRules(
-        tag: 132, scope: .dataGroups, proposer: .anyNode, isIdempotent: true, grows: true)
+        tag: 132, scope: .dataGroups, proposer: .edge, isIdempotent: true, grows: true)
 
     package let chunk: ChunkKey
     package let node: NodeID

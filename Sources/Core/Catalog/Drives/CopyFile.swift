@@ -5,7 +5,7 @@ internal import Wire
 /// Copies a file, or an old version of it, within a drive. The copy shares the source's chunks.
 package struct CopyFile: DriveCommand {
     package static let rules = CommandRules(
-        tag: 67, scope: .dataGroups, proposer: .anyNode, grows: true)
+        tag: 67, scope: .dataGroups, proposer: .edge, grows: true)
 
     package let drive: BucketName
     package let subject: Subject

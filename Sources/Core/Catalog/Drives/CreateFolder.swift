@@ -5,7 +5,7 @@ internal import Wire
 /// Creates a folder in a drive.
 package struct CreateFolder: DriveCommand {
     package static let rules = CommandRules(
-        tag: 65, scope: .dataGroups, proposer: .anyNode, grows: true)
+        tag: 65, scope: .dataGroups, proposer: .edge, grows: true)
 
     package let drive: BucketName
     package let subject: Subject

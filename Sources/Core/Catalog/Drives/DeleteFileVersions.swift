@@ -6,7 +6,7 @@ internal import Wire
 ///
 /// Versions that were replaced before the manager got access to the file are kept.
 package struct DeleteFileVersions: Command {
-    package static let rules = CommandRules(tag: 221, scope: .dataGroups, proposer: .anyNode)
+    package static let rules = CommandRules(tag: 221, scope: .dataGroups, proposer: .edge)
 
     /// The maximum number of rows that one command reads and writes for the versions.
     private static let maxRows = 1_024

@@ -4,7 +4,7 @@ internal import Wire
 
 /// Moves a file or folder to the trash.
 package struct DeleteItem: DriveCommand {
-    package static let rules = CommandRules(tag: 68, scope: .dataGroups, proposer: .anyNode)
+    package static let rules = CommandRules(tag: 68, scope: .dataGroups, proposer: .edge)
 
     package let drive: BucketName
     package let subject: Subject

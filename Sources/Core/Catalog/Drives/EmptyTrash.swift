@@ -8,7 +8,7 @@ internal import Wire
 /// can be emptied.
 package struct EmptyTrash: Command {
     package static let rules = CommandRules(
-        tag: 77, scope: .dataGroups, proposer: .anyNode, isIdempotent: true)
+        tag: 77, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
     package let drive: BucketName
     package let subject: Subject

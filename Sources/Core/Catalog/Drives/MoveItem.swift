@@ -6,7 +6,7 @@ internal import Wire
 /// as moving a file, regardless of its contents.
 package struct MoveItem: DriveCommand {
     package static let rules = CommandRules(
-        tag: 66, scope: .dataGroups, proposer: .anyNode, grows: true)
+        tag: 66, scope: .dataGroups, proposer: .edge, grows: true)
 
     package let drive: BucketName
     package let subject: Subject

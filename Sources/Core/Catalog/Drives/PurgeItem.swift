@@ -4,7 +4,7 @@ internal import Wire
 
 /// Permanently deletes an item in the trash. Requires the manager role.
 package struct PurgeItem: DriveCommand {
-    package static let rules = CommandRules(tag: 69, scope: .dataGroups, proposer: .anyNode)
+    package static let rules = CommandRules(tag: 69, scope: .dataGroups, proposer: .edge)
 
     package let drive: BucketName
     package let subject: Subject

@@ -5,7 +5,7 @@ internal import Wire
 /// Creates or overwrites a file in a drive. Overwritten content is kept as an old version.
 package struct PutFile: DriveCommand {
     package static let rules = CommandRules(
-        tag: 64, scope: .dataGroups, proposer: .anyNode, grows: true)
+        tag: 64, scope: .dataGroups, proposer: .edge, grows: true)
 
     package let drive: BucketName
     package let subject: Subject

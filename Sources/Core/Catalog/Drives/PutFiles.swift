@@ -8,7 +8,7 @@ internal import Wire
 /// entry per folder and action.
 package struct PutFiles: SubjectCommand {
     package static let rules = CommandRules(
-        tag: 90, scope: .dataGroups, proposer: .anyNode, grows: true)
+        tag: 90, scope: .dataGroups, proposer: .edge, grows: true)
 
     /// A file with inline content or a list of chunks. Missing parent folders are created.
     package struct File: Equatable, Sendable {

@@ -5,7 +5,7 @@ internal import Wire
 /// Records the progress of a `DriveJob`.
 package struct RecordJob: Command {
     package static let rules = CommandRules(
-        tag: 62, scope: .dataGroups, proposer: .anyNode, grows: true)
+        tag: 62, scope: .dataGroups, proposer: .edge, grows: true)
 
     package let job: DriveJob
     /// The last `DriveJob.updated` that the edge has seen. If the stored value differs, another

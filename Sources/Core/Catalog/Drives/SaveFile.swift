@@ -6,7 +6,7 @@ internal import Wire
 /// client's conditions, keeps the file's properties, and reports whether it replaced a file.
 package struct SaveFile: DriveCommand {
     package static let rules = CommandRules(
-        tag: 203, scope: .dataGroups, proposer: .anyNode, grows: true)
+        tag: 203, scope: .dataGroups, proposer: .edge, grows: true)
 
     /// The name of the user metadata that holds a file's WebDAV properties.
     package static let propertiesHeader = "dav-properties"

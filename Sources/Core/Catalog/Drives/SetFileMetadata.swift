@@ -6,7 +6,7 @@ internal import Wire
 /// new version.
 package struct SetFileMetadata: DriveCommand {
     package static let rules = CommandRules(
-        tag: 92, scope: .dataGroups, proposer: .anyNode, grows: true)
+        tag: 92, scope: .dataGroups, proposer: .edge, grows: true)
 
     package let drive: BucketName
     package let subject: Subject

@@ -5,7 +5,7 @@ internal import Wire
 /// Replaces a folder's client-defined properties.
 package struct SetProperties: DriveCommand {
     package static let rules = CommandRules(
-        tag: 88, scope: .dataGroups, proposer: .anyNode, grows: true)
+        tag: 88, scope: .dataGroups, proposer: .edge, grows: true)
 
     package let drive: BucketName
     package let subject: Subject

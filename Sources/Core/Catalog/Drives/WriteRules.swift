@@ -54,7 +54,7 @@ struct WriteRules {
         guard let command = self.tree.entry.command else { return true }
         // A command without a subject must come from a leader or an operator.
         guard let subject = self.tree.subject else {
-            return command.proposer != .anyNode
+            return command.proposer != .edge
         }
         func mayEdit(_ items: [Item]?) throws(StoreError) -> Bool {
             try self.tree.refusal(of: subject, as: .editor, on: items ?? []) == nil

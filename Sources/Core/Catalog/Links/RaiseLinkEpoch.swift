@@ -4,7 +4,7 @@ internal import Wire
 
 /// Revokes all existing signed links to a bucket.
 package struct RaiseLinkEpoch: Command {
-    package static let rules = CommandRules(tag: 97, scope: .dataGroups, proposer: .anyNode)
+    package static let rules = CommandRules(tag: 97, scope: .dataGroups, proposer: .edge)
 
     package let bucket: BucketName
     package init(of bucket: BucketName) { self.bucket = bucket }

@@ -5,7 +5,7 @@ internal import Wire
 /// Revokes one signed link to a bucket.
 package struct RevokeLink: Command {
     package static let rules = CommandRules(
-        tag: 96, scope: .dataGroups, proposer: .anyNode, isIdempotent: true)
+        tag: 96, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
     package let bucket: BucketName
     package let link: RevokedLink

@@ -4,7 +4,7 @@ internal import Wire
 
 /// Creates or refreshes a lock (RFC 4918 §9.10).
 package struct LockItem: SubjectCommand {
-    package static let rules = CommandRules(tag: 200, scope: .dataGroups, proposer: .anyNode)
+    package static let rules = CommandRules(tag: 200, scope: .dataGroups, proposer: .edge)
 
     package let drive: BucketName
     package let subject: Subject

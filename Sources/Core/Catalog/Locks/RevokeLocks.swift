@@ -6,7 +6,7 @@ internal import Wire
 /// see: their account was disabled or removed, or their role in a team changed.
 package struct RevokeLocks: Command {
     package static let rules = CommandRules(
-        tag: 202, scope: .dataGroups, proposer: .anyNode, isIdempotent: true)
+        tag: 202, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
     package let drive: BucketName
     package let holder: UserName

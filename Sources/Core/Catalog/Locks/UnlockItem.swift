@@ -5,7 +5,7 @@ internal import Wire
 /// Releases a lock that covers an item (RFC 4918 §9.11). A manager of the locked item may break
 /// another user's lock, which is audited.
 package struct UnlockItem: DriveCommand {
-    package static let rules = CommandRules(tag: 201, scope: .dataGroups, proposer: .anyNode)
+    package static let rules = CommandRules(tag: 201, scope: .dataGroups, proposer: .edge)
 
     package let drive: BucketName
     package let subject: Subject

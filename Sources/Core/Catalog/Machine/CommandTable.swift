@@ -1,8 +1,8 @@
 internal import Primitives
 
 /// The registry of all command types that a log may contain.
-enum CommandTable {
-    static let commands: [any Command.Type] = [
+package enum CommandTable {
+    package static let commands: [any Command.Type] = [
         // Any group.
         OpenSession.self,
         SetWrappingKey.self,
@@ -134,6 +134,11 @@ enum CommandTable {
         RemoveLinkKey.self,
         RetireMasterKey.self,
     ]
+
+    /// Returns the command types whose rules name this proposer.
+    package static func commands(proposedBy proposer: CommandProposer) -> [any Command.Type] {
+        Self.commands.filter { $0.rules.proposer == proposer }
+    }
 
     /// Returns the command type with this tag, or `nil` if this release has none.
     static func type(of tag: UInt8) -> (any Command.Type)? { Self.types[Int(tag)] }

@@ -5,7 +5,7 @@ internal import Wire
 /// Opens a client session. Repeating the command returns the same outcome.
 package struct OpenSession: Command {
     package static let rules = CommandRules(
-        tag: 1, scope: .anyGroup, proposer: .anyNode, isIdempotent: true)
+        tag: 1, scope: .anyGroup, proposer: .edge, isIdempotent: true)
 
     package let session: SessionID
     package init(_ session: SessionID) { self.session = session }

@@ -1,8 +1,8 @@
 internal import Primitives
 
 /// The registry of all query types that a group answers.
-enum QueryTable {
-    static let queries: [any Query.Type] = [
+package enum QueryTable {
+    package static let queries: [any Query.Type] = [
         // Buckets and links.
         BucketQuery.self,
         BucketsQuery.self,

@@ -5,7 +5,7 @@ internal import Wire
 /// Releases up to `CatalogLimits.partsPerSweep` parts of an unreferenced manifest.
 package struct SweepManifest: Command {
     package static let rules = CommandRules(
-        tag: 21, scope: .dataGroups, proposer: .anyNode, isIdempotent: true)
+        tag: 21, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
     package let unreferenced: UnreferencedManifest
     package init(_ unreferenced: UnreferencedManifest) { self.unreferenced = unreferenced }

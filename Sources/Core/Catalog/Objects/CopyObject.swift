@@ -5,7 +5,7 @@ internal import Wire
 /// Copies an object within its bucket by sharing its manifest. No data is moved.
 package struct CopyObject: Command {
     package static let rules = CommandRules(
-        tag: 16, scope: .dataGroups, proposer: .anyNode, grows: true)
+        tag: 16, scope: .dataGroups, proposer: .edge, grows: true)
 
     package let bucket: BucketName
     package let source: ObjectKey

@@ -4,7 +4,7 @@ internal import Wire
 
 /// Deletes an object's current version or, in a versioned bucket, hides it with a delete marker.
 package struct DeleteObject: Command {
-    package static let rules = CommandRules(tag: 7, scope: .dataGroups, proposer: .anyNode)
+    package static let rules = CommandRules(tag: 7, scope: .dataGroups, proposer: .edge)
 
     package let bucket: BucketName
     package let key: ObjectKey

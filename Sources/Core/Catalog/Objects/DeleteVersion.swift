@@ -5,7 +5,7 @@ internal import Wire
 /// Permanently deletes an object version or delete marker. If it was the latest, the newest
 /// remaining version becomes current.
 package struct DeleteVersion: Command {
-    package static let rules = CommandRules(tag: 114, scope: .dataGroups, proposer: .anyNode)
+    package static let rules = CommandRules(tag: 114, scope: .dataGroups, proposer: .edge)
 
     package let bucket: BucketName
     package let key: ObjectKey

@@ -5,7 +5,7 @@ internal import Wire
 /// Stores a new current version of an object. A plain PUT consists of this one command.
 package struct PutObject: Command {
     package static let rules = CommandRules(
-        tag: 6, scope: .dataGroups, proposer: .anyNode, grows: true)
+        tag: 6, scope: .dataGroups, proposer: .edge, grows: true)
 
     package let bucket: BucketName
     package let key: ObjectKey

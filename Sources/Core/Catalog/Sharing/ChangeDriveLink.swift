@@ -4,7 +4,7 @@ internal import Wire
 
 /// Changes the settings of a shared link. Its URL stays the same.
 package struct ChangeDriveLink: DriveCommand {
-    package static let rules = CommandRules(tag: 84, scope: .dataGroups, proposer: .anyNode)
+    package static let rules = CommandRules(tag: 84, scope: .dataGroups, proposer: .edge)
 
     package let token: TokenHash
     package let drive: BucketName

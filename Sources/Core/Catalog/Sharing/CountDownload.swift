@@ -8,7 +8,7 @@ internal import Wire
 /// total twice the size of the file, since bytes in flight are lost at each interruption.
 package struct CountDownload: Command {
     package static let rules = CommandRules(
-        tag: 82, scope: .dataGroups, proposer: .anyNode)
+        tag: 82, scope: .dataGroups, proposer: .edge)
 
     package enum Step: Equatable, Sendable {
         /// A response of this length starts at offset 0. It always counts as a download.

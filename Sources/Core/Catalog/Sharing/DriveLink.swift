@@ -63,7 +63,7 @@ enum DriveLinkRows: SlotRowKind {
 /// Creates a shared link to an item.
 package struct CreateDriveLink: DriveCommand {
     package static let rules = CommandRules(
-        tag: 75, scope: .dataGroups, proposer: .anyNode, grows: true)
+        tag: 75, scope: .dataGroups, proposer: .edge, grows: true)
 
     package let drive: BucketName
     /// The link's creator, who must be a manager of the item.
@@ -129,7 +129,7 @@ package struct CreateDriveLink: DriveCommand {
 /// Revokes a shared link.
 package struct DeleteDriveLink: Command {
     package static let rules = CommandRules(
-        tag: 76, scope: .dataGroups, proposer: .anyNode, isIdempotent: true)
+        tag: 76, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
     package let token: TokenHash
     package let drive: BucketName

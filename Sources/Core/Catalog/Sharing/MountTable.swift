@@ -63,7 +63,7 @@ package struct MountsQuery: Query {
 /// Replaces a user's mounts, unless they have changed since the edge read them.
 package struct SetMounts: Command {
     package static let rules = CommandRules(
-        tag: 89, scope: .dataGroups, proposer: .anyNode)
+        tag: 89, scope: .dataGroups, proposer: .edge)
 
     package let user: UserName
     /// At most `CatalogLimits.mountsPerUser`.

@@ -5,7 +5,7 @@ internal import Wire
 /// Applies a `ShareNotice` from a drive's group to the recipient's list of shares.
 package struct RecordShare: Command {
     package static let rules = CommandRules(
-        tag: 73, scope: .dataGroups, proposer: .anyNode, isIdempotent: true)
+        tag: 73, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
     package let notice: ShareNotice
     package init(_ notice: ShareNotice) { self.notice = notice }
@@ -37,7 +37,7 @@ package struct RecordShare: Command {
 /// Hides or unhides a shared item in the recipient's list. Their access is unaffected.
 package struct HideShare: Command {
     package static let rules = CommandRules(
-        tag: 74, scope: .dataGroups, proposer: .anyNode, isIdempotent: true)
+        tag: 74, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
     package let item: DriveItem
     package let user: UserName

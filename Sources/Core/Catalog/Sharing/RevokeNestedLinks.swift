@@ -7,7 +7,7 @@ internal import Wire
 ///
 /// Only the user who deleted the item may do this.
 package struct RevokeNestedLinks: Command {
-    package static let rules = CommandRules(tag: 222, scope: .dataGroups, proposer: .anyNode)
+    package static let rules = CommandRules(tag: 222, scope: .dataGroups, proposer: .edge)
 
     package let item: DriveItem
     package let subject: Subject

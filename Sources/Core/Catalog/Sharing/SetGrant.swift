@@ -5,7 +5,7 @@ internal import Wire
 /// Grants or revokes a role on an item. The recipient's group is informed through a `ShareNotice`.
 package struct SetGrant: DriveCommand {
     package static let rules = CommandRules(
-        tag: 71, scope: .dataGroups, proposer: .anyNode)
+        tag: 71, scope: .dataGroups, proposer: .edge)
 
     package let drive: BucketName
     /// The user who shares the item.

@@ -39,7 +39,7 @@ enum ShareNoticeRows: SlotRowKind {
 /// Deletes a notice that the recipient's group has recorded.
 package struct ConfirmNotice: Command {
     package static let rules = CommandRules(
-        tag: 72, scope: .dataGroups, proposer: .anyNode, isIdempotent: true)
+        tag: 72, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
     package let notice: ShareNotice
     package init(_ notice: ShareNotice) { self.notice = notice }

@@ -5,7 +5,7 @@ internal import Wire
 /// Allocates a new, unique incarnation. Repeating the command merely skips a number.
 package struct AllocateIncarnation: Command {
     package static let rules = CommandRules(
-        tag: 35, scope: .systemGroup, proposer: .anyNode, isIdempotent: true)
+        tag: 35, scope: .systemGroup, proposer: .edge, isIdempotent: true)
 
     package init() {}
 

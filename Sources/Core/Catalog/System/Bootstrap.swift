@@ -6,7 +6,7 @@ internal import Wire
 /// Creates a cluster from the state prepared by `holdfast init`. It is group 0's first command.
 package struct Bootstrap: Command {
     package static let rules = CommandRules(
-        tag: 32, scope: .systemGroup, proposer: .anyNode, isIdempotent: true)
+        tag: 32, scope: .systemGroup, proposer: .leader, isIdempotent: true)
 
     package let cluster: ClusterID
     package let firstAccessKey: AccessKey

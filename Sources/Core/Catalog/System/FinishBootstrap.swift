@@ -6,7 +6,7 @@ internal import Wire
 /// could restore the key after it was deleted.
 package struct FinishBootstrap: Command {
     package static let rules = CommandRules(
-        tag: 33, scope: .systemGroup, proposer: .anyNode, isIdempotent: true)
+        tag: 33, scope: .systemGroup, proposer: .leader, isIdempotent: true)
 
     package init() {}
 

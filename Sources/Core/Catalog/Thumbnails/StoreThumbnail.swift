@@ -5,7 +5,7 @@ internal import Wire
 /// Stores the thumbnail of a file's content, or records that none can be generated.
 package struct StoreThumbnail: Command {
     package static let rules = CommandRules(
-        tag: 91, scope: .dataGroups, proposer: .anyNode, isIdempotent: true, grows: true)
+        tag: 91, scope: .dataGroups, proposer: .edge, isIdempotent: true, grows: true)
 
     package let drive: BucketName
     /// The content that the thumbnail was generated from.

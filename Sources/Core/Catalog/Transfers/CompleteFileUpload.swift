@@ -6,7 +6,7 @@ internal import Wire
 /// the same file.
 package struct CompleteFileUpload: DriveCommand {
     package static let rules = CommandRules(
-        tag: 81, scope: .dataGroups, proposer: .anyNode, grows: true)
+        tag: 81, scope: .dataGroups, proposer: .edge, grows: true)
 
     package let drive: BucketName
     package let subject: Subject

@@ -8,7 +8,7 @@ internal import Wire
 /// and the returned upload lists it as missing.
 package struct KeepParts: Command {
     package static let rules = CommandRules(
-        tag: 226, scope: .dataGroups, proposer: .anyNode, grows: true)
+        tag: 226, scope: .dataGroups, proposer: .edge, grows: true)
 
     /// The maximum number of chunks in all parts of one command.
     package static let maxChunks = 256

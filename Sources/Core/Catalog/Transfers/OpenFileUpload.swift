@@ -6,7 +6,7 @@ internal import Wire
 /// fingerprint. If the `ContentIndex` has the content, the upload is finished at once.
 package struct OpenFileUpload: SubjectCommand {
     package static let rules = CommandRules(
-        tag: 80, scope: .dataGroups, proposer: .anyNode, grows: true)
+        tag: 80, scope: .dataGroups, proposer: .edge, grows: true)
 
     package let drive: BucketName
     package let subject: Subject

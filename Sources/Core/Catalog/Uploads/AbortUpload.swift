@@ -5,7 +5,7 @@ internal import Wire
 /// Aborts an upload. The sweep releases its parts later.
 package struct AbortUpload: Command {
     package static let rules = CommandRules(
-        tag: 20, scope: .dataGroups, proposer: .anyNode, isIdempotent: true)
+        tag: 20, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
     package let upload: UploadName
     /// If set, the command is refused with `.uploadActive` if a part arrived after this time. This

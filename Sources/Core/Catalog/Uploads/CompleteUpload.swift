@@ -10,7 +10,7 @@ internal import Wire
 /// starts over.
 package struct CompleteUpload: Command {
     package static let rules = CommandRules(
-        tag: 19, scope: .dataGroups, proposer: .anyNode, grows: true)
+        tag: 19, scope: .dataGroups, proposer: .edge, grows: true)
 
     package let upload: UploadName
     package let key: ObjectKey

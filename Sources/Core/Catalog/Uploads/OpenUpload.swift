@@ -5,7 +5,7 @@ internal import Wire
 /// Opens a multipart upload. Any edge may then store its parts, concurrently and in any order.
 package struct OpenUpload: Command {
     package static let rules = CommandRules(
-        tag: 17, scope: .dataGroups, proposer: .anyNode, grows: true)
+        tag: 17, scope: .dataGroups, proposer: .edge, grows: true)
 
     package let bucket: BucketName
     package let key: ObjectKey

@@ -5,7 +5,7 @@ internal import Wire
 /// Stores a part of an upload, replacing any part with the same number.
 package struct PutPart: Command {
     package static let rules = CommandRules(
-        tag: 18, scope: .dataGroups, proposer: .anyNode, grows: true)
+        tag: 18, scope: .dataGroups, proposer: .edge, grows: true)
 
     package let upload: UploadName
     package let number: PartNumber

@@ -6,7 +6,7 @@ internal import Wire
 ///
 /// Any node may propose it, because the leader verified the password when it created the session.
 package struct ClaimUserSession: Command {
-    package static let rules = CommandRules(tag: 207, scope: .dataGroups, proposer: .anyNode)
+    package static let rules = CommandRules(tag: 207, scope: .dataGroups, proposer: .edge)
 
     /// The ID of the sign-in, under which the pending session is stored.
     package let login: TokenHash

@@ -38,7 +38,7 @@ enum LoginApprovalRows: SlotRowKind {
 
 /// Records who approved an app's sign-in. The first approval wins.
 package struct ApproveLogin: Command {
-    package static let rules = CommandRules(tag: 206, scope: .dataGroups, proposer: .anyNode)
+    package static let rules = CommandRules(tag: 206, scope: .dataGroups, proposer: .edge)
 
     package let login: TokenHash
     package let user: UserName

@@ -5,7 +5,7 @@ internal import Wire
 /// Revokes one of a user's sessions.
 package struct RevokeUserSession: Command {
     package static let rules = CommandRules(
-        tag: 52, scope: .dataGroups, proposer: .anyNode, isIdempotent: true)
+        tag: 52, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
     package let user: UserName
     package let token: TokenHash

@@ -6,7 +6,7 @@ internal import Wire
 /// while it syncs. Edges send it at most once per `CatalogLimits.sessionUseInterval`.
 package struct TouchUserSession: Command {
     package static let rules = CommandRules(
-        tag: 56, scope: .dataGroups, proposer: .anyNode, isIdempotent: true)
+        tag: 56, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
     package let user: UserName
     package let token: TokenHash

@@ -1,0 +1,92 @@
+import Catalog
+import ChunkProtocol
+import ClusterClient
+import PeerTransport
+import Primitives
+import Testing
+import Wire
+
+/// `StolenIdentityTests` shows that nodes enforce the table.
+@Suite struct CallTableTests {
+    private static let node = NodeID(7)
+    private static let store = Caller(Self.node, roles: .store)
+    private static let `operator` = Caller(CommandProposer.operatorNode, roles: [])
+
+    private static func kinds(of caller: Caller) -> Set<UInt16> {
+        Set(CallTable.kinds.filter { CallTable.allows(kind: $0, from: caller) })
+    }
+
+    private static func queries(of caller: Caller) -> Set<String> {
+        let allowed = QueryTable.queries.filter { CallTable.allows(query: $0.rules, from: caller) }
+        return Set(allowed.map { "\($0)" })
+    }
+
+    private static func commands(of caller: Caller) -> Set<String> {
+        let allowed = CommandTable.commands.filter { type in
+            // The table decodes a command only if the caller's roles allow its type.
+            (try? CallTable.allows(command: [1, 0, type.rules.tag], from: caller)) ?? true
+        }
+        return Set(allowed.map { "\($0)" })
+    }
+
+    @Test(arguments: [NodeRoles.cache, []])
+    func `a cache node, or a node without roles, may do nothing`(roles: NodeRoles) {
+        let caller = Caller(Self.node, roles: roles)
+        #expect(Self.kinds(of: caller).isEmpty)
+        #expect(Self.commands(of: caller).isEmpty)
+        #expect(Self.queries(of: caller).isEmpty)
+    }
+
+    @Test func `a store may only join the cluster and look after chunks`() {
+        #expect(
+            Self.kinds(of: Self.store) == [
+                MetaCallKind.propose, MetaCallKind.query, MetaCallKind.clock, MetaCallKind.probe,
+                MetaCallKind.forward, StoreCallKind.status, StoreCallKind.copyChunk,
+            ])
+        #expect(
+            Self.commands(of: Self.store) == [
+                "AllocateIncarnation", "ConfirmCopies", "ConfirmDeletions", "MarkChunksForDeletion",
+                "ReportBadCopy",
+            ])
+        #expect(
+            Self.queries(of: Self.store) == [
+                "TablesQuery", "ChunkStatesQuery", "DeletionsQuery", "HoldingsQuery",
+                "PendingCopiesQuery",
+            ])
+    }
+
+    @Test func `only a meta node may replicate, fetch snapshots or act for another caller`() {
+        let others = Self.kinds(of: Caller(Self.node, roles: [.store, .edge]))
+            .union(Self.kinds(of: Self.operator))
+        #expect(
+            Set(CallTable.kinds).subtracting(others) == [
+                MetaCallKind.raftMessages, MetaCallKind.raftHeartbeats, MetaCallKind.mayLeave,
+                MetaCallKind.snapshotManifest, MetaCallKind.snapshotPiece,
+                MetaCallKind.snapshotWanted, MetaCallKind.forwarded, MetaCallKind.heldMasterKeys,
+                EdgeMessageKind.resumeJobs.rawValue,
+            ])
+    }
+
+    @Test func `every command has a row unless it is a leader's, and so has every query`() {
+        let nodes = Caller(Self.node, roles: .all)
+        func names(_ isIncluded: (CommandProposer?) -> Bool) -> Set<String> {
+            Set(CommandTable.commands.filter { isIncluded($0.rules.proposer) }.map { "\($0)" })
+        }
+        #expect(Self.commands(of: nodes) == names { $0 != .leader && $0 != .operator })
+        #expect(Self.commands(of: Self.operator) == names { $0 == .edge || $0 == .operator })
+        #expect(Self.queries(of: nodes).count == QueryTable.queries.count)
+    }
+
+    @Test func `a store reports only on its own copies, and never in a session`() throws {
+        func allows(_ command: some Command, in identity: CommandIdentity? = nil) throws -> Bool {
+            try CallTable.allows(
+                command: CatalogCommand(identity: identity, command).encoded, from: Self.store)
+        }
+        let own = ConfirmDeletions(node: Self.node, chunks: [])
+        let session = CommandIdentity(session: SessionID(1), sequence: 1, firstUnacknowledged: 1)
+        #expect(try allows(own))
+        #expect(try !allows(own, in: session))
+        #expect(try !allows(ConfirmDeletions(node: NodeID(8), chunks: [])))
+        #expect(try !allows(MarkChunksForDeletion(chunks: [])))
+    }
+}
