@@ -138,7 +138,7 @@ extension ClusterOperator {
         let listeners = try await self.environment.blocking(.disk) {
             () throws(OperatorError) -> [ShellVariables.Listeners] in
             try OperatorIdentity.configurations(in: directory, files)
-                .filter { !removed.contains($0.node) }
+                .filter { $0.roles.contains(.edge) && !removed.contains($0.node) }
                 .map { ShellVariables.Listeners(edge: $0.edge, https: $0.https, admin: $0.admin) }
         }
         return listeners.map(\.url)

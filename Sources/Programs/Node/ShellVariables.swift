@@ -12,11 +12,16 @@ package struct ShellVariables: Equatable, Sendable {
         package let edge: SocketAddress
         package let https: SocketAddress
         package let admin: SocketAddress
+        /// Whether the node has the edge role. If not, only its admin port is listed.
+        package let isEdge: Bool
 
-        package init(edge: SocketAddress, https: SocketAddress, admin: SocketAddress) {
+        package init(
+            edge: SocketAddress, https: SocketAddress, admin: SocketAddress, isEdge: Bool = true
+        ) {
             self.edge = edge
             self.https = https
             self.admin = admin
+            self.isEdge = isEdge
         }
 
         /// The HTTPS URL if only that is reachable from other machines, otherwise the HTTP URL.
@@ -60,7 +65,7 @@ package struct ShellVariables: Equatable, Sendable {
 
     /// Returns the variables that depend on the cluster's membership.
     private static func addresses(of listeners: [Listeners]) -> [Variable] {
-        let edges = listeners.map(\.url)
+        let edges = listeners.filter(\.isEdge).map(\.url)
         return [
             Variable(name: "HOLDFAST_EDGES", value: edges.joined(separator: ",")),
             Variable(
@@ -96,7 +101,11 @@ package struct ShellVariables: Equatable, Sendable {
         let path = Self.path(in: directory)
         let identities = try OperatorIdentity.configurations(in: directory, files)
         let listeners = identities.filter { !removed.contains($0.node) }
-            .map { Listeners(edge: $0.edge, https: $0.https, admin: $0.admin) }
+            .map {
+                Listeners(
+                    edge: $0.edge, https: $0.https, admin: $0.admin,
+                    isEdge: $0.roles.contains(.edge))
+            }
         guard !listeners.isEmpty else { return }
         do throws(FileError) {
             guard try files.status(path) != nil else { return }

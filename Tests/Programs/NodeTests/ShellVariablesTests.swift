@@ -93,4 +93,14 @@ struct ShellVariablesTests {
             of: cluster, listeners: Self.listeners(1, 3), directory: "/cluster")
         #expect(changed == whole.text + "export MINE=1\n")
     }
+
+    @Test func `a node without the edge role is listed only with its admin port`() {
+        let address = SocketAddress(host: "127.0.0.1", port: 9106)
+        let store = ShellVariables.Listeners(
+            edge: address, https: address, admin: address, isEdge: false)
+        let text = "export HOLDFAST_EDGES='old'\nexport HOLDFAST_ADMIN='old'"
+        #expect(
+            ShellVariables.replacingAddresses(in: text, by: [store])
+                == "export HOLDFAST_EDGES=''\nexport HOLDFAST_ADMIN='127.0.0.1:9106'")
+    }
 }
