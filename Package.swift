@@ -294,8 +294,8 @@ let all: [Target] = [
     tests(
         "Tests/Cluster/ClusterClientTests",
         """
-        CachePolicy Catalog CatalogNames ClusterClient IORuntime OrderedStorage PeerTransport
-        Placement Primitives Signing SimulatedRuntime Telemetry Wire
+        CachePolicy Catalog CatalogNames ChunkProtocol ClusterClient IORuntime OrderedStorage
+        PeerTransport Placement Primitives Signing SimulatedRuntime Telemetry Wire
         """),
     tests(
         "Tests/Cluster/MetaNodeTests",
